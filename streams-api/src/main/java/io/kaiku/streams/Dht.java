@@ -2,11 +2,11 @@ package io.kaiku.streams;
 
 import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kademlia.core.Contact;
+import io.kaiku.kademlia.core.DhtKeyParser;
 import io.kaiku.kademlia.core.Kademlia;
-import io.kaiku.kademlia.core.KeyText;
 import io.kaiku.kademlia.core.Lookup;
 import io.kaiku.kademlia.core.Message;
-import io.kaiku.kademlia.core.Validators;
+import io.kaiku.kademlia.core.ValidatorRegistry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.Sha256;
@@ -134,7 +134,7 @@ public final class Dht {
    * {@code bafy…} or {@code Qm…}, as IPFS uses it, or {@link #keyOf} of any other text.
    */
   public static Bytes contentKey(String cidOrName) {
-    return KeyText.multihashOfCid(cidOrName).orElseGet(() -> keyOf(cidOrName));
+    return DhtKeyParser.multihashOfCid(cidOrName).orElseGet(() -> keyOf(cidOrName));
   }
 
   /**
@@ -143,7 +143,7 @@ public final class Dht {
    * its bytes, as IPFS does. Any other text is used as UTF-8.
    */
   public static Bytes valueKey(String text) {
-    return KeyText.peerKey(text).orElseGet(() -> Bytes.utf8(text));
+    return DhtKeyParser.peerKey(text).orElseGet(() -> Bytes.utf8(text));
   }
 
   /**
@@ -168,7 +168,7 @@ public final class Dht {
 
   private Source<Located, NotUsed> findRecord(PeerId peer) {
     return search(
-        Lookup.Goal.value(Validators.peerRecordKey(peer), QUORUM),
+        Lookup.Goal.value(ValidatorRegistry.peerRecordKey(peer), QUORUM),
         MAX_ADDRESS_SETS,
         event -> event instanceof Lookup.Event.Value(Bytes record) ? contact(record) : null);
   }

@@ -52,7 +52,7 @@ class PacketsFuzzTest {
   void corruptPacketsThrowOnlyMalformedException() throws MalformedException {
     var port = new PortMappings.Inside(Protocol.TCP, 4001);
     Bytes map = Pcp.encodeMap(GATEWAY.ip().orElseThrow(), STUN.slice(8, 20), port, 4001, 60);
-    PeerId peer = MachineDriver.newPeer();
+    PeerId peer = StateMachineDriver.newPeer();
     var candidate =
         new HolePunchMessage.Candidate(GATEWAY, new Nat(Nat.Mapping.NONE, Nat.Filtering.UNKNOWN));
 

@@ -8,9 +8,9 @@ import io.kaiku.kernel.net.Transport;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.Security;
-import io.kaiku.netty.connection.EventLoopContext;
 import io.kaiku.netty.connection.FairMemoryBudget;
 import io.kaiku.netty.connection.QuicTls;
+import io.kaiku.netty.connection.SharedConnectionState;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.dns.DnsResolver;
 import io.kaiku.netty.engine.IoEngine;
@@ -178,7 +178,7 @@ public final class NettyTransports {
     return terminated;
   }
 
-  private EventLoopContext context(Identity identity, String network) {
-    return new EventLoopContext(identity, network, config, observer, memory);
+  private SharedConnectionState context(Identity identity, String network) {
+    return new SharedConnectionState(identity, network, config, observer, memory);
   }
 }

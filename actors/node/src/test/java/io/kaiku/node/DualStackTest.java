@@ -17,7 +17,7 @@ import io.kaiku.kernel.net.PendingDial;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.testing.Keys;
-import io.kaiku.node.testing.Peers;
+import io.kaiku.node.testing.PeerFixture;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -35,7 +35,7 @@ class DualStackTest {
   private static final String GLOBAL_6 = "/ip6/2a00::1/tcp/2";
   private static final String WARNING = "other hosts cannot dial this peer";
 
-  private final Peers peers = new Peers("");
+  private final PeerFixture peers = new PeerFixture("");
   private final Logger logger = (Logger) LoggerFactory.getLogger(PeerSupervisor.class);
   private final ListAppender<ILoggingEvent> log = new ListAppender<>();
 
@@ -103,7 +103,7 @@ class DualStackTest {
             PeerConfig.parse(ConfigFactory.parseString(settings)),
             (identity, network, keys) -> new TransportFactory.Transports(List.of(host), null),
             List.of());
-    return Peers.await(PeerSupervisor.start(peers.system, peer).toCompletableFuture());
+    return PeerFixture.await(PeerSupervisor.start(peers.system, peer).toCompletableFuture());
   }
 
   /** A transport that binds only the IP versions of its interfaces, and opens no socket. */

@@ -6,7 +6,7 @@ import com.typesafe.config.ConfigFactory;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.testing.Keys;
-import io.kaiku.node.testing.Peers;
+import io.kaiku.node.testing.PeerFixture;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -28,7 +28,7 @@ class GracefulShutdownTest {
   private static final int SUBSTREAMS = 8;
   private static final int BYTES = 192 * 1024;
 
-  private final Peers peers = new Peers(SETTINGS);
+  private final PeerFixture peers = new PeerFixture(SETTINGS);
   private final NodeTransports shortLinger =
       NodeTransports.start(ConfigFactory.parseString("kaiku.netty.timeouts.linger = 1ms"));
   private final CountDownLatch stalled = new CountDownLatch(1);
@@ -38,7 +38,7 @@ class GracefulShutdownTest {
   void stop() {
     stalled.countDown();
     peers.close();
-    Peers.await(shortLinger.close().toCompletableFuture());
+    PeerFixture.await(shortLinger.close().toCompletableFuture());
   }
 
   @Test
@@ -46,21 +46,21 @@ class GracefulShutdownTest {
     PeerHandle bob = peers.start(Keys.of(2), "/ip4/127.0.0.1/tcp/0", peers.transports);
     bob.swarm().handle(List.of(SINK), this::sink);
     PeerHandle alice = peers.start(Keys.of(1), "/ip4/127.0.0.1/tcp/0", shortLinger);
-    Peers.connect(alice, bob);
+    PeerFixture.connect(alice, bob);
     List<Substream> substreams = new ArrayList<>();
     for (int i = 0; i < SUBSTREAMS; i++) {
       substreams.add(
-          Peers.await(alice.swarm().open(bob.id(), List.of(SINK)).toCompletableFuture()));
+          PeerFixture.await(alice.swarm().open(bob.id(), List.of(SINK)).toCompletableFuture()));
     }
     substreams.forEach(GracefulShutdownTest::write);
-    substreams.forEach(substream -> Peers.await(substream.closed().toCompletableFuture()));
+    substreams.forEach(substream -> PeerFixture.await(substream.closed().toCompletableFuture()));
 
     var stopped = alice.stop().toCompletableFuture();
     var unused = bob.tools().alarms().in(200, stalled::countDown);
 
-    Peers.await(stopped);
+    PeerFixture.await(stopped);
     for (int i = 0; i < SUBSTREAMS; i++) {
-      assertThat(Peers.await(received.poll(20, TimeUnit.SECONDS))).isEqualTo(BYTES);
+      assertThat(PeerFixture.await(received.poll(20, TimeUnit.SECONDS))).isEqualTo(BYTES);
     }
   }
 

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.testing.Keys;
-import io.kaiku.node.testing.Peers;
+import io.kaiku.node.testing.PeerFixture;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Supervision of modules that share a parent actor. */
 class ModuleGroupTest {
 
-  private final Peers peers = new Peers("kaiku.node.restart.min-backoff = 10ms");
+  private final PeerFixture peers = new PeerFixture("kaiku.node.restart.min-backoff = 10ms");
   private final Member client = new Member("reservations", "relay/client");
   private final Member service = new Member("relay", "relay/service");
 

@@ -17,7 +17,7 @@ import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.testing.ChatModule;
 import io.kaiku.node.testing.Eventually;
 import io.kaiku.node.testing.Keys;
-import io.kaiku.node.testing.Peers;
+import io.kaiku.node.testing.PeerFixture;
 import io.kaiku.node.testing.TextStream;
 import io.kaiku.swarm.dial.DialFailure;
 import io.kaiku.swarm.peers.Provenance;
@@ -45,8 +45,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class PeerSupervisorTest {
 
-  private final Peers peers =
-      new Peers("kaiku.node { identify-timeout = 50ms, restart.max-backoff = 1s }");
+  private final PeerFixture peers =
+      new PeerFixture("kaiku.node { identify-timeout = 50ms, restart.max-backoff = 1s }");
   private final Eventually eventually = new Eventually(peers.system);
   private final ChatModule aliceChat = new ChatModule();
   private final ChatModule bobChat = new ChatModule();
@@ -61,7 +61,7 @@ class PeerSupervisorTest {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
     bob.swarm().handle(List.of("/echo/1.0.0"), PeerSupervisorTest::echo);
-    Peers.connect(alice, bob);
+    PeerFixture.connect(alice, bob);
 
     TextStream stream = open(alice, bob);
 
@@ -77,7 +77,7 @@ class PeerSupervisorTest {
   void clientOnlyModuleDoesNotStopTheProbingOfProtocols() {
     PeerHandle alice = peers.start(Keys.of(1), new IdleModule(), aliceChat);
     PeerHandle bob = peers.start(Keys.of(2), new IdleModule(), bobChat);
-    Peers.connect(alice, bob);
+    PeerFixture.connect(alice, bob);
 
     eventually.holds(
         () -> {
@@ -152,7 +152,8 @@ class PeerSupervisorTest {
             dialFailure(
                 alice
                     .swarm()
-                    .dial(Peers.address(bob).withoutPeerId().withPeerId(Keys.of(3).peerId()))))
+                    .dial(
+                        PeerFixture.address(bob).withoutPeerId().withPeerId(Keys.of(3).peerId()))))
         .isEqualTo(DialFailure.Kind.ALL_FAILED);
     assertThat(failure(alice.swarm().openConnected(bob.id(), List.of("/echo/1.0.0"))))
         .isInstanceOf(SwarmException.NotConnected.class);
@@ -165,11 +166,11 @@ class PeerSupervisorTest {
 
     List<CompletableFuture<Connection>> dials =
         IntStream.range(0, 50)
-            .mapToObj(i -> alice.swarm().dial(Peers.address(bob)).toCompletableFuture())
+            .mapToObj(i -> alice.swarm().dial(PeerFixture.address(bob)).toCompletableFuture())
             .toList();
 
-    Connection first = Peers.await(dials.getFirst());
-    assertThat(dials).allSatisfy(dial -> assertThat(Peers.await(dial)).isSameAs(first));
+    Connection first = PeerFixture.await(dials.getFirst());
+    assertThat(dials).allSatisfy(dial -> assertThat(PeerFixture.await(dial)).isSameAs(first));
     assertThat(alice.swarm().peer(bob.id()).orElseThrow().connections()).hasSize(1);
   }
 
@@ -177,7 +178,7 @@ class PeerSupervisorTest {
   void unsupportedProtocolIsNamedInTheFailure() {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
-    Peers.connect(alice, bob);
+    PeerFixture.connect(alice, bob);
 
     assertThat(failure(alice.swarm().open(bob.id(), List.of("/nope/1.0.0"))))
         .isInstanceOf(TransportException.NegotiationFailed.class)
@@ -198,13 +199,13 @@ class PeerSupervisorTest {
   void disconnectSendsTheErrorCode() throws Throwable {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
-    Peers.connect(alice, bob);
+    PeerFixture.connect(alice, bob);
     eventually.holds(() -> assertThat(bob.swarm().peers()).hasSize(1));
     Connection connection = bob.swarm().peers().getFirst().connections().getFirst();
 
     alice.swarm().disconnect(bob.id(), new Reason(ErrorCode.PROTOCOL_VIOLATION, "a test"));
 
-    var closed = Peers.await(connection.closed().toCompletableFuture());
+    var closed = PeerFixture.await(connection.closed().toCompletableFuture());
     assertThat(closed.code()).isEqualTo(ErrorCode.PROTOCOL_VIOLATION);
     assertThat(closed.byRemote()).isTrue();
     eventually.holds(() -> assertThat(alice.swarm().peers()).isEmpty());
@@ -226,7 +227,7 @@ class PeerSupervisorTest {
     Multiaddr taken = alice.self().listenAddresses().getFirst();
     PeerHandle probe = peers.start(Keys.of(2), "/ip4/127.0.0.1/tcp/0", peers.transports);
     Multiaddr free = probe.self().listenAddresses().getFirst();
-    Peers.await(probe.stop().toCompletableFuture());
+    PeerFixture.await(probe.stop().toCompletableFuture());
     PeerConfig both = PeerConfig.load().withListen(List.of(free, taken));
     PeerSettings settings = new PeerSettings(Keys.of(3), both, peers.transports, List.of());
 
@@ -238,7 +239,7 @@ class PeerSupervisorTest {
   @Test
   void aPeerCannotBeStartedWhenItsSystemHasEnded() {
     peers.system.terminate();
-    Peers.await(peers.system.getWhenTerminated().toCompletableFuture());
+    PeerFixture.await(peers.system.getWhenTerminated().toCompletableFuture());
 
     assertThat(failure(peers.starting(Keys.of(1), "/memory/0")))
         .hasMessageContaining("the ActorSystem peers has ended");
@@ -247,7 +248,7 @@ class PeerSupervisorTest {
   @Test
   void operationsOfAStoppedPeerFailImmediately() {
     PeerHandle alice = peers.start(Keys.of(1));
-    Peers.await(alice.stop().toCompletableFuture());
+    PeerFixture.await(alice.stop().toCompletableFuture());
 
     assertThat(alice.peerstore().ask((store, nowMs) -> "known").toCompletableFuture())
         .isCompletedExceptionally();
@@ -259,7 +260,7 @@ class PeerSupervisorTest {
   void timerFiresImmediatelyAfterTheSystemHasTerminated() {
     PeerHandle alice = peers.start(Keys.of(1));
     peers.system.terminate();
-    Peers.await(peers.system.getWhenTerminated().toCompletableFuture());
+    PeerFixture.await(peers.system.getWhenTerminated().toCompletableFuture());
     CompletableFuture<String> fired = new CompletableFuture<>();
 
     alice.tools().alarms().in(60_000, () -> fired.complete("at once"));
@@ -271,17 +272,17 @@ class PeerSupervisorTest {
   void stopFlushesMessagesAndClosesWithShutdown() throws Throwable {
     PeerHandle alice = peers.start(Keys.of(1), aliceChat);
     PeerHandle bob = peers.start(Keys.of(2), bobChat);
-    Peers.connect(alice, bob);
+    PeerFixture.connect(alice, bob);
     expect(bobChat, "started", "up " + name(1), name(1) + ": hello");
     Connection connection = bob.swarm().peers().getFirst().connections().getFirst();
     alice.protocol(aliceChat).tell(new ChatModule.Send(bob.id(), "last words"));
 
-    Peers.await(alice.stop().toCompletableFuture());
+    PeerFixture.await(alice.stop().toCompletableFuture());
 
     expect(bobChat, name(1) + ": last words", "down " + name(1));
-    assertThat(Peers.await(connection.closed().toCompletableFuture()).code())
+    assertThat(PeerFixture.await(connection.closed().toCompletableFuture()).code())
         .isEqualTo(ErrorCode.SHUTDOWN);
-    assertThat(failure(alice.swarm().dial(Peers.address(bob)))).isInstanceOf(Exception.class);
+    assertThat(failure(alice.swarm().dial(PeerFixture.address(bob)))).isInstanceOf(Exception.class);
   }
 
   /** Each actor is first stopped from outside, and then fails with an unexpected exception. */
@@ -292,7 +293,7 @@ class PeerSupervisorTest {
     PeerHandle bob = peers.start(Keys.of(2), bobChat);
     PeerHandle carol = peers.start(Keys.of(3), new ChatModule());
     bob.swarm().handle(List.of("/echo/1.0.0"), PeerSupervisorTest::echo);
-    Peers.connect(alice, bob);
+    PeerFixture.connect(alice, bob);
     TextStream stream = open(alice, bob);
     stream.send("before");
     assertThat(stream.next()).isEqualTo("before");
@@ -310,7 +311,7 @@ class PeerSupervisorTest {
 
     assertThat(connection.closed().toCompletableFuture()).isNotDone();
     eventually.holds(() -> assertThat(echoOnce(alice, bob)).isEqualTo("again"));
-    eventually.holds(() -> assertThat(Peers.await(dial(alice, carol))).isNotNull());
+    eventually.holds(() -> assertThat(PeerFixture.await(dial(alice, carol))).isNotNull());
     eventually.holds(
         () -> assertThat(aliceChat.log.poll(1, TimeUnit.MILLISECONDS)).isEqualTo("up " + name(3)));
   }
@@ -358,12 +359,12 @@ class PeerSupervisorTest {
   void killingTheRootActorStopsThePeerWithAFailure() throws Throwable {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
-    Peers.connect(alice, bob);
+    PeerFixture.connect(alice, bob);
     eventually.holds(() -> assertThat(bob.swarm().peers()).hasSize(1));
 
     child(alice, "").tell(PoisonPill.getInstance(), ActorRef.noSender());
 
-    assertThatThrownBy(() -> Peers.await(alice.stopped().toCompletableFuture()))
+    assertThatThrownBy(() -> PeerFixture.await(alice.stopped().toCompletableFuture()))
         .hasMessageContaining("unexpectedly");
     eventually.holds(() -> assertThat(bob.swarm().peers()).isEmpty());
   }
@@ -372,11 +373,11 @@ class PeerSupervisorTest {
   void severalPeersRunInOneActorSystem() throws Throwable {
     List<PeerHandle> many = IntStream.range(1, 11).mapToObj(i -> peers.start(Keys.of(i))).toList();
     for (PeerHandle peer : many.subList(1, 10)) {
-      Peers.connect(peer, many.getFirst());
+      PeerFixture.connect(peer, many.getFirst());
     }
 
     eventually.holds(() -> assertThat(many.getFirst().swarm().peers()).hasSize(9));
-    Peers.await(many.getFirst().stop().toCompletableFuture());
+    PeerFixture.await(many.getFirst().stop().toCompletableFuture());
     eventually.holds(
         () -> assertThat(many.subList(1, 10)).allMatch(peer -> peer.swarm().peers().isEmpty()));
   }
@@ -385,12 +386,12 @@ class PeerSupervisorTest {
     PeerHandle alice = peers.start(Keys.of(1), aliceChat);
     PeerHandle bob = peers.start(Keys.of(2), bobChat);
     bob.swarm().handle(List.of("/echo/1.0.0"), PeerSupervisorTest::echo);
-    Peers.connect(alice, bob);
+    PeerFixture.connect(alice, bob);
     return alice;
   }
 
   private static CompletableFuture<Connection> dial(PeerHandle from, PeerHandle to) {
-    return from.swarm().dial(Peers.address(to)).toCompletableFuture();
+    return from.swarm().dial(PeerFixture.address(to)).toCompletableFuture();
   }
 
   private static TextStream open(PeerHandle from, PeerHandle to) {
@@ -399,7 +400,7 @@ class PeerSupervisorTest {
 
   private static TextStream open(PeerHandle from, PeerId to) {
     return new TextStream(
-        Peers.await(from.swarm().open(to, List.of("/echo/1.0.0")).toCompletableFuture()));
+        PeerFixture.await(from.swarm().open(to, List.of("/echo/1.0.0")).toCompletableFuture()));
   }
 
   private static String echoOnce(PeerHandle from, PeerHandle to) throws InterruptedException {
@@ -445,7 +446,7 @@ class PeerSupervisorTest {
 
   private static Throwable failure(CompletionStage<?> stage) {
     Throwable cause =
-        Peers.await(
+        PeerFixture.await(
             stage
                 .handle(
                     (value, failed) -> failed == null ? new AssertionError("it succeeded") : failed)

@@ -9,7 +9,7 @@ import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.testing.Eventually;
 import io.kaiku.node.testing.Keys;
-import io.kaiku.node.testing.Peers;
+import io.kaiku.node.testing.PeerFixture;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -27,8 +27,8 @@ import org.junit.jupiter.api.Test;
  */
 class SwarmLifecycleTest {
 
-  private final Peers peers =
-      new Peers(
+  private final PeerFixture peers =
+      new PeerFixture(
           """
           kaiku.node.restart { min-backoff = 20ms, max-backoff = 100ms }
           kaiku.swarm.connections { low = 3, high = 5, grace = 0s, prune-interval = 50ms }
@@ -45,18 +45,18 @@ class SwarmLifecycleTest {
   void deniedPeerIsNeitherDialedNorAccepted() {
     PeerHandle alice = peers.start(Keys.of(1));
     PeerHandle bob = peers.start(Keys.of(2));
-    Peers.connect(alice, bob);
+    PeerFixture.connect(alice, bob);
     Connection connection = alice.swarm().peer(bob.id()).orElseThrow().connections().getFirst();
 
     alice.swarm().gate(gater -> gater.deny(bob.id()));
 
-    assertThat(Peers.await(connection.closed().toCompletableFuture()).code())
+    assertThat(PeerFixture.await(connection.closed().toCompletableFuture()).code())
         .isEqualTo(ErrorCode.GATED);
-    assertThat(failure(alice.swarm().dial(Peers.address(bob)).toCompletableFuture()))
+    assertThat(failure(alice.swarm().dial(PeerFixture.address(bob)).toCompletableFuture()))
         .isInstanceOf(SwarmException.DialFailed.class)
         .hasMessageContaining("kaiku.swarm.gater.deny-peers");
     CompletableFuture<Connection> other =
-        bob.swarm().dial(Peers.address(alice)).toCompletableFuture();
+        bob.swarm().dial(PeerFixture.address(alice)).toCompletableFuture();
     eventually.holds(() -> assertThat(other.isCompletedExceptionally() || closed(other)).isTrue());
     assertThat(alice.swarm().peers()).isEmpty();
   }
@@ -65,12 +65,12 @@ class SwarmLifecycleTest {
   void pruningKeepsProtectedAndValuablePeers() {
     PeerHandle hub = peers.start(Keys.of(100));
     List<PeerHandle> others = IntStream.range(1, 6).mapToObj(i -> peers.start(Keys.of(i))).toList();
-    others.forEach(other -> Peers.connect(hub, other));
+    others.forEach(other -> PeerFixture.connect(hub, other));
     Registration needed = hub.swarm().protect(others.get(0).id());
     hub.swarm().value(others.get(1).id(), 100);
     assertThat(hub.swarm().peers()).hasSize(5);
 
-    Peers.connect(hub, peers.start(Keys.of(6)));
+    PeerFixture.connect(hub, peers.start(Keys.of(6)));
 
     eventually.holds(() -> assertThat(hub.swarm().peers()).hasSize(3));
     assertThat(hub.swarm().peer(others.get(0).id())).isPresent();
@@ -84,9 +84,9 @@ class SwarmLifecycleTest {
     PeerHandle bob = peers.start(Keys.of(2));
     for (int i = 0; i < 200; i++) {
       Connection connection =
-          Peers.await(alice.swarm().dial(Peers.address(bob)).toCompletableFuture());
+          PeerFixture.await(alice.swarm().dial(PeerFixture.address(bob)).toCompletableFuture());
       alice.swarm().disconnect(bob.id(), new Reason(ErrorCode.NO_ERROR, "a test"));
-      Peers.await(connection.closed().toCompletableFuture());
+      PeerFixture.await(connection.closed().toCompletableFuture());
     }
 
     eventually.holds(
@@ -95,7 +95,7 @@ class SwarmLifecycleTest {
           assertThat(bob.swarm().peers()).isEmpty();
         });
     var known = alice.peerstore().ask((store, nowMs) -> store.snapshot(nowMs).size());
-    assertThat(Peers.await(known.toCompletableFuture())).isEqualTo(1);
+    assertThat(PeerFixture.await(known.toCompletableFuture())).isEqualTo(1);
   }
 
   /**
@@ -109,21 +109,22 @@ class SwarmLifecycleTest {
 
     for (int round = 0; round < 25; round++) {
       for (PeerHandle other : others) {
-        dials.add(alice.swarm().dial(Peers.address(other)).toCompletableFuture());
+        dials.add(alice.swarm().dial(PeerFixture.address(other)).toCompletableFuture());
         alice.swarm().disconnect(other.id(), new Reason(ErrorCode.NO_ERROR, "a test"));
       }
       kill(alice, round % 2 == 0 ? "swarm" : "swarm/remote-*");
     }
 
     for (CompletableFuture<Connection> dial : dials) {
-      String outcome = Peers.await(dial.handle((connection, cause) -> "completed"));
+      String outcome = PeerFixture.await(dial.handle((connection, cause) -> "completed"));
       assertThat(outcome).isEqualTo("completed");
     }
     for (PeerHandle other : others) {
       eventually.holds(
           () ->
               assertThat(
-                      Peers.await(alice.swarm().dial(Peers.address(other)).toCompletableFuture()))
+                      PeerFixture.await(
+                          alice.swarm().dial(PeerFixture.address(other)).toCompletableFuture()))
                   .isNotNull());
     }
   }
@@ -140,7 +141,7 @@ class SwarmLifecycleTest {
 
   private static Throwable failure(CompletableFuture<?> stage) {
     Throwable cause =
-        Peers.await(
+        PeerFixture.await(
             stage.handle(
                 (value, failed) -> failed == null ? new AssertionError("it succeeded") : failed));
     return cause instanceof CompletionException && cause.getCause() != null

@@ -8,7 +8,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.node.testing.Keys;
-import io.kaiku.node.testing.Peers;
+import io.kaiku.node.testing.PeerFixture;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 /** Messages that reach a restarted swarm actor but were meant for its previous incarnation. */
 class SwarmRestartTest {
 
-  private final Peers peers = new Peers("kaiku.node.restart.min-backoff = 10ms");
+  private final PeerFixture peers = new PeerFixture("kaiku.node.restart.min-backoff = 10ms");
 
   @AfterEach
   void stop() {
@@ -40,13 +40,13 @@ class SwarmRestartTest {
     CompletableFuture<List<Multiaddr>> bobLookup = names.nextLookup();
 
     var unused = dial(alice, "broken.test");
-    assertThatThrownBy(() -> Peers.await(first)).hasMessageContaining("interrupted");
+    assertThatThrownBy(() -> PeerFixture.await(first)).hasMessageContaining("interrupted");
     CompletableFuture<Connection> second = dial(alice, "carol.test");
     CompletableFuture<List<Multiaddr>> carolLookup = names.nextLookup();
     bobLookup.complete(bob.self().listenAddresses());
     carolLookup.complete(carol.self().listenAddresses());
 
-    PeerId reached = Peers.await(second).remotePeer();
+    PeerId reached = PeerFixture.await(second).remotePeer();
     assertThat(reached).isEqualTo(carol.id());
   }
 

@@ -27,7 +27,7 @@ final class CliSurface implements Surface {
         var loader = new URLClassLoader(isolated.getURLs(), new SharedPicocli())) {
       var root =
           (CommandLine)
-              Internals.call(
+              InternalMethodInvoker.call(
                   loader.loadClass("io.kaiku.app.Kaiku"), "commandLine", (Object) new String[0]);
       SortedSet<String> lines = new TreeSet<>();
       describe("kaiku", root.getCommandSpec(), lines);

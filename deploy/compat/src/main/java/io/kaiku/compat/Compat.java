@@ -33,7 +33,7 @@ public final class Compat {
     }
     Build current = Build.current(home.resolve("../..").normalize());
     if (mode.equals("--mark")) {
-      for (var file : ApiMarks.outdated(current).entrySet()) {
+      for (var file : ApiDocGenerator.outdated(current).entrySet()) {
         Files.writeString(file.getKey(), file.getValue());
       }
       return;
@@ -44,7 +44,7 @@ public final class Compat {
     }
     if (!mode.equals("--quick")) {
       check.runReleases(mode.equals("--full"));
-      Programs.runModule(
+      SampleProgramRunner.runModule(
           home.resolve("module-path"), current, home.resolve("target/programs/module"));
       System.out.println("ok      module path");
     }
@@ -62,7 +62,8 @@ public final class Compat {
     }
     // Keys are random, so the files are written only once.
     if (!Files.exists(release.files())) {
-      try (Child child = Child.probe(build, StoredFiles.class, release.files().toString())) {
+      try (ChildProcess child =
+          ChildProcess.probe(build, StoredFiles.class, release.files().toString())) {
         child.finish();
       }
     }
@@ -95,7 +96,7 @@ public final class Compat {
       Path program = release.directory().resolve("Program.java");
       if (Files.exists(program)) {
         Path work = home.resolve("target/programs").resolve(release.commit());
-        Programs.runReleased(program, current, release.build(), work);
+        SampleProgramRunner.runReleased(program, current, release.build(), work);
         report(release, "program", List.of());
       }
       if (full || release.equals(releases.getFirst())) {

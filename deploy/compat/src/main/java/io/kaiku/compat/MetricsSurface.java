@@ -41,7 +41,7 @@ record MetricsSurface(Duration timeout) implements Surface {
   }
 
   private List<String> observe(Build build, Predicate<List<String>> complete) throws Exception {
-    try (Child child = Child.probe(build, RegisteredMetrics.class)) {
+    try (ChildProcess child = ChildProcess.probe(build, RegisteredMetrics.class)) {
       child.await("ready");
       child.await("metric", complete, timeout);
       child.finish();

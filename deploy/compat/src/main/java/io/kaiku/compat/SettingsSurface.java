@@ -37,7 +37,8 @@ final class SettingsSurface implements Surface {
     List<String> accepted = new ArrayList<>(keys(describe(current)));
     try (var loader = current.newClassLoader()) {
       Class<?> table = loader.loadClass("io.kaiku.node.config.DeprecatedSettings");
-      ((Collection<?>) Internals.call(table, "keys")).forEach(key -> accepted.add((String) key));
+      ((Collection<?>) InternalMethodInvoker.call(table, "keys"))
+          .forEach(key -> accepted.add((String) key));
     }
     return released -> Surface.removed(keys(released), accepted);
   }

@@ -5,7 +5,7 @@ import io.kaiku.kademlia.core.DatastoreEntry;
 import io.kaiku.kademlia.core.Kademlia;
 import io.kaiku.kademlia.core.Lookup;
 import io.kaiku.kademlia.core.Message;
-import io.kaiku.kademlia.core.Validators;
+import io.kaiku.kademlia.core.ValidatorRegistry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.record.PeerRecord;
@@ -34,7 +34,7 @@ import java.util.function.Predicate;
 public final class KademliaModule
     extends MachineModule<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> {
   private final KademliaSettings settings;
-  private final Validators validators;
+  private final ValidatorRegistry validators;
   private final LookupRunner lookups;
   private final DhtPersistence persistence = new DhtPersistence();
   private final Set<CompletableFuture<List<List<Contact>>>> bucketRequests =
@@ -46,7 +46,7 @@ public final class KademliaModule
    *
    * @param name distinguishes this DHT from the peer's others; empty for the primary one
    */
-  public KademliaModule(String name, KademliaSettings settings, Validators validators) {
+  public KademliaModule(String name, KademliaSettings settings, ValidatorRegistry validators) {
     super(
         name.isEmpty() ? "kademlia" : "kademlia-" + name,
         Kademlia.Command.class,
@@ -57,7 +57,7 @@ public final class KademliaModule
   }
 
   /** Returns the validators of the namespaces that this DHT stores. */
-  public Validators validators() {
+  public ValidatorRegistry validators() {
     return validators;
   }
 

@@ -4,7 +4,7 @@ import io.kaiku.kademlia.core.Contact;
 import io.kaiku.kademlia.core.Kademlia;
 import io.kaiku.kademlia.core.Lookup;
 import io.kaiku.kademlia.core.Message;
-import io.kaiku.kademlia.core.Validators;
+import io.kaiku.kademlia.core.ValidatorRegistry;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
@@ -24,13 +24,13 @@ import java.util.function.Predicate;
 /** Runs each {@link Lookup} in a child actor and passes its events to the caller's listener. */
 final class LookupRunner {
   private final KademliaSettings settings;
-  private final Validators validators;
+  private final ValidatorRegistry validators;
   private final AtomicLong ids = new AtomicLong(Kademlia.BACKGROUND);
 
   /** The listeners of the lookups that have yet to start, by request ID. */
   private final Map<Long, Predicate<Lookup.Event>> listeners = new ConcurrentHashMap<>();
 
-  LookupRunner(KademliaSettings settings, Validators validators) {
+  LookupRunner(KademliaSettings settings, ValidatorRegistry validators) {
     this.settings = settings;
     this.validators = validators;
   }

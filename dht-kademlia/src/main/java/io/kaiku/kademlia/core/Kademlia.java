@@ -189,7 +189,7 @@ public final class Kademlia
       PeerId selfId,
       int bucketSize,
       int maxKeys,
-      Validators validators,
+      ValidatorRegistry validators,
       Predicate<PeerId> isConnected,
       List<Contact> knownServers,
       RandomGenerator random) {
@@ -304,7 +304,7 @@ public final class Kademlia
         if (!changed.contact.equals(self.contact)) {
           self = changed;
           isPeerRecordPending = !changed.record.isEmpty();
-          provided.remove(Key.of(Validators.peerRecordKey(selfId)));
+          provided.remove(Key.of(ValidatorRegistry.peerRecordKey(selfId)));
         }
       }
       case Command.ServerResolved(var contact) -> {
@@ -354,7 +354,7 @@ public final class Kademlia
   /** Marks a key as announced now, and returns the request that announces it. */
   private Message announcement(Bytes key, long nowMs) {
     provided.put(Key.of(key), new Provided(key, nowMs));
-    if (key.equals(Validators.peerRecordKey(selfId))) {
+    if (key.equals(ValidatorRegistry.peerRecordKey(selfId))) {
       return Message.put(key, self.record);
     }
     if (self.contact.addresses().isEmpty()) {
@@ -453,7 +453,7 @@ public final class Kademlia
     out.emit(backgroundLookup(Lookup.Goal.closestPeers(selfId.bytes())));
     if (isPeerRecordPending) {
       isPeerRecordPending = false;
-      provide(BACKGROUND, Validators.peerRecordKey(selfId), nowMs, out);
+      provide(BACKGROUND, ValidatorRegistry.peerRecordKey(selfId), nowMs, out);
     }
     var buckets = table.buckets();
     int remaining = table.size();

@@ -222,7 +222,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
   private final PeerId self;
   private final Goal goal;
   private final Config config;
-  private final Validators validators;
+  private final ValidatorRegistry validators;
   private final List<Contact> seeds;
   private final Predicate<PeerId> isConnected;
   private final Key target;
@@ -283,7 +283,7 @@ public final class Lookup implements Machine<Lookup.Start, Message, Long, Lookup
       PeerId self,
       Goal goal,
       Config config,
-      Validators validators,
+      ValidatorRegistry validators,
       List<Contact> seeds,
       long networkSize,
       Predicate<PeerId> isConnected) {

@@ -40,7 +40,7 @@ final class RecordStore {
   /** The approximate memory overhead of one entry, in bytes. */
   private static final int OVERHEAD = 256;
 
-  private final Validators validators;
+  private final ValidatorRegistry validators;
   private final int maxKeys;
   private final LinkedHashMap<Bytes, Value> values = new LinkedHashMap<>(16, 0.75f, true);
   private final LinkedHashMap<Bytes, LinkedHashMap<PeerId, Provider>> providers =
@@ -61,7 +61,7 @@ final class RecordStore {
   private record Provider(Contact contact, long atMs) {}
 
   /** Creates an empty store for at most {@code maxKeys} keys of each kind. */
-  RecordStore(Validators validators, int maxKeys) {
+  RecordStore(ValidatorRegistry validators, int maxKeys) {
     this.validators = validators;
     this.maxKeys = maxKeys;
   }

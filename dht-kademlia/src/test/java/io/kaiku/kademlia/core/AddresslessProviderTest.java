@@ -24,7 +24,7 @@ class AddresslessProviderTest {
   private static final Contact SERVER = new Contact(SimPeer.numbered(1), List.of());
   private static final Contact REACHABLE =
       new Contact(SELF, List.of(Multiaddr.of("/ip4/192.0.2.1/tcp/1")));
-  private static final Validators VALIDATORS = new Validators(Map.of(), List.of());
+  private static final ValidatorRegistry VALIDATORS = new ValidatorRegistry(Map.of(), List.of());
 
   private record Due(long atMs, Kademlia.Timer timer) {}
 

@@ -125,7 +125,7 @@ class ForeignResponsesTest {
             SimPeer.numbered(0),
             Lookup.Goal.value(KEY, 1),
             new Lookup.Config(20, 10, 1),
-            new Validators(Map.of(), List.of("text")),
+            new ValidatorRegistry(Map.of(), List.of("text")),
             List.of(new Contact(SimPeer.numbered(1), List.of())),
             0,
             peer -> true);

@@ -28,12 +28,12 @@ class IpnsValidatorTest {
   private static final Bytes KEY = Bytes.utf8("/ipns/").concat(OWNER.peerId().bytes());
   private static final Bytes NULL = Bytes.fromHex("f6");
 
-  private final Validators validators = new Validators(Map.of(), List.of());
+  private final ValidatorRegistry validators = new ValidatorRegistry(Map.of(), List.of());
 
   @ParameterizedTest(name = "{0}")
   @CsvFileSource(resources = "/ipns/vectors.csv")
   void agreesWithTheSpecification(String vector, String name, String base64) throws Exception {
-    Bytes key = KeyText.peerKey("/ipns/" + name).orElseThrow();
+    Bytes key = DhtKeyParser.peerKey("/ipns/" + name).orElseThrow();
     Bytes record = Bytes.wrap(Base64.getDecoder().decode(base64));
     String rejection =
         switch (vector) {
@@ -136,7 +136,8 @@ class IpnsValidatorTest {
 
   @Test
   void anApplicationKeepsItsOwnIpnsNamespace() throws MalformedException {
-    new Validators(Map.of(), List.of("ipns")).check(Bytes.utf8("/ipns/name"), Bytes.utf8("text"));
+    new ValidatorRegistry(Map.of(), List.of("ipns"))
+        .check(Bytes.utf8("/ipns/name"), Bytes.utf8("text"));
 
     assertThatThrownBy(() -> validators.check(Bytes.utf8("/ipns/name"), Bytes.utf8("text")))
         .isInstanceOf(MalformedException.class);

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Test;
 class KademliaSimTest {
 
   private static final int K = 20;
-  private static final Validators VALIDATORS =
-      new Validators(Map.of("text", ValidatorsTest.LONGEST), List.of());
+  private static final ValidatorRegistry VALIDATORS =
+      new ValidatorRegistry(Map.of("text", ValidatorRegistryTest.LONGEST), List.of());
 
   private final List<Lookup.Event> events = new ArrayList<>();
 

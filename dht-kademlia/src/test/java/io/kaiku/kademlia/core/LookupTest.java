@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Test;
 class LookupTest {
   private static final Bytes KEY = Bytes.utf8("/text/a");
   private static final Reason FAILURE = new Reason(ErrorCode.NO_ERROR, "connection refused");
-  private static final Validators VALIDATORS =
-      new Validators(Map.of("text", ValidatorsTest.LONGEST), List.of());
+  private static final ValidatorRegistry VALIDATORS =
+      new ValidatorRegistry(Map.of("text", ValidatorRegistryTest.LONGEST), List.of());
 
   private final Outbox<Message, Long, Lookup.Event> out = new Outbox<>();
   private final List<Lookup.Event> events = new ArrayList<>();

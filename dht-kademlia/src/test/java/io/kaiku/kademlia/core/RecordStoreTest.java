@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 class RecordStoreTest {
   private final RecordStore records =
-      new RecordStore(new Validators(Map.of(), List.of("text")), 1_000_000);
+      new RecordStore(new ValidatorRegistry(Map.of(), List.of("text")), 1_000_000);
 
   private static final PeerId PEER = SimPeer.numbered(1);
 
@@ -48,7 +48,7 @@ class RecordStoreTest {
 
   @Test
   void limitsOnePeerToAQuarterOfTheCapacity() throws MalformedException {
-    var small = new RecordStore(new Validators(Map.of(), List.of("text")), 400);
+    var small = new RecordStore(new ValidatorRegistry(Map.of(), List.of("text")), 400);
     for (int number = 0; number < 99; number++) {
       small.put(key(number), Bytes.utf8("a"), PEER, 0);
     }

@@ -65,7 +65,7 @@ class ReprovideTest {
             SimPeer.numbered(0),
             20,
             1,
-            new Validators(Map.of(), List.of()),
+            new ValidatorRegistry(Map.of(), List.of()),
             peer -> false,
             IntStream.range(1, peers)
                 .mapToObj(number -> new Contact(SimPeer.numbered(number), List.of()))

@@ -66,7 +66,7 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
   public Behavior<Request> behavior(ProtocolContext context) {
     PubSub shared = pubSub(context.tools(), context.self().identity());
     return Incarnation.<Request, GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent>behavior(
-        Request.class, context, incarnation -> new GossipsubShell(shared, incarnation));
+        Request.class, context, incarnation -> new GossipsubActorAdapter(shared, incarnation));
   }
 
   @Override

@@ -80,7 +80,7 @@ public final class PubSub {
 
   private final AtomicBoolean wakePending = new AtomicBoolean();
   private final AtomicBoolean terminated = new AtomicBoolean();
-  private final AtomicReference<@Nullable GossipsubShell> router = new AtomicReference<>();
+  private final AtomicReference<@Nullable GossipsubActorAdapter> router = new AtomicReference<>();
   private volatile Semaphore partialPermits = new Semaphore(MAX_QUEUED_PARTIALS);
 
   /**
@@ -327,7 +327,7 @@ public final class PubSub {
     if (cached != null) {
       return cached;
     }
-    GossipsubShell current = router.get();
+    GossipsubActorAdapter current = router.get();
     return current == null ? TopicState.empty(topic) : current.stateOf(topic);
   }
 
@@ -395,12 +395,12 @@ public final class PubSub {
     return tools.clock() == peer.clock();
   }
 
-  void attach(GossipsubShell shell) {
+  void attach(GossipsubActorAdapter shell) {
     partialPermits = new Semaphore(MAX_QUEUED_PARTIALS);
     router.set(shell);
   }
 
-  void detach(GossipsubShell shell) {
+  void detach(GossipsubActorAdapter shell) {
     if (router.compareAndSet(shell, null)) {
       watchers.reset();
     }
@@ -473,7 +473,7 @@ public final class PubSub {
 
   /** Sends a command to the router. If none is running, calls {@code onDequeued} and fails. */
   private boolean execute(GossipsubCommand command, Runnable onDequeued) {
-    GossipsubShell current = router.get();
+    GossipsubActorAdapter current = router.get();
     if (current == null) {
       onDequeued.run();
       return false;
@@ -484,7 +484,7 @@ public final class PubSub {
 
   private void wakeRouter() {
     if (wakePending.compareAndSet(false, true)) {
-      GossipsubShell current = router.get();
+      GossipsubActorAdapter current = router.get();
       if (current != null) {
         current.self.tell(new GossipsubModule.Wake());
       }

@@ -47,7 +47,7 @@ final class LocalTopics {
      * The delegates for remote data centres; null until a local message has reached a data centre
      * through other peers.
      */
-    @Nullable BridgeDelegates delegates;
+    @Nullable DataCentreForwarderSelector delegates;
 
     /** The traffic statistics for choking; null until a message has been received. */
     ChokeManager.@Nullable TopicStats stats;

@@ -42,7 +42,7 @@ final class Mesh {
    */
   private static final int MAX_RECORD_BYTES = 900;
 
-  final Backoffs backoffs;
+  final BackoffTable backoffs;
   private final RouterContext context;
   private final GossipEmitter gossip;
   private final GossipsubConfig.MeshParams params;
@@ -87,7 +87,7 @@ final class Mesh {
     this.context = context;
     this.gossip = gossip;
     this.params = context.config.mesh();
-    this.backoffs = new Backoffs(context.config.timing().heartbeatMs());
+    this.backoffs = new BackoffTable(context.config.timing().heartbeatMs());
   }
 
   /** Builds the mesh of a newly joined topic, starting with its fanout peers. */
@@ -147,7 +147,7 @@ final class Mesh {
     }
     topic.peers.set(from.index);
     context.topics.markChanged(topic);
-    Backoffs.Backoff backoff = backoffs.active(topic.name, from.id, context.nowMs);
+    BackoffTable.Backoff backoff = backoffs.active(topic.name, from.id, context.nowMs);
     if (backoff != null) {
       context.reportDrop(from.id, DropReason.EARLY_GRAFT, 1, topic.name);
       penaliseEarlyGraft(from, backoff);
@@ -168,7 +168,7 @@ final class Mesh {
    * topics, so first violations count only once per heartbeat. A v1.0 peer has no back-offs and
    * retries at each heartbeat, which is not penalised.
    */
-  private void penaliseEarlyGraft(Neighbour peer, Backoffs.Backoff backoff) {
+  private void penaliseEarlyGraft(Neighbour peer, BackoffTable.Backoff backoff) {
     long elapsedMs = context.nowMs - backoff.startedMs;
     boolean excused =
         (backoff.violations++ == 0 && peer.graftedEarly)
@@ -192,7 +192,7 @@ final class Mesh {
     long backoffMs =
         prune.backoffSeconds() == 0
             ? context.config.timing().pruneBackoffMs()
-            : Backoffs.toMillis(prune.backoffSeconds());
+            : BackoffTable.toMillis(prune.backoffSeconds());
     backoffs.add(topic.name, from.id, backoffMs, context.nowMs);
     if (topic.mesh.size() >= params.dLow() || !from.meetsThreshold(context.thresholds.acceptPx())) {
       return;

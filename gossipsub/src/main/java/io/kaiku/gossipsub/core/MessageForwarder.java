@@ -276,7 +276,7 @@ final class MessageForwarder {
     LocalTopic topic = context.topics.get(entry.message.topic());
     if (topic != null && !entry.served.contains(reached)) {
       if (topic.delegates == null) {
-        topic.delegates = new BridgeDelegates(context.config.timing().heartbeatMs());
+        topic.delegates = new DataCentreForwarderSelector(context.config.timing().heartbeatMs());
       }
       topic.delegates.onReached(reached, delegate);
     }

@@ -202,7 +202,7 @@ class GossipsubPropertyTest {
       assertThat(footprint.pendingBytes()).isLessThanOrEqualTo(65_536);
       assertThat(footprint.cachedBytes()).isLessThanOrEqualTo(65_536);
       assertThat(footprint.promises()).isLessThanOrEqualTo(IWantScheduler.MAX_MESSAGES);
-      assertThat(footprint.backoffs()).isLessThanOrEqualTo(Backoffs.MAX_ENTRIES);
+      assertThat(footprint.backoffs()).isLessThanOrEqualTo(BackoffTable.MAX_ENTRIES);
     }
 
     /** Disconnects all peers, lets time pass, and asserts that none of their state remains. */

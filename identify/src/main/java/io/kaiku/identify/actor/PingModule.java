@@ -8,7 +8,7 @@ import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
-import io.kaiku.node.protocol.ProtocolShell;
+import io.kaiku.node.protocol.StateMachineAdapter;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -32,7 +32,7 @@ public final class PingModule implements ProtocolModule<Ping.Command> {
 
   private final PingSettings settings;
   private final PeerQuota quota;
-  private final PingCalls calls = new PingCalls();
+  private final PingSessionRegistry calls = new PingSessionRegistry();
 
   /** Creates the module. */
   public PingModule(PingSettings settings) {
@@ -80,7 +80,7 @@ public final class PingModule implements ProtocolModule<Ping.Command> {
     return Incarnation.behavior(Ping.Command.class, context, Shell::new);
   }
 
-  private final class Shell extends ProtocolShell<Ping.Command, Ping.Rpc, Void, Ping.Event> {
+  private final class Shell extends StateMachineAdapter<Ping.Command, Ping.Rpc, Void, Ping.Event> {
     Shell(Incarnation<Ping.Command, Ping.Rpc> incarnation) {
       super(incarnation);
       onStop(

@@ -46,12 +46,12 @@ public interface Codec<T> {
 
   /** Returns a codec that passes bytes through unchanged. */
   static Codec<Bytes> bytes() {
-    return PlainCodec.BYTES;
+    return BytesOrTextCodec.BYTES;
   }
 
   /** Returns a codec for UTF-8 text. It rejects bytes that are not valid UTF-8. */
   static Codec<String> utf8() {
-    return PlainCodec.UTF8;
+    return BytesOrTextCodec.UTF8;
   }
 
   /**

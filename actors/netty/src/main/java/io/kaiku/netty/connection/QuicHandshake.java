@@ -3,7 +3,7 @@ package io.kaiku.netty.connection;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.netty.tls.TlsProtocol;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.WireException.UnexpectedPeer;
@@ -82,7 +82,7 @@ public final class QuicHandshake extends ChannelInboundHandlerAdapter {
       markDone();
       int code = raw.direction() == Direction.INBOUND ? CONNECTION_REFUSED : 0;
       QuicChannel channel = (QuicChannel) raw.channel();
-      Channels.ignoreResult(channel.close(false, code, Unpooled.EMPTY_BUFFER));
+      ChannelOperations.ignoreResult(channel.close(false, code, Unpooled.EMPTY_BUFFER));
       callback.onFailure(failure);
     }
   }

@@ -3,7 +3,7 @@ package io.kaiku.netty.connection;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.End;
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.wire.MuxStream;
 import io.kaiku.wire.yamux.MemoryReservation;
 import io.kaiku.wire.yamux.YamuxConfig;
@@ -263,14 +263,14 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
    * @param writing whether the codec still holds an incomplete write of the stream
    */
   void resetStream(QuicStreamChannel stream, ErrorCode code, boolean writing) {
-    Channels.ignoreResult(stream.shutdown(toQuicCode(code)));
+    ChannelOperations.ignoreResult(stream.shutdown(toQuicCode(code)));
     releaseStream(stream);
     resetStreams.add(stream);
     if (writing) {
-      Channels.close(stream);
+      ChannelOperations.close(stream);
     }
     if (resetStreams.size() > MAX_RESET_STREAMS) {
-      Channels.close(resetStreams.remove());
+      ChannelOperations.close(resetStreams.remove());
     }
   }
 
@@ -301,7 +301,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       if (end == null) {
         add(stream);
       }
-      Channels.ignoreResult(ctx.channel().eventLoop().register(streamChannel));
+      ChannelOperations.ignoreResult(ctx.channel().eventLoop().register(streamChannel));
     } else {
       ByteBuf datagram = (ByteBuf) message;
       try {
@@ -427,7 +427,8 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
 
   private void closeChannel() {
     if (channel.isOpen()) {
-      Channels.ignoreResult(channel.close(true, toQuicCode(closeCode), Unpooled.EMPTY_BUFFER));
+      ChannelOperations.ignoreResult(
+          channel.close(true, toQuicCode(closeCode), Unpooled.EMPTY_BUFFER));
     }
   }
 
@@ -436,7 +437,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       return;
     }
     for (QuicStreamChannel done = resetStreams.poll(); done != null; done = resetStreams.poll()) {
-      Channels.close(done);
+      ChannelOperations.close(done);
     }
     for (QuicStream stream : List.copyOf(streams)) {
       stream.checkStopped(channel);
@@ -524,12 +525,12 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   private final class Probe extends ChannelInboundHandlerAdapter {
     @Override
     public void channelActive(ChannelHandlerContext ctx) {
-      Channels.ignoreResult(((QuicStreamChannel) ctx.channel()).shutdownOutput(0));
+      ChannelOperations.ignoreResult(((QuicStreamChannel) ctx.channel()).shutdownOutput(0));
     }
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-      Channels.close(ctx);
+      ChannelOperations.close(ctx);
       releaseStream((QuicStreamChannel) ctx.channel());
     }
   }

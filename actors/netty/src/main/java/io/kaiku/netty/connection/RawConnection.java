@@ -30,7 +30,7 @@ import java.util.concurrent.TimeUnit;
  */
 public record RawConnection(
     Channel channel,
-    EventLoopContext context,
+    SharedConnectionState context,
     String transport,
     Direction direction,
     Role role,

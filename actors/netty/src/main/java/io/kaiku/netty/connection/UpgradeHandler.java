@@ -6,7 +6,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.wire.SecurityProtocol;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.WireException.UnexpectedPeer;
@@ -82,7 +82,7 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
     if (!done) {
       markDone();
       upgrade.abort();
-      Channels.close(raw.channel());
+      ChannelOperations.close(raw.channel());
       callback.onFailure(reason);
     }
   }
@@ -90,7 +90,7 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     if (!(message instanceof ByteBuf in)) {
-      Channels.close(ctx);
+      ChannelOperations.close(ctx);
       return;
     }
     try {
@@ -106,7 +106,7 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
   @Override
   public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
     closedLocally = true;
-    Channels.ignoreResult(ctx.close(promise));
+    ChannelOperations.ignoreResult(ctx.close(promise));
   }
 
   /** Fails the upgrade. A local close, such as a cancelled dial, is not reported as an incident. */
@@ -216,7 +216,7 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
       ByteBuf buffer = ctx.alloc().ioBuffer(all.size());
       buffer.writeBytes(all.array(), all.offset(), all.size());
       counters.bytesOut.add(all.size());
-      Channels.ignoreResult(ctx.writeAndFlush(buffer));
+      ChannelOperations.ignoreResult(ctx.writeAndFlush(buffer));
     }
   }
 

@@ -5,7 +5,7 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.connection.RawConnection.OutputShutdown;
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.wire.MuxStream;
 import io.kaiku.wire.SecureChannel;
 import io.kaiku.wire.WireException;
@@ -149,7 +149,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     if (!(message instanceof ByteBuf in)) {
-      Channels.close(ctx);
+      ChannelOperations.close(ctx);
       return;
     }
     try {
@@ -190,7 +190,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (event == OutputShutdown.INSTANCE) {
-      Channels.ignoreResult(
+      ChannelOperations.ignoreResult(
           channel instanceof DuplexChannel duplex
               ? duplex.shutdownOutput()
               : channel.writeAndFlush(event));
@@ -206,7 +206,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     }
     if (cause instanceof IOException) {
       closeDetail = TransportException.describe(cause);
-      Channels.close(ctx);
+      ChannelOperations.close(ctx);
       return;
     }
     try {
@@ -253,7 +253,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     try {
       dispatchEvents();
     } finally {
-      Channels.close(channel);
+      ChannelOperations.close(channel);
     }
   }
 
@@ -333,7 +333,7 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
 
   private void write(ByteBuf sealed) {
     counters.bytesOut.add(sealed.readableBytes());
-    Channels.ignoreResult(channel.write(sealed));
+    ChannelOperations.ignoreResult(channel.write(sealed));
   }
 
   private void dispatchEvents() {
@@ -393,11 +393,11 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
               if (closedLocally) {
                 channel.pipeline().fireUserEventTriggered(OutputShutdown.INSTANCE);
               } else {
-                Channels.close(channel);
+                ChannelOperations.close(channel);
               }
             });
     long lingerMs = raw.context().config().timeouts().lingerMs();
-    var unused = raw.schedule(lingerMs, () -> Channels.close(channel));
+    var unused = raw.schedule(lingerMs, () -> ChannelOperations.close(channel));
   }
 
   private void checkKeepAlive() {
@@ -430,6 +430,6 @@ final class YamuxMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     raw.reportIncident("connection.dead", reason);
     session.transportClosed("the remote peer is unresponsive: " + reason);
     dispatchEvents();
-    Channels.close(channel);
+    ChannelOperations.close(channel);
   }
 }

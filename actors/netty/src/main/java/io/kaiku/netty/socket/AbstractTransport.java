@@ -9,7 +9,7 @@ import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.PendingDial;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.connection.EventLoopContext;
+import io.kaiku.netty.connection.SharedConnectionState;
 import io.kaiku.netty.connection.UpgradeHandler;
 import io.netty.channel.Channel;
 import io.netty.channel.EventLoop;
@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Base class of the transports: validates listen and dial requests, and tracks open channels. */
 abstract class AbstractTransport implements Transport {
-  private final Supplier<EventLoopContext> newContext;
-  private final Map<EventLoop, EventLoopContext> contexts = new ConcurrentHashMap<>();
+  private final Supplier<SharedConnectionState> newContext;
+  private final Map<EventLoop, SharedConnectionState> contexts = new ConcurrentHashMap<>();
   private final ChannelRegistry channels = new ChannelRegistry();
 
   /**
@@ -36,7 +36,7 @@ abstract class AbstractTransport implements Transport {
    *
    * @param newContext creates the state that the peer's connections share on one event loop
    */
-  AbstractTransport(Supplier<EventLoopContext> newContext) {
+  AbstractTransport(Supplier<SharedConnectionState> newContext) {
     this.newContext = newContext;
   }
 
@@ -130,7 +130,7 @@ abstract class AbstractTransport implements Transport {
     return channels;
   }
 
-  final EventLoopContext contextOf(EventLoop loop) {
+  final SharedConnectionState contextOf(EventLoop loop) {
     return contexts.computeIfAbsent(loop, absent -> newContext.get());
   }
 

@@ -9,10 +9,10 @@ import io.kaiku.kernel.net.Inbound;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.connection.EventLoopContext;
 import io.kaiku.netty.connection.RawConnection;
+import io.kaiku.netty.connection.SharedConnectionState;
 import io.kaiku.netty.connection.UpgradeHandler;
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.netty.websocket.Encapsulation;
 import io.kaiku.netty.websocket.WebSocketInitializer;
 import io.kaiku.wire.pnet.NetworkKey;
@@ -58,7 +58,7 @@ public final class ByteStreamTransport extends AbstractTransport {
   public ByteStreamTransport(
       ChannelType channelType,
       EventLoopGroup loops,
-      Supplier<EventLoopContext> newContext,
+      Supplier<SharedConnectionState> newContext,
       Supplier<List<NetworkKey>> keys,
       WebSocketInitializer webSockets) {
     super(newContext);
@@ -187,13 +187,13 @@ public final class ByteStreamTransport extends AbstractTransport {
                 socket.onBindFailed(cause);
               };
           if (bound.isSuccess()) {
-            channels().add(channel, () -> Channels.close(channel));
+            channels().add(channel, () -> ChannelOperations.close(channel));
             guarded(
                 () -> {
                   channelType.onBound(channel);
                   socket.bound(channel);
                 },
-                failed.andThen(cause -> Channels.close(channel)));
+                failed.andThen(cause -> ChannelOperations.close(channel)));
           } else {
             failed.accept(bound.cause());
           }
@@ -258,7 +258,7 @@ public final class ByteStreamTransport extends AbstractTransport {
       if (result.completeExceptionally(failure)
           && connecting != null
           && (connecting.isActive() || channelType.canCloseWhileConnecting())) {
-        Channels.close(connecting);
+        ChannelOperations.close(connecting);
       }
     }
 
@@ -305,13 +305,15 @@ public final class ByteStreamTransport extends AbstractTransport {
       public void connect(
           ChannelHandlerContext ctx, SocketAddress to, SocketAddress from, ChannelPromise promise) {
         channelType.connect(
-            ctx.channel(), dial, () -> Channels.ignoreResult(ctx.connect(to, from, promise)));
+            ctx.channel(),
+            dial,
+            () -> ChannelOperations.ignoreResult(ctx.connect(to, from, promise)));
       }
 
       @Override
       public void channelActive(ChannelHandlerContext ctx) {
         if (result.isDone()) {
-          Channels.close(ctx);
+          ChannelOperations.close(ctx);
           return;
         }
         Multiaddr remote = dial.address().withoutPeerId();
@@ -326,7 +328,7 @@ public final class ByteStreamTransport extends AbstractTransport {
       @Override
       public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
         onFailure(new TransportException.Refused(dial.address(), cause));
-        Channels.close(ctx);
+        ChannelOperations.close(ctx);
       }
     }
   }

@@ -6,7 +6,7 @@ import io.kaiku.kernel.net.Inbound;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.netty.connection.RawConnection;
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.netty.websocket.Encapsulation;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
@@ -159,7 +159,7 @@ final class ListeningSocket {
     }
 
     private void onChannelClosed() {
-      halfOpen.forEach(Channels::close);
+      halfOpen.forEach(ChannelOperations::close);
       closed.complete(null);
     }
 
@@ -177,10 +177,10 @@ final class ListeningSocket {
       Multiaddr remote = transport.channelType().addressOf(accepted.remoteAddress());
       Optional<Inbound.Permit> permit = inbound.admit(remote, () -> evict(accepted));
       if (permit.isEmpty()) {
-        Channels.close(ctx);
+        ChannelOperations.close(ctx);
         return;
       }
-      transport.channels().add(accepted, () -> Channels.close(accepted));
+      transport.channels().add(accepted, () -> ChannelOperations.close(accepted));
       halfOpen.add(accepted);
       InboundUpgrade callback =
           new InboundUpgrade(
@@ -197,14 +197,14 @@ final class ListeningSocket {
         upgrade(ctx, kinds.stream().findFirst().orElse(Encapsulation.NONE), callback);
       }
       if (isClosed) {
-        Channels.close(accepted);
+        ChannelOperations.close(accepted);
       }
     }
 
     /** Closes the channel if admission or setup throws, since no other handler would. */
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-      Channels.close(ctx);
+      ChannelOperations.close(ctx);
       reportIncident(
           "listener.internal_error",
           ctx.channel(),
@@ -276,14 +276,14 @@ final class ListeningSocket {
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-      Channels.close(ctx);
+      ChannelOperations.close(ctx);
     }
 
     private void onTimeout(ChannelHandlerContext ctx, long timeoutMs) {
       Channel silent = ctx.channel();
       String detail = "after " + timeoutMs + " ms, while waiting for the first bytes";
       reportIncident("upgrade.timeout", silent, silent.remoteAddress(), detail);
-      Channels.close(ctx);
+      ChannelOperations.close(ctx);
     }
 
     private void cancelTimeout() {

@@ -11,11 +11,11 @@ import io.kaiku.kernel.net.PendingDial;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.connection.EventLoopContext;
 import io.kaiku.netty.connection.RawConnection;
+import io.kaiku.netty.connection.SharedConnectionState;
 import io.kaiku.netty.connection.SubstreamChannel;
 import io.kaiku.netty.connection.UpgradeHandler;
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.netty.channel.EventLoop;
 import java.util.Map;
 import java.util.Optional;
@@ -28,8 +28,8 @@ import java.util.function.Supplier;
 public final class NettyCircuitUpgrader implements Circuits {
   private static final Multiaddr CIRCUIT = Multiaddr.of("/p2p-circuit");
 
-  private final Supplier<EventLoopContext> newContext;
-  private final Map<EventLoop, EventLoopContext> contexts = new ConcurrentHashMap<>();
+  private final Supplier<SharedConnectionState> newContext;
+  private final Map<EventLoop, SharedConnectionState> contexts = new ConcurrentHashMap<>();
 
   /**
    * The registry of open channels, which stays empty: a circuit closes with the connection that
@@ -42,7 +42,7 @@ public final class NettyCircuitUpgrader implements Circuits {
    *
    * @param newContext creates the state that the peer's connections share on one event loop
    */
-  public NettyCircuitUpgrader(Supplier<EventLoopContext> newContext) {
+  public NettyCircuitUpgrader(Supplier<SharedConnectionState> newContext) {
     this.newContext = newContext;
   }
 
@@ -66,7 +66,7 @@ public final class NettyCircuitUpgrader implements Circuits {
   @Override
   public void accept(Substream circuit, Multiaddr remote, boolean limited, Inbound inbound) {
     SubstreamChannel channel = new SubstreamChannel(circuit);
-    Optional<Inbound.Permit> permit = inbound.admit(remote, () -> Channels.close(channel));
+    Optional<Inbound.Permit> permit = inbound.admit(remote, () -> ChannelOperations.close(channel));
     if (permit.isEmpty()) {
       circuit.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
       return;

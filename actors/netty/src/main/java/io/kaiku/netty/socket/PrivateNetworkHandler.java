@@ -2,7 +2,7 @@ package io.kaiku.netty.socket;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.net.Role;
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.pnet.NetworkKey;
 import io.kaiku.wire.pnet.PskCipher;
@@ -38,7 +38,8 @@ final class PrivateNetworkHandler extends ChannelDuplexHandler {
 
   @Override
   public void handlerAdded(ChannelHandlerContext ctx) {
-    Channels.ignoreResult(ctx.writeAndFlush(Unpooled.wrappedBuffer(cipher.nonce().toArray())));
+    ChannelOperations.ignoreResult(
+        ctx.writeAndFlush(Unpooled.wrappedBuffer(cipher.nonce().toArray())));
   }
 
   @Override
@@ -73,7 +74,7 @@ final class PrivateNetworkHandler extends ChannelDuplexHandler {
       return;
     }
     cipher.encrypt(out);
-    Channels.ignoreResult(ctx.write(out, promise));
+    ChannelOperations.ignoreResult(ctx.write(out, promise));
   }
 
   private boolean isKeyRevoked() {

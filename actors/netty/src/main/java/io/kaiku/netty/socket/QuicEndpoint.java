@@ -14,7 +14,7 @@ import io.kaiku.netty.connection.QuicInternals;
 import io.kaiku.netty.connection.QuicTls;
 import io.kaiku.netty.connection.RawConnection;
 import io.kaiku.netty.connection.UpgradeHandler;
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.wire.quic.ConnectionRefusedPacket;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -333,7 +333,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
     before.release();
     if (!valid) {
       connection.pipeline().fireExceptionCaught(new IOException("QUIC protocol violation"));
-      Channels.close(connection);
+      ChannelOperations.close(connection);
     }
   }
 
@@ -414,7 +414,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
         && sender.equals(route.peer)
         && Integer.bitCount(++route.packetsAfterClose) == 1) {
       ByteBuf copy = Unpooled.wrappedBuffer(route.closePacket);
-      Channels.ignoreResult(context().writeAndFlush(new DatagramPacket(copy, sender)));
+      ChannelOperations.ignoreResult(context().writeAndFlush(new DatagramPacket(copy, sender)));
     }
   }
 
@@ -425,7 +425,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
         && packet.content().isReadable()) {
       closing.closePacket = ByteBufUtil.getBytes(packet.content());
     }
-    Channels.ignoreResult(ctx.write(message, promise));
+    ChannelOperations.ignoreResult(ctx.write(message, promise));
   }
 
   /** Fails handshakes on ICMP port unreachable, which only a connected socket receives. */
@@ -563,7 +563,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
       Bytes refusal =
           ConnectionRefusedPacket.of(
               Bytes.wrap(ByteBufUtil.getBytes(to)), Bytes.wrap(ByteBufUtil.getBytes(from)));
-      Channels.ignoreResult(
+      ChannelOperations.ignoreResult(
           context()
               .writeAndFlush(
                   new DatagramPacket(Unpooled.wrappedBuffer(refusal.toArray()), packet.sender())));
@@ -721,7 +721,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
 
   private void evict(Route route) {
     if (route.channel != null) {
-      Channels.ignoreResult(
+      ChannelOperations.ignoreResult(
           route.channel.close(
               true, (int) ErrorCode.RESOURCE_LIMIT_EXCEEDED.value(), Unpooled.EMPTY_BUFFER));
     }
@@ -737,7 +737,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
         .execute(
             () -> {
               if (inbound == null && connections == 0) {
-                Channels.close(channel());
+                ChannelOperations.close(channel());
               }
             });
   }
@@ -790,7 +790,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
     public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
       closing = route;
       try {
-        Channels.ignoreResult(ctx.close(promise));
+        ChannelOperations.ignoreResult(ctx.close(promise));
       } finally {
         closing = null;
       }

@@ -11,11 +11,11 @@ import io.kaiku.kernel.net.StunPorts;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
-import io.kaiku.netty.connection.EventLoopContext;
 import io.kaiku.netty.connection.QuicHandshake;
 import io.kaiku.netty.connection.QuicInternals;
 import io.kaiku.netty.connection.QuicTls;
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.connection.SharedConnectionState;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.engine.NativeLibrary;
 import io.kaiku.netty.engine.NettyVersion;
@@ -104,7 +104,7 @@ public final class QuicTransport extends AbstractTransport {
       EventLoopGroup loops,
       NettyConfig config,
       NameResolver resolver,
-      Supplier<EventLoopContext> newContext,
+      Supplier<SharedConnectionState> newContext,
       Supplier<QuicTls> newTls) {
     super(newContext);
     this.engine = engine;
@@ -267,7 +267,7 @@ public final class QuicTransport extends AbstractTransport {
           if (bound.isSuccess()) {
             guarded(
                 () -> result.complete(accept(socket, bound.channel(), inbound)),
-                failed.andThen(cause -> Channels.close(bound.channel())));
+                failed.andThen(cause -> ChannelOperations.close(bound.channel())));
           } else {
             failed.accept(bound.cause());
           }

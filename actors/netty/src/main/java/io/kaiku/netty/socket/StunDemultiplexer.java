@@ -4,7 +4,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.net.StunPorts;
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.netty.engine.IoEngine;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -92,7 +92,7 @@ final class StunDemultiplexer extends ChannelInboundHandlerAdapter implements St
   private void write(ChannelHandlerContext socket, InetSocketAddress to, Bytes packet, int hops) {
     Runnable write =
         () ->
-            Channels.ignoreResult(
+            ChannelOperations.ignoreResult(
                 socket.writeAndFlush(
                     new DatagramPacket(Unpooled.wrappedBuffer(packet.toArray()), to)));
     if (hops == 0) {

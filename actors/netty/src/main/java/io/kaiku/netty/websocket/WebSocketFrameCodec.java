@@ -1,7 +1,7 @@
 package io.kaiku.netty.websocket;
 
 import io.kaiku.netty.connection.RawConnection;
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.wire.WireException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -104,7 +104,7 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
   @Override
   public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
     if (!(message instanceof ByteBuf out) || !out.isReadable()) {
-      Channels.ignoreResult(ctx.write(message, promise));
+      ChannelOperations.ignoreResult(ctx.write(message, promise));
     } else if (closeSent) {
       out.release();
       promise.tryFailure(new ClosedChannelException());
@@ -129,7 +129,7 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
   @Override
   public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
     sendClose(ctx, NORMAL);
-    Channels.ignoreResult(ctx.close(promise));
+    ChannelOperations.ignoreResult(ctx.close(promise));
   }
 
   /** Unwraps TLS errors, which arrive wrapped in a decoder exception. */
@@ -224,7 +224,7 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
     } else if (opcode == CLOSE) {
       done = true;
       sendClose(ctx, NORMAL);
-      Channels.close(ctx);
+      ChannelOperations.close(ctx);
     }
   }
 
@@ -253,8 +253,8 @@ final class WebSocketFrameCodec extends ChannelDuplexHandler {
       head.writeInt(key);
       xor(payload, size, key);
     }
-    Channels.ignoreResult(ctx.write(head));
-    Channels.ignoreResult(ctx.write(payload, promise));
+    ChannelOperations.ignoreResult(ctx.write(head));
+    ChannelOperations.ignoreResult(ctx.write(payload, promise));
   }
 
   /**

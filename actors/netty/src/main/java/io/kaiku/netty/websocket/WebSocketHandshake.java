@@ -1,6 +1,6 @@
 package io.kaiku.netty.websocket;
 
-import io.kaiku.netty.engine.Channels;
+import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.WireException.Fault;
 import io.netty.buffer.Unpooled;
@@ -184,7 +184,7 @@ abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
           .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.UPGRADE)
           .set(HttpHeaderNames.SEC_WEBSOCKET_KEY, key)
           .set(HttpHeaderNames.SEC_WEBSOCKET_VERSION, VERSION);
-      Channels.ignoreResult(ctx.writeAndFlush(request));
+      ChannelOperations.ignoreResult(ctx.writeAndFlush(request));
     }
 
     @Override
@@ -221,7 +221,7 @@ abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
     @Override
     void onHttpMessage(ChannelHandlerContext ctx, HttpMessage message) throws WireException {
       if (message.decoderResult().isFailure()) {
-        Channels.ignoreResult(ctx.writeAndFlush(refusal(HttpResponseStatus.BAD_REQUEST)));
+        ChannelOperations.ignoreResult(ctx.writeAndFlush(refusal(HttpResponseStatus.BAD_REQUEST)));
         throw new WireException(
             Fault.MALFORMED_WEBSOCKET,
             "the request is not HTTP, or its header exceeds " + MAX_HEADER + " bytes");
@@ -234,7 +234,7 @@ abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
           || !headers.contains(HttpHeaderNames.SEC_WEBSOCKET_VERSION, VERSION, false)) {
         // A browser or a health check, not a misbehaving peer, so no incident is reported.
         ctx.writeAndFlush(refusal(HttpResponseStatus.UPGRADE_REQUIRED))
-            .addListener(sent -> Channels.close(ctx.channel()));
+            .addListener(sent -> ChannelOperations.close(ctx.channel()));
         return;
       }
       var response =
@@ -244,7 +244,7 @@ abstract sealed class WebSocketHandshake extends ChannelDuplexHandler {
           .set(HttpHeaderNames.UPGRADE, HttpHeaderValues.WEBSOCKET)
           .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.UPGRADE)
           .set(HttpHeaderNames.SEC_WEBSOCKET_ACCEPT, acceptKey(key));
-      Channels.ignoreResult(ctx.write(response));
+      ChannelOperations.ignoreResult(ctx.write(response));
       open(ctx);
     }
 

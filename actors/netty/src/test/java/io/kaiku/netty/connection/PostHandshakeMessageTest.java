@@ -31,8 +31,8 @@ class PostHandshakeMessageTest {
   void responseIsSentBeforeApplicationData() {
     Identity identity = Identity.generate(KeyType.ED25519, new SplittableRandom(1));
     EmbeddedChannel channel = new EmbeddedChannel();
-    EventLoopContext context =
-        new EventLoopContext(
+    SharedConnectionState context =
+        new SharedConnectionState(
             identity,
             "",
             NettyConfig.defaults(),
@@ -44,7 +44,7 @@ class PostHandshakeMessageTest {
     HandshakeResult secured =
         new HandshakeResult(
             identity.peerId(), identity.publicKey(), new KeyUpdateChannel(), Optional.empty(), "");
-    Upgraded upgraded = new Upgraded(secured, "/test", EventLoopContext.YAMUX, Bytes.EMPTY);
+    Upgraded upgraded = new Upgraded(secured, "/test", SharedConnectionState.YAMUX, Bytes.EMPTY);
     ConnectionCounters counters = new ConnectionCounters();
     MuxedConnection connection = new MuxedConnection(raw, raw.facts(upgraded), counters);
     YamuxMuxer muxer = new YamuxMuxer(raw, upgraded.secured().channel(), counters, connection);

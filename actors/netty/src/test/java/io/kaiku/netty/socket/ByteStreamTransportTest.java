@@ -10,8 +10,8 @@ import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.WebSocketConfig;
-import io.kaiku.netty.connection.EventLoopContext;
 import io.kaiku.netty.connection.FairMemoryBudget;
+import io.kaiku.netty.connection.SharedConnectionState;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.testing.CountingGate;
 import io.kaiku.netty.testing.TransportHost;
@@ -113,7 +113,7 @@ class ByteStreamTransportTest {
         channelType,
         loops,
         () ->
-            new EventLoopContext(
+            new SharedConnectionState(
                 identity, "", NettyConfig.defaults(), observer, new FairMemoryBudget(1 << 24)),
         List::of,
         new WebSocketInitializer(WebSocketConfig.defaults()));

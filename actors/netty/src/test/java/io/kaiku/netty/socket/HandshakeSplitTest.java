@@ -15,9 +15,9 @@ import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.Security;
-import io.kaiku.netty.connection.EventLoopContext;
 import io.kaiku.netty.connection.FairMemoryBudget;
 import io.kaiku.netty.connection.RawConnection;
+import io.kaiku.netty.connection.SharedConnectionState;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.connection.UpgradeHandler;
 import io.kaiku.netty.engine.IoEngine;
@@ -66,8 +66,8 @@ class HandshakeSplitTest {
   private static NettyTransports netty;
 
   private final List<String> incidents = new ArrayList<>();
-  private final EventLoopContext dialerContext = context(1);
-  private final EventLoopContext listenerContext = context(2);
+  private final SharedConnectionState dialerContext = context(1);
+  private final SharedConnectionState listenerContext = context(2);
 
   record Layers(Security security, boolean pnet, boolean webSocket) {}
 
@@ -167,7 +167,7 @@ class HandshakeSplitTest {
     };
   }
 
-  private static ByteStreamTransport transport(EventLoopContext context, Layers layers) {
+  private static ByteStreamTransport transport(SharedConnectionState context, Layers layers) {
     return new ByteStreamTransport(
         new TcpChannelType(IoEngine.NIO, CONFIG, netty.resolver()),
         new EmbeddedChannel().eventLoop(),
@@ -176,8 +176,8 @@ class HandshakeSplitTest {
         new WebSocketInitializer(CONFIG.webSocket()));
   }
 
-  private EventLoopContext context(long seed) {
-    return new EventLoopContext(
+  private SharedConnectionState context(long seed) {
+    return new SharedConnectionState(
         Identity.generate(KeyType.ED25519, new SplittableRandom(seed)),
         "",
         CONFIG,

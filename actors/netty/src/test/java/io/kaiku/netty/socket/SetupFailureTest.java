@@ -10,8 +10,8 @@ import io.kaiku.kernel.net.TransportException.ListenFailed;
 import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.connection.EventLoopContext;
 import io.kaiku.netty.connection.FairMemoryBudget;
+import io.kaiku.netty.connection.SharedConnectionState;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.testing.AdmissionGate;
@@ -95,7 +95,7 @@ class SetupFailureTest {
                 CONFIG,
                 netty.resolver(),
                 () ->
-                    new EventLoopContext(
+                    new SharedConnectionState(
                         identity,
                         "",
                         CONFIG,

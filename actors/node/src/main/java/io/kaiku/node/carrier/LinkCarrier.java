@@ -6,7 +6,7 @@ import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.carrier.LinkCodec.Frame;
-import io.kaiku.node.carrier.LinkQueue.Pace;
+import io.kaiku.node.carrier.PeerSendQueue.Pace;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.protocol.Carrier;
@@ -72,13 +72,13 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   private final LinkCodec<M> codec;
   // Concurrent, because a metrics gauge reads it.
-  private final Map<PeerId, OutboundLink> links = new ConcurrentHashMap<>();
+  private final Map<PeerId, MessageStreamSender> links = new ConcurrentHashMap<>();
   private final Set<Substream> openSubstreams = ConcurrentHashMap.newKeySet();
-  private final Map<Executor, List<OutboundLink>> linksToWake = new HashMap<>();
+  private final Map<Executor, List<MessageStreamSender>> linksToWake = new HashMap<>();
   private volatile LinkConfig config;
   private volatile boolean stopped;
   private @Nullable Host<M> host;
-  private @Nullable InboundLinks<M> inbound;
+  private @Nullable MessageStreamReceiver<M> inbound;
   private Registration handler = () -> {};
   private Runnable removeGauge = () -> {};
 
@@ -97,7 +97,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   @Override
   public void start(Host<M> newHost) {
     host = newHost;
-    inbound = new InboundLinks<>(config, codec, newHost, this::onInboundOpened);
+    inbound = new MessageStreamReceiver<>(config, codec, newHost, this::onInboundOpened);
     ProtocolContext context = newHost.context();
     handler = context.swarm().handle(config.protocols(), inbound);
     removeGauge =
@@ -109,19 +109,19 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   @Override
   public void peerUp(PeerId peer, PeerLink peerLink) {
-    LinkQueue queue =
-        new LinkQueue(
+    PeerSendQueue queue =
+        new PeerSendQueue(
             config.maxQueueBytes(),
             config.maxQueueFrames(),
             (frame, cause) -> onDropped(peer, frame, cause));
-    OutboundLink link = new OutboundLink(this, peer, peerLink.protocol(), queue);
+    MessageStreamSender link = new MessageStreamSender(this, peer, peerLink.protocol(), queue);
     links.put(peer, link);
     link.start();
   }
 
   @Override
   public void peerDown(PeerId peer) {
-    OutboundLink link = links.remove(peer);
+    MessageStreamSender link = links.remove(peer);
     if (link != null) {
       link.close();
     }
@@ -130,26 +130,26 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   @Override
   public boolean resumes(PeerId peer) {
-    OutboundLink link = links.get(peer);
+    MessageStreamSender link = links.get(peer);
     return !stopped && link != null && link.isResumable();
   }
 
   @Override
   public void connectedAgain(PeerId peer) {
-    ifRunning(peer, OutboundLink::onConnectionAdded);
+    ifRunning(peer, MessageStreamSender::onConnectionAdded);
   }
 
   @Override
   public void heard(PeerId peer) {
-    ifRunning(peer, OutboundLink::onPeerActive);
+    ifRunning(peer, MessageStreamSender::onPeerActive);
   }
 
   private void onInboundOpened(Connection connection) {
     ifRunning(connection.remotePeer(), link -> link.onInboundOpened(connection));
   }
 
-  private void ifRunning(PeerId peer, Consumer<OutboundLink> action) {
-    OutboundLink link = links.get(peer);
+  private void ifRunning(PeerId peer, Consumer<MessageStreamSender> action) {
+    MessageStreamSender link = links.get(peer);
     if (!stopped && link != null) {
       action.accept(link);
     }
@@ -162,7 +162,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   @Override
   public void send(PeerId to, M message) {
-    OutboundLink link = links.get(to);
+    MessageStreamSender link = links.get(to);
     if (link == null) { // the peer is down, but the state machine has not received PeerDown yet
       onDropped(to, encode(message, config.protocols().getFirst()), Cause.DISCONNECTED);
       return;
@@ -195,10 +195,10 @@ public final class LinkCarrier<M> implements Carrier<M> {
     }
   }
 
-  private static void wake(Executor eventLoop, List<OutboundLink> links) {
+  private static void wake(Executor eventLoop, List<MessageStreamSender> links) {
     Runnable wakeAll =
         () -> {
-          for (OutboundLink link : links) {
+          for (MessageStreamSender link : links) {
             link.wakePending = false;
             link.wake();
           }
@@ -222,7 +222,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   /** Drops the messages with the given key that are still queued for a peer. */
   public void cancel(PeerId peer, Object key) {
-    OutboundLink link = links.get(peer);
+    MessageStreamSender link = links.get(peer);
     if (link != null) {
       link.queue.cancel(key);
     }
@@ -233,19 +233,19 @@ public final class LinkCarrier<M> implements Carrier<M> {
    * within the last second, or is waiting to be reconnected.
    */
   public boolean isSlow(PeerId peer) {
-    OutboundLink link = links.get(peer);
+    MessageStreamSender link = links.get(peer);
     return link != null && link.isSlow(nowMs());
   }
 
   /** Returns whether the queue of a peer is filling up, but draining fast enough to wait for it. */
   public boolean isBusy(PeerId peer) {
-    OutboundLink link = links.get(peer);
+    MessageStreamSender link = links.get(peer);
     return link != null && link.pace(nowMs()) == Pace.BUSY;
   }
 
   /** Returns the round-trip time to a peer in milliseconds, or 0 if it is not known yet. */
   public long roundTripMs(PeerId peer) {
-    OutboundLink link = links.get(peer);
+    MessageStreamSender link = links.get(peer);
     return link != null ? link.roundTripMs() : 0;
   }
 
@@ -262,7 +262,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
    *     timeout, so that waiting is pointless
    */
   public long patienceMs(PeerId peer, long minAckTimeoutMs) {
-    OutboundLink link = links.get(peer);
+    MessageStreamSender link = links.get(peer);
     return link == null ? 0 : link.ackTimeoutMs(minAckTimeoutMs, nowMs());
   }
 
@@ -278,7 +278,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     boolean anyReady = false;
     boolean anySlow = false;
     for (PeerId peer : peers) {
-      OutboundLink link = links.get(peer);
+      MessageStreamSender link = links.get(peer);
       switch (link == null ? Pace.SLOW : link.pace(nowMs)) {
         case READY -> anyReady = true;
         case BUSY -> {
@@ -316,18 +316,18 @@ public final class LinkCarrier<M> implements Carrier<M> {
             .map(substream -> substream.closed().toCompletableFuture())
             .toArray(CompletableFuture[]::new);
     openSubstreams.clear();
-    links.values().forEach(OutboundLink::finish);
+    links.values().forEach(MessageStreamSender::finish);
     return CompletableFuture.allOf(closed);
   }
 
   private boolean isStuck(PeerId peer) {
-    OutboundLink link = links.get(peer);
+    MessageStreamSender link = links.get(peer);
     return link == null || link.pace(nowMs()) == Pace.STUCK;
   }
 
   @Override
   public void stop() {
-    links.values().forEach(OutboundLink::abandonAcks);
+    links.values().forEach(MessageStreamSender::abandonAcks);
     stopped = true;
     handler.close();
     removeGauge.run();
@@ -336,7 +336,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     links.values().forEach(link -> link.queue.clear(Cause.DISCONNECTED));
   }
 
-  // The remaining methods are called by OutboundLink and InboundLinks, and are thread-safe.
+  // MessageStreamSender and MessageStreamReceiver call the remaining, thread-safe methods.
 
   /** Returns whether substreams of a protocol carry acknowledgements. */
   static boolean hasAcks(String protocol) {
@@ -388,7 +388,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     return Objects.requireNonNull(host, "LinkCarrier.start has not been called");
   }
 
-  InboundLinks<M> inbound() {
+  MessageStreamReceiver<M> inbound() {
     return Objects.requireNonNull(inbound, "LinkCarrier.start has not been called");
   }
 

@@ -8,7 +8,7 @@ import io.kaiku.kernel.error.ErrorCode;
  *
  * <table>
  * <caption>Values of the tag {@code event}</caption>
- * <tr><td>{@code in.*}, {@code out.*}</td><td>the inputs and effects of state machines; see {@link MachineMetrics}</td></tr>
+ * <tr><td>{@code in.*}, {@code out.*}</td><td>the inputs and effects of state machines; see {@link StateMachineMetrics}</td></tr>
  * <tr><td>{@code message.of_departed_peer}</td><td>a message was dropped because its sender was already down</td></tr>
  * <tr><td>{@code link.opened}, {@code link.broken}, {@code link.open_failed}, {@code link.given_up}</td>
  *     <td>the outbound substream to a peer opened, broke, failed to open, or failed so often that the peer counts as down</td></tr>

@@ -15,7 +15,7 @@ import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.node.metrics.MachineMetrics;
+import io.kaiku.node.metrics.StateMachineMetrics;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -187,7 +187,7 @@ public final class MachineActor<X, C, M, T, E>
         commandType,
         context,
         incarnation ->
-            new ProtocolShell<C, M, T, E>(incarnation) {
+            new StateMachineAdapter<C, M, T, E>(incarnation) {
               private boolean finished;
 
               @Override
@@ -238,7 +238,7 @@ public final class MachineActor<X, C, M, T, E>
     this.machine = shell.machine();
     this.carrier = shell.carrier();
     this.observer =
-        new MachineMetrics<C, M, T, E>(context.tools().counters()).and(shell.observer());
+        new StateMachineMetrics<C, M, T, E>(context.tools().counters()).and(shell.observer());
     carrier.start(this);
     boolean tracksPeers = !shell.protocols().isEmpty() || shell.isForAll();
     this.feed =

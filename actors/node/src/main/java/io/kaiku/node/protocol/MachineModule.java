@@ -143,7 +143,7 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
     return Incarnation.<C, C, M, T, E>behavior(commandType, context, Shell::new);
   }
 
-  private final class Shell extends ProtocolShell<C, M, T, E> {
+  private final class Shell extends StateMachineAdapter<C, M, T, E> {
     private final Carrier<M> carrier = MachineModule.this.carrier();
     private final Life<C, M> life;
 

@@ -7,7 +7,7 @@ import io.kaiku.node.guide.Census.Count;
 import io.kaiku.node.guide.Census.Counted;
 import io.kaiku.node.guide.Census.Exchange;
 import io.kaiku.node.testing.Keys;
-import io.kaiku.node.testing.Peers;
+import io.kaiku.node.testing.PeerFixture;
 import io.kaiku.simkit.SimNetwork;
 import io.kaiku.simkit.Topology;
 import java.util.ArrayList;
@@ -43,12 +43,12 @@ class CensusTest {
   void countsRealPeers() throws InterruptedException {
     BlockingQueue<Integer> counted = new LinkedBlockingQueue<>();
     CensusModule census = new CensusModule(counted::add);
-    try (Peers peers = new Peers("kaiku.node.identify-timeout = 20ms")) {
+    try (PeerFixture peers = new PeerFixture("kaiku.node.identify-timeout = 20ms")) {
       var alice = peers.start(Keys.of(1), census);
       var bob = peers.start(Keys.of(2), new CensusModule(peersFound -> {}));
       var carol = peers.start(Keys.of(3), new CensusModule(peersFound -> {}));
-      Peers.connect(alice, bob);
-      Peers.connect(alice, carol);
+      PeerFixture.connect(alice, bob);
+      PeerFixture.connect(alice, carol);
 
       int found = 1;
       while (found < 3) {

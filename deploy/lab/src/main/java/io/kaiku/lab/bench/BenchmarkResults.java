@@ -46,7 +46,7 @@ final class BenchmarkResults {
     // Existing scripts read Kaiku's own medians at the top level.
     for (var metric : metrics) {
       samples(Contender.KAIKU, metric)
-          .ifPresent(samples -> json.put(metric.name(), Samples.rounded(samples.median())));
+          .ifPresent(samples -> json.put(metric.name(), SampleSeries.rounded(samples.median())));
     }
     var toBest = ratios(BenchmarkResults::isCompetitor);
     if (!toBest.isEmpty()) {
@@ -67,14 +67,14 @@ final class BenchmarkResults {
     for (var metric : metrics) {
       samples(contender, metric).ifPresent(samples -> json.put(metric.name(), summary(samples)));
     }
-    return json.put("cpuSeconds", Samples.rounded(medianCpuSeconds(contender)));
+    return json.put("cpuSeconds", SampleSeries.rounded(medianCpuSeconds(contender)));
   }
 
-  private static JsonFields summary(Samples samples) {
+  private static JsonFields summary(SampleSeries samples) {
     return JsonFields.document()
-        .put("median", Samples.rounded(samples.median()))
-        .put("min", Samples.rounded(samples.min()))
-        .put("max", Samples.rounded(samples.max()))
+        .put("median", SampleSeries.rounded(samples.median()))
+        .put("min", SampleSeries.rounded(samples.min()))
+        .put("max", SampleSeries.rounded(samples.max()))
         .put("rounds", samples.rounded());
   }
 
@@ -136,17 +136,19 @@ final class BenchmarkResults {
             .min()
             .stream()
             .filter(ratio -> !Double.isNaN(ratio))
-            .forEach(ratio -> ratios.put(metric.name(), Samples.rounded(ratio)));
+            .forEach(ratio -> ratios.put(metric.name(), SampleSeries.rounded(ratio)));
       }
     }
     return ratios;
   }
 
-  private Optional<Samples> samples(String contender, Metric metric) {
-    return Optional.ofNullable(values.get(contender)).map(all -> all.get(metric)).map(Samples::new);
+  private Optional<SampleSeries> samples(String contender, Metric metric) {
+    return Optional.ofNullable(values.get(contender))
+        .map(all -> all.get(metric))
+        .map(SampleSeries::new);
   }
 
   private double medianCpuSeconds(String contender) {
-    return new Samples(cpuSeconds.getOrDefault(contender, List.of())).median();
+    return new SampleSeries(cpuSeconds.getOrDefault(contender, List.of())).median();
   }
 }

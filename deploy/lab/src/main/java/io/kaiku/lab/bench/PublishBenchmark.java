@@ -60,9 +60,9 @@ final class PublishBenchmark implements Callable<Integer> {
   private record Result(double perSecond, double p50, double p99) {
     JsonFields fields() {
       return JsonFields.document()
-          .put("perSecond", Samples.rounded(perSecond))
-          .put("p50Millis", Samples.rounded(p50))
-          .put("p99Millis", Samples.rounded(p99));
+          .put("perSecond", SampleSeries.rounded(perSecond))
+          .put("p50Millis", SampleSeries.rounded(p50))
+          .put("p99Millis", SampleSeries.rounded(p99));
     }
 
     String text(String when) {

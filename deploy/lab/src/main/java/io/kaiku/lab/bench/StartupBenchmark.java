@@ -68,7 +68,7 @@ final class StartupBenchmark implements Callable<Integer> {
    * Starts a node with each program in alternating rounds, after one unmeasured start, and returns
    * each program's times in milliseconds.
    */
-  private List<Samples> measure(List<List<String>> programs) throws IOException {
+  private List<SampleSeries> measure(List<List<String>> programs) throws IOException {
     List<List<Double>> millis = new ArrayList<>();
     for (var program : programs) {
       millis(program);
@@ -79,7 +79,7 @@ final class StartupBenchmark implements Callable<Integer> {
         millis.get(i).add(millis(programs.get(i)));
       }
     }
-    return millis.stream().map(Samples::new).toList();
+    return millis.stream().map(SampleSeries::new).toList();
   }
 
   private static double millis(List<String> program) throws IOException {
@@ -91,7 +91,7 @@ final class StartupBenchmark implements Callable<Integer> {
     }
   }
 
-  private static String line(String label, Samples samples) {
+  private static String line(String label, SampleSeries samples) {
     return String.format(
         Locale.ROOT,
         "%-30s  %,.0f ms   %s",

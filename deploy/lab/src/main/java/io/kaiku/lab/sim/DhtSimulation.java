@@ -5,7 +5,7 @@ import io.kaiku.kademlia.core.Kademlia;
 import io.kaiku.kademlia.core.Key;
 import io.kaiku.kademlia.core.Lookup;
 import io.kaiku.kademlia.core.Message;
-import io.kaiku.kademlia.core.Validators;
+import io.kaiku.kademlia.core.ValidatorRegistry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
@@ -40,7 +40,8 @@ final class DhtSimulation {
 
   private static final long TIMEOUT_MS = 60_000;
   private static final long HOUR_MS = 3_600_000;
-  private static final Validators VALIDATORS = new Validators(Map.of(), List.of("sim"));
+  private static final ValidatorRegistry VALIDATORS =
+      new ValidatorRegistry(Map.of(), List.of("sim"));
   private static final Bytes VALUE = Bytes.utf8("a stored value");
 
   /** The duration of the churn before the lookups start. */

@@ -16,7 +16,7 @@ import io.kaiku.identify.actor.PingSettings;
 import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kademlia.actor.KademliaSettings;
 import io.kaiku.kademlia.core.Validator;
-import io.kaiku.kademlia.core.Validators;
+import io.kaiku.kademlia.core.ValidatorRegistry;
 import io.kaiku.nat.NatTraversal;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolModule;
@@ -84,7 +84,7 @@ public record PeerProtocols(
                 dhts.put(
                     name,
                     new KademliaModule(
-                        name, dht, new Validators(namespaces, dht.openNamespaces()))));
+                        name, dht, new ValidatorRegistry(namespaces, dht.openNamespaces()))));
     MdnsSettings mdns = MdnsSettings.parse(kaiku.getConfig("mdns"));
     RendezvousSettings rendezvous = RendezvousSettings.parse(kaiku.getConfig("rendezvous"));
     GossipsubSettings gossipsub =

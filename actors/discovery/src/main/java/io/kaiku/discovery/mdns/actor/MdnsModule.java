@@ -9,7 +9,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
-import io.kaiku.node.protocol.ProtocolShell;
+import io.kaiku.node.protocol.StateMachineAdapter;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.List;
 import java.util.Map;
@@ -67,7 +67,8 @@ public final class MdnsModule implements ProtocolModule<Mdns.Command> {
     return Incarnation.behavior(Mdns.Command.class, context, Shell::new);
   }
 
-  private final class Shell extends ProtocolShell<Mdns.Command, Void, Mdns.Timer, Mdns.Event> {
+  private final class Shell
+      extends StateMachineAdapter<Mdns.Command, Void, Mdns.Timer, Mdns.Event> {
     private final SplittableRandom random =
         new SplittableRandom(context.tools().random().nextLong());
     private final String instanceName = MdnsPacket.randomInstanceName(random);

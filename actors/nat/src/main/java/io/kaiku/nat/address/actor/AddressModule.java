@@ -11,7 +11,7 @@ import io.kaiku.node.protocol.Alarms;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
-import io.kaiku.node.protocol.ProtocolShell;
+import io.kaiku.node.protocol.StateMachineAdapter;
 import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.reach.Port;
 import java.util.ArrayList;
@@ -105,7 +105,7 @@ public final class AddressModule implements ProtocolModule<Command> {
     return Incarnation.behavior(Command.class, context, Shell::new);
   }
 
-  private final class Shell extends ProtocolShell<Command, Void, NatDetector.Timer, Event> {
+  private final class Shell extends StateMachineAdapter<Command, Void, NatDetector.Timer, Event> {
     private final StunObserver stun = new StunObserver(context, stunServers);
     private final Map<Long, Connection> observers = new HashMap<>();
     private final List<CompletableFuture<List<Port>>> refreshes = new ArrayList<>();

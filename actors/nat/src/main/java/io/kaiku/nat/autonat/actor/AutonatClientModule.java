@@ -9,7 +9,7 @@ import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
-import io.kaiku.node.protocol.ProtocolShell;
+import io.kaiku.node.protocol.StateMachineAdapter;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.apache.pekko.actor.typed.Behavior;
@@ -41,8 +41,8 @@ public final class AutonatClientModule implements ProtocolModule<SetAddresses> {
   }
 
   /**
-   * Returns no protocol id, because {@link AutonatClientCarrier} registers the dial-back protocol
-   * itself while the actor runs.
+   * Returns no protocol id, because {@link AutonatClientStreamHandler} registers the dial-back
+   * protocol itself while the actor runs.
    */
   @Override
   public List<String> protocols() {
@@ -55,7 +55,8 @@ public final class AutonatClientModule implements ProtocolModule<SetAddresses> {
   }
 
   private final class Shell
-      extends ProtocolShell<SetAddresses, AutonatMessage, AutonatClient.Tick, ReachabilityChanged> {
+      extends StateMachineAdapter<
+          SetAddresses, AutonatMessage, AutonatClient.Tick, ReachabilityChanged> {
     Shell(Incarnation<SetAddresses, AutonatMessage> incarnation) {
       super(incarnation);
       onSelfChanged(() -> command(new SetAddresses(context.self().candidates())));
@@ -69,7 +70,7 @@ public final class AutonatClientModule implements ProtocolModule<SetAddresses> {
 
     @Override
     public Carrier<AutonatMessage> carrier() {
-      return new AutonatClientCarrier(host(), settings.requests());
+      return new AutonatClientStreamHandler(host(), settings.requests());
     }
 
     @Override

@@ -9,7 +9,7 @@ import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
-import io.kaiku.node.protocol.ProtocolShell;
+import io.kaiku.node.protocol.StateMachineAdapter;
 import java.net.InetAddress;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -52,7 +52,8 @@ public final class AutonatServerModule implements ProtocolModule<DialResult> {
     return Incarnation.behavior(DialResult.class, context, Shell::new);
   }
 
-  private final class Shell extends ProtocolShell<DialResult, AutonatMessage, Void, StartDial> {
+  private final class Shell
+      extends StateMachineAdapter<DialResult, AutonatMessage, Void, StartDial> {
     private final DialBackDialer dialer =
         new DialBackDialer(context, settings.requests().deadlineMs(), hasRoute);
 
@@ -70,7 +71,7 @@ public final class AutonatServerModule implements ProtocolModule<DialResult> {
 
     @Override
     public Carrier<AutonatMessage> carrier() {
-      return new AutonatServerCarrier(host(), settings.requests());
+      return new AutonatServerStreamHandler(host(), settings.requests());
     }
 
     @Override

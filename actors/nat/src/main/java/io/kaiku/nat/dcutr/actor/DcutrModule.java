@@ -14,7 +14,7 @@ import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
-import io.kaiku.node.protocol.ProtocolShell;
+import io.kaiku.node.protocol.StateMachineAdapter;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.dcutr.Upgrades;
@@ -78,7 +78,7 @@ public final class DcutrModule implements ProtocolModule<Command> {
   }
 
   private final class Shell
-      extends ProtocolShell<Command, HolePunchMessage, HolePuncher.Timer, Event> {
+      extends StateMachineAdapter<Command, HolePunchMessage, HolePuncher.Timer, Event> {
     private final Swarm swarm = context.swarm();
     private final PunchActors punches = new PunchActors(context, children());
     private final Map<PeerId, CompletableFuture<Void>> waiters = new HashMap<>();
@@ -106,7 +106,7 @@ public final class DcutrModule implements ProtocolModule<Command> {
 
     @Override
     public Carrier<HolePunchMessage> carrier() {
-      return new DcutrCarrier(host(), this::drainPeerChanges);
+      return new DcutrStreamHandler(host(), this::drainPeerChanges);
     }
 
     @Override

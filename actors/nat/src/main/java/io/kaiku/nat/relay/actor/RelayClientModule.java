@@ -18,8 +18,8 @@ import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
-import io.kaiku.node.protocol.ProtocolShell;
 import io.kaiku.node.protocol.Registration;
+import io.kaiku.node.protocol.StateMachineAdapter;
 import io.kaiku.swarm.peers.PeerInfo;
 import io.kaiku.swarm.peers.Peerstore;
 import io.kaiku.swarm.peers.Provenance;
@@ -79,7 +79,8 @@ public final class RelayClientModule implements ProtocolModule<Command> {
     return Incarnation.behavior(Command.class, context, Shell::new);
   }
 
-  private final class Shell extends ProtocolShell<Command, RelayMessage, AutoRelay.Timer, Event> {
+  private final class Shell
+      extends StateMachineAdapter<Command, RelayMessage, AutoRelay.Timer, Event> {
     /** Keeps the connection manager from pruning the relays that hold a reservation. */
     private final Map<PeerId, Registration> protections = new HashMap<>();
 

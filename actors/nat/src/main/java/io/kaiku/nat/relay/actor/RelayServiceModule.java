@@ -7,7 +7,7 @@ import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
-import io.kaiku.node.protocol.ProtocolShell;
+import io.kaiku.node.protocol.StateMachineAdapter;
 import io.kaiku.reach.relay.RelayService;
 import java.util.List;
 import org.apache.pekko.actor.typed.Behavior;
@@ -47,7 +47,7 @@ public final class RelayServiceModule implements ProtocolModule<Void> {
     return Incarnation.behavior(Void.class, context, Shell::new);
   }
 
-  private final class Shell extends ProtocolShell<Void, RelayMessage, Void, Void> {
+  private final class Shell extends StateMachineAdapter<Void, RelayMessage, Void, Void> {
     private final CircuitRelay machine =
         new CircuitRelay(context.localPeer(), settings.resources());
 
@@ -62,7 +62,7 @@ public final class RelayServiceModule implements ProtocolModule<Void> {
 
     @Override
     public Carrier<RelayMessage> carrier() {
-      return new HopCarrier(host(), settings.requests());
+      return new RelayStreamHandler(host(), settings.requests());
     }
 
     @Override

@@ -123,7 +123,7 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
     }
     reservations.put(peer, nowMs + 1_000 * resources.ttlSeconds);
     CircuitLimit limit = isTrusted(peer) ? CircuitLimit.NONE : resources.circuitLimit;
-    // HopCarrier adds the relay's addresses and the voucher.
+    // RelayStreamHandler adds the relay's addresses and the voucher.
     return new RelayMessage.Reserved(resources.ttlSeconds, List.of(), Bytes.EMPTY, limit);
   }
 

@@ -6,7 +6,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.net.Dial;
-import io.kaiku.nat.MachineDriver;
+import io.kaiku.nat.StateMachineDriver;
 import io.kaiku.nat.address.core.NatDetector.ExternalAddresses;
 import io.kaiku.nat.address.core.NatDetector.Probe;
 import io.kaiku.reach.Port;
@@ -28,8 +28,8 @@ class NatDetectorTest {
   private static final Multiaddr EXTERNAL = Multiaddr.of("/ip4/5.5.5.5/tcp/4001");
   private static final Multiaddr OBSERVER = Multiaddr.of("/ip4/9.9.9.9/tcp/4001");
 
-  private final MachineDriver<NatDetector.Command, Void, NatDetector.Timer, NatDetector.Event>
-      machine = new MachineDriver<>(new NatDetector(4, false, 0));
+  private final StateMachineDriver<NatDetector.Command, Void, NatDetector.Timer, NatDetector.Event>
+      machine = new StateMachineDriver<>(new NatDetector(4, false, 0));
   private int flows;
 
   @Test
@@ -124,7 +124,7 @@ class NatDetectorTest {
   void privateUnidentifiedAndDisconnectedPeersAreNotProbed() {
     startBehind(() -> 4001, 0);
     Multiaddr neighbor = Multiaddr.of("/ip4/192.168.1.3/tcp/4001");
-    PeerId peer = MachineDriver.newPeer();
+    PeerId peer = StateMachineDriver.newPeer();
 
     addPeer(neighbor, neighbor);
     machine.command(new NatDetector.PeerChanged(peer, false, List.of(OBSERVER)));
@@ -190,7 +190,7 @@ class NatDetectorTest {
   }
 
   private void addPeer(Multiaddr connectedFrom, Multiaddr... advertised) {
-    PeerId peer = MachineDriver.newPeer();
+    PeerId peer = StateMachineDriver.newPeer();
     machine.command(new NatDetector.PeerChanged(peer, true, List.of(connectedFrom)));
     machine.command(new NatDetector.PeerAddresses(peer, List.of(advertised)));
   }

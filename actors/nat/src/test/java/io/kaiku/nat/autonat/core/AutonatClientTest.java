@@ -6,7 +6,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
-import io.kaiku.nat.MachineDriver;
+import io.kaiku.nat.StateMachineDriver;
 import io.kaiku.nat.autonat.core.AutonatClient.ReachabilityChanged;
 import io.kaiku.nat.autonat.core.AutonatClient.SetAddresses;
 import io.kaiku.nat.autonat.core.AutonatClient.Tick;
@@ -26,8 +26,8 @@ class AutonatClientTest {
   private static final Multiaddr OPEN = Multiaddr.of("/ip4/8.8.8.8/tcp/4001");
   private static final Multiaddr BLOCKED = Multiaddr.of("/ip4/8.8.8.8/udp/4001/quic-v1");
 
-  private final MachineDriver<SetAddresses, AutonatMessage, Tick, ReachabilityChanged> client =
-      new MachineDriver<>(new AutonatClient(false, new SplittableRandom(1)));
+  private final StateMachineDriver<SetAddresses, AutonatMessage, Tick, ReachabilityChanged> client =
+      new StateMachineDriver<>(new AutonatClient(false, new SplittableRandom(1)));
   private final Map<PeerId, Function<Multiaddr, Outcome>> servers = new LinkedHashMap<>();
 
   @BeforeEach
@@ -134,7 +134,7 @@ class AutonatClientTest {
   }
 
   private void addServer(String address, Function<Multiaddr, Outcome> behavior) {
-    PeerId peer = MachineDriver.newPeer();
+    PeerId peer = StateMachineDriver.newPeer();
     servers.put(peer, behavior);
     client.peerUp(peer, address);
   }

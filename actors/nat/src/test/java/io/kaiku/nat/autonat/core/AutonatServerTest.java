@@ -6,7 +6,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
-import io.kaiku.nat.MachineDriver;
+import io.kaiku.nat.StateMachineDriver;
 import io.kaiku.nat.autonat.core.AutonatMessage.DataComplete;
 import io.kaiku.nat.autonat.core.AutonatMessage.DataRequest;
 import io.kaiku.nat.autonat.core.AutonatMessage.Outcome;
@@ -28,12 +28,12 @@ import org.junit.jupiter.api.Test;
 /** Tests which addresses the server dials, its amplification defense and its rate limits. */
 class AutonatServerTest {
   private static final List<PeerId> CLIENTS =
-      Stream.generate(MachineDriver::newPeer).limit(10).toList();
+      Stream.generate(StateMachineDriver::newPeer).limit(10).toList();
   private static final Multiaddr OWN_HOST = Multiaddr.of("/ip4/8.8.8.8/tcp/4001");
   private static final Multiaddr OTHER_HOST = Multiaddr.of("/ip4/9.9.9.9/tcp/4001");
 
-  private final MachineDriver<DialResult, AutonatMessage, Void, StartDial> server =
-      new MachineDriver<>(
+  private final StateMachineDriver<DialResult, AutonatMessage, Void, StartDial> server =
+      new StateMachineDriver<>(
           new AutonatServer(
               new AutonatServer.RateLimits(60, 12, 2), false, new SplittableRandom(1), 0));
   private long requestId;

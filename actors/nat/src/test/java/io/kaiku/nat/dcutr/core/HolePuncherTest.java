@@ -15,7 +15,7 @@ import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Role;
-import io.kaiku.nat.MachineDriver;
+import io.kaiku.nat.StateMachineDriver;
 import io.kaiku.nat.dcutr.core.HolePunchMessage.Candidate;
 import io.kaiku.nat.dcutr.core.HolePunchMessage.Connect;
 import io.kaiku.nat.dcutr.core.HolePuncher.BeginPunch;
@@ -49,7 +49,7 @@ class HolePuncherTest {
   private static final String TCP = "/ip4/9.9.9.9/tcp/4001";
   private static final String QUIC = "/ip4/9.9.9.9/udp/4001/quic-v1";
   private static final Multiaddr CIRCUIT =
-      Multiaddr.of("/ip4/7.7.7.7/tcp/1/p2p/" + MachineDriver.newPeer() + "/p2p-circuit");
+      Multiaddr.of("/ip4/7.7.7.7/tcp/1/p2p/" + StateMachineDriver.newPeer() + "/p2p-circuit");
   private static final ConnectionInfo INBOUND = new ConnectionInfo(1, Direction.INBOUND, CIRCUIT);
   private static final ConnectionInfo OUTBOUND = new ConnectionInfo(2, Direction.OUTBOUND, CIRCUIT);
   private static final ConnectionInfo DIRECT =
@@ -57,15 +57,15 @@ class HolePuncherTest {
 
   /** The local peer is in the middle, so that it wins one tie and loses the other. */
   private final List<PeerId> sortedIds =
-      Stream.generate(MachineDriver::newPeer).limit(3).sorted().toList();
+      Stream.generate(StateMachineDriver::newPeer).limit(3).sorted().toList();
 
   private final PeerId bob = sortedIds.getLast();
   private final Beliefs beliefs = new Beliefs();
   private final HolePuncher puncher =
       new HolePuncher(sortedIds.get(1), 3, false, beliefs, new SplittableRandom(1));
-  private final MachineDriver<
+  private final StateMachineDriver<
           HolePuncher.Command, HolePunchMessage, HolePuncher.Timer, HolePuncher.Event>
-      machine = new MachineDriver<>(puncher);
+      machine = new StateMachineDriver<>(puncher);
   private final List<Long> beginTimesMs = new ArrayList<>();
   private Connect response = connect(Bytes.EMPTY, CONE, TCP);
 
@@ -195,7 +195,7 @@ class HolePuncherTest {
   void manyIdentitiesCannotFloodOneNetwork() {
     for (int i = 1; i <= 200; i++) {
       response = withManyPorts("9.9.9." + i);
-      update(MachineDriver.newPeer(), INBOUND);
+      update(StateMachineDriver.newPeer(), INBOUND);
     }
     assertThat(plans().stream().mapToInt(plan -> plan.pairs().size()).sum()).isEqualTo(64);
   }
@@ -203,7 +203,7 @@ class HolePuncherTest {
   @Test
   void successfulPunchesToOneNatAreNotLimited() {
     for (int i = 0; i < 200; i++) {
-      PeerId peer = MachineDriver.newPeer();
+      PeerId peer = StateMachineDriver.newPeer();
       update(peer, INBOUND);
       update(peer, DIRECT);
     }
@@ -236,7 +236,7 @@ class HolePuncherTest {
 
   @Test
   void theRoundTripIsMeasuredOnceAndOnlyOnACircuit() {
-    update(MachineDriver.newPeer(), DIRECT);
+    update(StateMachineDriver.newPeer(), DIRECT);
     assertThat(machine.events).isEmpty();
 
     update(bob, OUTBOUND);
@@ -271,7 +271,7 @@ class HolePuncherTest {
     response = connect(KAIKU_TOKEN, CONE, "/ip4/5.5.5.5/tcp/4002");
     update(bob, INBOUND);
     response = connect(KAIKU_TOKEN, CONE);
-    update(MachineDriver.newPeer(), INBOUND);
+    update(StateMachineDriver.newPeer(), INBOUND);
 
     var requests = machine.events(HolePuncher.DialAdvertised.class);
     assertThat(requests)
@@ -377,10 +377,10 @@ class HolePuncherTest {
         .toList();
   }
 
-  private MachineDriver<
+  private StateMachineDriver<
           SimultaneousConnect.Command, Void, SimultaneousConnect.Timer, SimultaneousConnect.Event>
       startLatestPunch() {
-    var punch = new MachineDriver<>(new SimultaneousConnect(plans().getLast()));
+    var punch = new StateMachineDriver<>(new SimultaneousConnect(plans().getLast()));
     punch.command(new SimultaneousConnect.OpenNat());
     punch.command(new SimultaneousConnect.Start(0));
     return punch;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.machine.Out;
-import io.kaiku.nat.MachineDriver;
+import io.kaiku.nat.StateMachineDriver;
 import io.kaiku.nat.portmap.core.PortMapper.Lease;
 import io.kaiku.nat.portmap.core.PortMapper.MappingResult;
 import io.kaiku.reach.mapping.PortMappings;
@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Test;
 class PortMapperTest {
   private static final Inside PORT = new Inside(Protocol.UDP, 4001);
 
-  private final MachineDriver<PortMapper.Command, Void, PortMapper.Refresh, PortMappings.Event>
-      machine = new MachineDriver<>(new PortMapper(false));
+  private final StateMachineDriver<PortMapper.Command, Void, PortMapper.Refresh, PortMappings.Event>
+      machine = new StateMachineDriver<>(new PortMapper(false));
   private final List<Long> requestTimesMs = new ArrayList<>();
   private Map<Inside, Lease> leases = Map.of();
 

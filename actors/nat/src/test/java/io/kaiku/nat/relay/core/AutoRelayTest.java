@@ -10,7 +10,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Reason;
-import io.kaiku.nat.MachineDriver;
+import io.kaiku.nat.StateMachineDriver;
 import io.kaiku.nat.relay.core.AutoRelay.Candidate;
 import io.kaiku.nat.relay.core.AutoRelay.Command;
 import io.kaiku.nat.relay.core.AutoRelay.Event;
@@ -27,14 +27,14 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the reservations of a client while relays connect, refuse and disconnect. */
 class AutoRelayTest {
-  private static final PeerId RELAY = MachineDriver.newPeer();
+  private static final PeerId RELAY = StateMachineDriver.newPeer();
   private static final String PUBLIC = "/ip4/9.9.9.9/tcp/1";
   private static final String PRIVATE = "/ip4/10.0.0.9/tcp/1";
   private static final List<String> HOP = List.of(RelayMessage.HOP);
   private static final RelayMessage GRANTED = granted();
 
-  private final MachineDriver<Command, RelayMessage, Timer, Event> client =
-      new MachineDriver<>(new AutoRelay(false, new Beliefs(), new SplittableRandom(1)));
+  private final StateMachineDriver<Command, RelayMessage, Timer, Event> client =
+      new StateMachineDriver<>(new AutoRelay(false, new Beliefs(), new SplittableRandom(1)));
 
   @Test
   void aStaticRelayIsRenewedAndRedialed() {
@@ -88,7 +88,7 @@ class AutoRelayTest {
 
   @Test
   void discoveredRelaysAreReservedReplacedAndSearchedFor() {
-    List<PeerId> relays = Stream.generate(MachineDriver::newPeer).limit(4).toList();
+    List<PeerId> relays = Stream.generate(StateMachineDriver::newPeer).limit(4).toList();
     client.environment =
         effect -> {
           if (effect instanceof Out.Ask<RelayMessage, Timer, Event>(var to, long id, var request)) {
@@ -169,7 +169,7 @@ class AutoRelayTest {
 
   @Test
   void aSearchDialsTwoKnownRelaysAndFillsUpWithUnidentifiedPeers() {
-    List<PeerId> peers = Stream.generate(MachineDriver::newPeer).limit(12).toList();
+    List<PeerId> peers = Stream.generate(StateMachineDriver::newPeer).limit(12).toList();
     List<List<String>> protocols = List.of(HOP, List.of(), List.of("/other"));
     SeedRunner.each(
         200,

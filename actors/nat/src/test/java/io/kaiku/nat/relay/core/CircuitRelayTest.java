@@ -7,7 +7,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Reason;
-import io.kaiku.nat.MachineDriver;
+import io.kaiku.nat.StateMachineDriver;
 import io.kaiku.nat.relay.core.RelayMessage.HopConnect;
 import io.kaiku.nat.relay.core.RelayMessage.Refused;
 import io.kaiku.nat.relay.core.RelayMessage.Reserve;
@@ -24,12 +24,12 @@ import org.junit.jupiter.api.Test;
 class CircuitRelayTest {
   private static final CircuitLimit LIMIT = new CircuitLimit(120, 131_072);
   private static final List<PeerId> PEERS =
-      Stream.generate(MachineDriver::newPeer).limit(200).toList();
+      Stream.generate(StateMachineDriver::newPeer).limit(200).toList();
   private static final int TRUSTED = 198;
   private static final PeerId SELF = PEERS.get(199);
 
-  private final MachineDriver<Void, RelayMessage, Void, Void> relay =
-      new MachineDriver<>(
+  private final StateMachineDriver<Void, RelayMessage, Void, Void> relay =
+      new StateMachineDriver<>(
           new CircuitRelay(
               SELF,
               new CircuitRelay.Resources(

@@ -86,7 +86,7 @@ public final class FloorCommand implements Callable<Integer> {
     try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
       for (var line = lines.readLine(); line != null; line = lines.readLine()) {
         var words = line.split(" ");
-        var transfer = TransferHandler.client(Long.parseLong(words[2]));
+        var transfer = TransferBenchmarkHandler.client(Long.parseLong(words[2]));
         var connection = connect(loopback(Integer.parseInt(words[1])), transfer);
         long nanos = transfer.nanos().join();
         connection.close().sync();
@@ -108,20 +108,20 @@ public final class FloorCommand implements Callable<Integer> {
               .option(
                   QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR,
                   EpollQuicUtils.newSegmentedAllocator(SEGMENTS))
-              .streamHandler(initializer(TransferHandler::server, false))
+              .streamHandler(initializer(TransferBenchmarkHandler::server, false))
               .build());
     }
     return new ServerBootstrap()
         .group(loop)
         .channel(EpollServerSocketChannel.class)
-        .childHandler(initializer(TransferHandler::server, false))
+        .childHandler(initializer(TransferBenchmarkHandler::server, false))
         .bind(loopback(0))
         .sync()
         .channel();
   }
 
   /** Starts a transfer and returns the channel, which the caller closes afterwards. */
-  private Channel connect(InetSocketAddress to, TransferHandler transfer)
+  private Channel connect(InetSocketAddress to, TransferBenchmarkHandler transfer)
       throws InterruptedException {
     if (transport.equals("quic")) {
       var tls =
@@ -137,7 +137,7 @@ public final class FloorCommand implements Callable<Integer> {
           .option(
               QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR,
               EpollQuicUtils.newSegmentedAllocator(SEGMENTS))
-          .streamHandler(initializer(TransferHandler::server, false))
+          .streamHandler(initializer(TransferBenchmarkHandler::server, false))
           .remoteAddress(to)
           .connect()
           .sync()
@@ -158,7 +158,7 @@ public final class FloorCommand implements Callable<Integer> {
   /**
    * Returns the pipeline initialiser for one end of a transfer, on a TCP socket or a QUIC stream.
    */
-  private ChannelHandler initializer(Supplier<TransferHandler> transfer, boolean client) {
+  private ChannelHandler initializer(Supplier<TransferBenchmarkHandler> transfer, boolean client) {
     return new ChannelInitializer<>() {
       @Override
       protected void initChannel(Channel channel) throws SSLException {

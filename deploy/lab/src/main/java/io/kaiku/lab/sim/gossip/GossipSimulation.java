@@ -10,8 +10,8 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Frame;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Signal;
-import io.kaiku.simkit.Shard;
-import io.kaiku.simkit.Shard.Envelope;
+import io.kaiku.simkit.PartitionEventQueue;
+import io.kaiku.simkit.PartitionEventQueue.Envelope;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -36,7 +36,7 @@ final class GossipSimulation {
   private final @Nullable SimCluster cluster;
   private final int processes;
   private final int process;
-  private final List<Shard<ScenarioEvent>> shards = new ArrayList<>();
+  private final List<PartitionEventQueue<ScenarioEvent>> shards = new ArrayList<>();
   private final List<ScenarioCounters> shardCounters = new ArrayList<>();
 
   /** The peers of this process. Peers are assigned to processes in round-robin order. */
@@ -56,7 +56,7 @@ final class GossipSimulation {
     this.process = cluster == null ? 0 : cluster.index();
     this.nodes = new ScenarioPeer[Math.ceilDiv(scenario.peers() - process, processes)];
     for (int thread = 0; thread < threads; thread++) {
-      var shard = new Shard<ScenarioEvent>(scenario.windowMicros());
+      var shard = new PartitionEventQueue<ScenarioEvent>(scenario.windowMicros());
       var counters = new ScenarioCounters();
       var outbox = new Outbox<Rpc, GossipsubTimer, GossipsubEvent>();
       for (int i = thread; i < nodes.length; i += threads) {

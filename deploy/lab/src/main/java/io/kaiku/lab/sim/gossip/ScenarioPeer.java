@@ -23,8 +23,8 @@ import io.kaiku.lab.sim.gossip.ScenarioEvent.Frame;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Input;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Signal;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Task;
-import io.kaiku.simkit.Shard;
-import io.kaiku.simkit.Shard.Envelope;
+import io.kaiku.simkit.PartitionEventQueue;
+import io.kaiku.simkit.PartitionEventQueue.Envelope;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.BitSet;
@@ -52,7 +52,7 @@ final class ScenarioPeer implements NetworkStatus {
   private static final int HASHED_BYTES_PER_MICRO = 500;
 
   private final Scenario scenario;
-  private final Shard<ScenarioEvent> shard;
+  private final PartitionEventQueue<ScenarioEvent> shard;
   private final ScenarioCounters counters;
   private final Outbox<Rpc, GossipsubTimer, GossipsubEvent> outbox;
   private final int self;
@@ -79,7 +79,7 @@ final class ScenarioPeer implements NetworkStatus {
   ScenarioPeer(
       Scenario scenario,
       int self,
-      Shard<ScenarioEvent> shard,
+      PartitionEventQueue<ScenarioEvent> shard,
       ScenarioCounters counters,
       Outbox<Rpc, GossipsubTimer, GossipsubEvent> outbox) {
     this.scenario = scenario;

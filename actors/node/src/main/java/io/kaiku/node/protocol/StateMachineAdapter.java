@@ -1,0 +1,153 @@
+package io.kaiku.node.protocol;
+
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * The base class for the actor adapter of a state machine whose commands are also the messages of
+ * its actor. An instance holds the state of one incarnation, and releases it when that incarnation
+ * ends.
+ *
+ * <p>A subclass registers its listeners in its constructor, and implements {@link #machine} and
+ * {@link #emitted}. By default it has no protocol handler and no protocol ids, so its state machine
+ * exchanges no messages and receives no {@code PeerUp}. Methods must be called in the actor unless
+ * noted otherwise.
+ *
+ * @param <C> the state machine's command type
+ * @param <M> the state machine's message type
+ * @param <T> the state machine's timer type
+ * @param <E> the state machine's event type
+ */
+public abstract class StateMachineAdapter<C, M, T, E> implements MachineShell<C, C, M, T, E> {
+
+  private static final int MAX_CHILDREN = 1_024;
+
+  /** The services of the local peer. */
+  protected final ProtocolContext context;
+
+  private final Incarnation<C, M> incarnation;
+  private final Children children;
+  private final List<Runnable> startActions = new ArrayList<>(0);
+  private final List<Registration> resources = new ArrayList<>(0);
+  private final List<Runnable> peerDrains = new ArrayList<>(0);
+
+  /** Creates the actor adapter of an incarnation; see {@link Incarnation#behavior}. */
+  protected StateMachineAdapter(Incarnation<C, M> incarnation) {
+    this.incarnation = incarnation;
+    this.context = incarnation.host().context();
+    this.children = new Children(incarnation.actor(), MAX_CHILDREN);
+  }
+
+  /**
+   * Registers an action that runs once the state machine exists and the protocol handler has
+   * started. Call it in the constructor.
+   */
+  protected final void onStart(Runnable action) {
+    startActions.add(action);
+  }
+
+  /**
+   * Registers a resource that is closed when the actor stops or restarts. Resources are closed in
+   * the order of registration, after the protocol handler has stopped.
+   */
+  protected final void onStop(Registration resource) {
+    resources.add(resource);
+  }
+
+  /**
+   * Registers a listener that runs in the actor once after the start, and after each change of the
+   * local peer's addresses or protocols. Call it in the constructor.
+   */
+  protected final void onSelfChanged(Runnable listener) {
+    onStart(
+        () -> {
+          onStop(context.self().onChange(() -> execute(listener)));
+          execute(listener);
+        });
+  }
+
+  /**
+   * Registers a listener that receives, in the actor, the state of every connected peer and all
+   * later changes, whichever protocols the peer supports. Call it in the constructor.
+   */
+  protected final void onPeerChanged(Consumer<PeerState> listener) {
+    onStart(
+        () -> {
+          PeerFeed feed = context.swarm().feed(() -> execute(this::drainPeerChanges));
+          onStop(feed);
+          peerDrains.add(() -> feed.drain().forEach(listener));
+        });
+  }
+
+  /** Delivers pending peer changes to the {@link #onPeerChanged} listeners immediately. */
+  protected final void drainPeerChanges() {
+    peerDrains.forEach(Runnable::run);
+  }
+
+  /**
+   * Runs the state machine on a command: immediately, or after the current step if the state
+   * machine is running. Not usable in the constructor.
+   */
+  protected final void command(C command) {
+    incarnation.driver().command(command);
+  }
+
+  /** Passes a command to the state machine from any thread, unless this incarnation ends first. */
+  protected final void submit(C command) {
+    execute(() -> command(command));
+  }
+
+  /** Runs a task in the actor, unless this incarnation ends first. Thread-safe. */
+  protected final void execute(Runnable task) {
+    host().step(task);
+  }
+
+  /** Like {@link #execute}, after a delay in milliseconds. Thread-safe. */
+  protected final void schedule(long delayMs, Runnable task) {
+    host().stepLater(delayMs, task);
+  }
+
+  /** Returns the interface through which a {@link Carrier} calls this actor. Thread-safe. */
+  protected final Carrier.Host<M> host() {
+    return incarnation.host();
+  }
+
+  /** Returns the child actors of this incarnation, of which there can be 1,024. */
+  protected final Children children() {
+    return children;
+  }
+
+  @Override
+  public Carrier<M> carrier() {
+    return new Carrier<>() {};
+  }
+
+  @Override
+  public List<String> protocols() {
+    return List.of();
+  }
+
+  @Override
+  public void asked(C command) {
+    command(command);
+  }
+
+  @Override
+  public void violated(PeerId peer, MalformedException cause) {
+    context.tools().counters().count("malformed");
+    context.tools().log().note(context.name() + ".malformed", peer, cause::getMessage);
+  }
+
+  @Override
+  public final void started(Carrier.Host<M> host) {
+    startActions.forEach(Runnable::run);
+  }
+
+  @Override
+  public final void stopped() {
+    resources.forEach(Registration::close);
+  }
+}

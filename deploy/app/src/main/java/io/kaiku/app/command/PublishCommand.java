@@ -1,0 +1,243 @@
+package io.kaiku.app.command;
+
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ErrorReporter;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.ProcessInput;
+import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.app.peer.PeerOptions;
+import io.kaiku.app.peer.TopicOptions;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.text.TextReader;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.topic.Handed;
+import io.kaiku.streams.topic.Topic;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.FileDescriptor;
+import java.io.FileInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Publishes each argument, or each line of stdin, as an event. */
+@Command(
+    name = "pub",
+    description =
+        "Publish lines of text as events. Succeeds if every event was sent to at least one peer.",
+    footer = {"", "Example: kaiku pub news \"hello world\" --seed eu-1.example.org:4001"})
+public final class PublishCommand implements Callable<Integer> {
+  private static final long PING_TIMEOUT_S = 5;
+  private static final int MAX_IN_FLIGHT = 64;
+  private static final int MAX_LINE_BYTES = 4 << 20;
+
+  @Parameters(index = "0", paramLabel = "TOPIC", description = "The topic.")
+  private String topic = "";
+
+  @Parameters(
+      index = "1..*",
+      paramLabel = "EVENT",
+      converter = AsTyped.class,
+      description = "The events to publish (default: one per line of stdin).")
+  private List<Bytes> events = new ArrayList<>();
+
+  @Option(
+      names = "--wait",
+      paramLabel = "SECONDS",
+      defaultValue = "20",
+      description = "Maximum time to wait for a subscriber (default: ${DEFAULT-VALUE}).")
+  private int waitSeconds;
+
+  @Mixin private final TopicOptions topicOptions = new TopicOptions();
+  @Mixin private final PeerOptions options = new PeerOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
+
+  /** Limits the events in flight. Acquiring all permits makes the results of all events visible. */
+  private final Semaphore permits = new Semaphore(MAX_IN_FLIGHT);
+
+  private final Set<PeerId> recipients = new TreeSet<>();
+  private final Set<String> remoteDataCentres = new TreeSet<>();
+  private long accepted;
+  private long failed;
+  private @Nullable Throwable lastFailure;
+  private volatile boolean noRecipients;
+
+  @Override
+  public Integer call() throws IOException {
+    topicOptions.validate();
+    if (waitSeconds < 1) {
+      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
+    }
+    if (!options.canFindPeers()) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "no peer could receive the events; specify one with --seed, or accept connections with"
+              + " --listen");
+    }
+    var output = outputOptions.output();
+    try (var live = CommandPeer.start(options.builder())) {
+      var peer = live.peer();
+      if (output.isJson()) {
+        live.announce(output, true);
+        EventPrinter.printPeers(peer, output);
+      }
+      var joined = topicOptions.topic(live, topic);
+      var notReady = awaitSubscriber(peer);
+      publishAll(joined);
+      awaitArrival(peer);
+      summarise(peer, output);
+      if (failed > 0) {
+        throw notReady.orElseGet(this::failure);
+      }
+      return ExitCode.OK;
+    }
+  }
+
+  /** Waits for a subscriber, and returns the failure if none appears in time. */
+  private Optional<RuntimeException> awaitSubscriber(Peer peer) {
+    try {
+      var unused = Blocking.join(peer.topic(topic).ready(1, Duration.ofSeconds(waitSeconds)));
+      return Optional.empty();
+    } catch (KaikuException.NotReady notReady) {
+      throwIfSeedsAreDown(peer);
+      return Optional.of(notReady);
+    }
+  }
+
+  /**
+   * Throws the dial failure if no seed is reachable, which explains more than a lack of subscribers
+   * does.
+   */
+  private void throwIfSeedsAreDown(Peer peer) {
+    var seeded = peer.seeded().toCompletableFuture();
+    if (options.hasSeeds()
+        && seeded.isCompletedExceptionally()
+        && ErrorReporter.unwrap(seeded.exceptionNow()) instanceof KaikuException unreachable) {
+      throw unreachable;
+    }
+  }
+
+  /** Publishes all lines and awaits their results. Stops early if an event has no recipient. */
+  private void publishAll(Topic target) throws IOException {
+    var lines = TextReader.ofPayloads(input(), MAX_LINE_BYTES);
+    for (var line = lines.nextLine(); line != null && !noRecipients; line = lines.nextLine()) {
+      permits.acquireUninterruptibly();
+      var unused =
+          target
+              .publish(line.bytes())
+              .whenComplete(
+                  (result, failure) -> {
+                    onResult(result, failure);
+                    permits.release();
+                  });
+    }
+    permits.acquireUninterruptibly(MAX_IN_FLIGHT);
+  }
+
+  /** Returns stdin, or the arguments as lines. */
+  private InputStream input() {
+    if (events.isEmpty()) {
+      return new FileInputStream(FileDescriptor.in);
+    }
+    var lines = new ByteArrayOutputStream();
+    // The reader removes one byte order mark, so one is added to keep the first argument intact.
+    lines.writeBytes("\uFEFF".getBytes(StandardCharsets.UTF_8));
+    for (int i = 0; i < events.size(); i++) {
+      if (i > 0) {
+        lines.write('\n');
+      }
+      lines.writeBytes(events.get(i).toArray());
+    }
+    return new ByteArrayInputStream(lines.toByteArray());
+  }
+
+  /** Converts an argument to its bytes, which need not be UTF-8. */
+  static final class AsTyped implements ITypeConverter<Bytes> {
+    @Override
+    public Bytes convert(String argument) {
+      return ProcessInput.bytes(argument);
+    }
+  }
+
+  private synchronized void onResult(@Nullable Handed result, @Nullable Throwable failure) {
+    if (result == null) {
+      failed++;
+      lastFailure = failure == null ? null : ErrorReporter.unwrap(failure);
+    } else if (result.received().isEmpty() && result.sent().isEmpty()) {
+      failed++;
+      noRecipients = true;
+      lastFailure =
+          new CommandException(ExitCode.FAILED, "no peer subscribes to " + topic + " any more");
+    } else {
+      accepted++;
+      recipients.addAll(result.received());
+      recipients.addAll(result.sent());
+      remoteDataCentres.addAll(result.beyond());
+    }
+  }
+
+  /**
+   * Waits until the events have reached each recipient, by sending a ping behind them. Disconnected
+   * peers are skipped. Stopping the peer then waits until the events have also been read, as far as
+   * other libp2p implementations allow.
+   */
+  private void awaitArrival(Peer peer) {
+    var pongs =
+        recipients.stream()
+            .map(
+                recipient ->
+                    peer.ping(recipient, 1, Duration.ZERO, pong -> {}).toCompletableFuture())
+            .map(pong -> pong.handle((summary, failure) -> true))
+            .toArray(CompletableFuture<?>[]::new);
+    CompletableFuture.allOf(pongs).completeOnTimeout(null, PING_TIMEOUT_S, TimeUnit.SECONDS).join();
+  }
+
+  private void summarise(Peer peer, Output output) {
+    var dataCentres = new TreeSet<>(peer.dataCentres(recipients).toCompletableFuture().join());
+    dataCentres.addAll(remoteDataCentres);
+    output.event(
+        JsonFields.event("published")
+            .put("topic", topic)
+            .put("events", accepted + failed)
+            .put("accepted", accepted)
+            .put("failed", failed)
+            .put("peers", recipients.size())
+            .put("dataCentres", dataCentres),
+        () ->
+            String.format(
+                Locale.ROOT,
+                "published %d events to %d peers%s",
+                accepted,
+                recipients.size(),
+                dataCentres.isEmpty() ? "" : " in " + String.join(", ", dataCentres)));
+  }
+
+  private RuntimeException failure() {
+    return lastFailure instanceof RuntimeException known
+        ? known
+        : new CommandException(ExitCode.FAILED, failed + " events were not sent to any peer");
+  }
+}

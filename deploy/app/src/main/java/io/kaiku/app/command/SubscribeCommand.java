@@ -1,0 +1,48 @@
+package io.kaiku.app.command;
+
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.app.peer.PeerOptions;
+import io.kaiku.app.peer.TopicOptions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Subscribes to topics and prints their events. */
+@Command(
+    name = "sub",
+    description = "Subscribe to topics and print their events, one per line.",
+    footer = {"", "Example: kaiku sub news --seed eu-1.example.org:4001 --count 10 --json"})
+public final class SubscribeCommand implements Callable<Integer> {
+  @Parameters(paramLabel = "TOPIC", arity = "1..*", description = "The topics.")
+  private List<String> topics = new ArrayList<>();
+
+  @Option(
+      names = "--count",
+      paramLabel = "N",
+      description = "Exit after this many events (default: no limit).")
+  private long count;
+
+  @Mixin private final TopicOptions topicOptions = new TopicOptions();
+  @Mixin private final PeerOptions options = new PeerOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
+
+  @Override
+  public Integer call() throws Exception {
+    topicOptions.validate();
+    if (count < 0) {
+      throw new CommandException(ExitCode.USAGE, "--count must be positive, or 0 for no limit");
+    }
+    var output = outputOptions.output();
+    try (var live = CommandPeer.start(options.builder(CommandPeer.ALL_INTERFACES))) {
+      live.announce(output, output.isJson());
+      return EventPrinter.print(live, topicOptions, topics, output, count);
+    }
+  }
+}

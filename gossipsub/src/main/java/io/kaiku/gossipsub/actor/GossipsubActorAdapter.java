@@ -1,0 +1,452 @@
+package io.kaiku.gossipsub.actor;
+
+import io.kaiku.gossipsub.actor.DeliveryPipeline.Credit;
+import io.kaiku.gossipsub.core.Gossipsub;
+import io.kaiku.gossipsub.core.GossipsubCommand;
+import io.kaiku.gossipsub.core.GossipsubCommand.Publish;
+import io.kaiku.gossipsub.core.GossipsubCommand.SendCompleted;
+import io.kaiku.gossipsub.core.GossipsubCommand.SendOutcome;
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
+import io.kaiku.gossipsub.core.GossipsubConfig;
+import io.kaiku.gossipsub.core.GossipsubEvent;
+import io.kaiku.gossipsub.core.GossipsubTimer;
+import io.kaiku.gossipsub.core.NetworkStatus;
+import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.rpc.Rpc;
+import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Observer;
+import io.kaiku.node.carrier.LinkCarrier;
+import io.kaiku.node.carrier.LinkConfig;
+import io.kaiku.node.protocol.Carrier;
+import io.kaiku.node.protocol.CarrierEvent;
+import io.kaiku.node.protocol.Children;
+import io.kaiku.node.protocol.Incarnation;
+import io.kaiku.node.protocol.MachineActor;
+import io.kaiku.node.protocol.MachineShell;
+import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.protocol.Tools;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SplittableRandom;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.javadsl.ActorContext;
+
+/**
+ * Connects one incarnation of the {@link Gossipsub} router to the streams of remote peers and to
+ * {@link PubSub}. It turns requests into commands and performs the router's events.
+ */
+final class GossipsubActorAdapter
+    implements MachineShell<
+            GossipsubModule.Request, GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent>,
+        TopicReconciler.Listener {
+  /** A no-op flow-control credit, for the steps that no remote peer has caused. */
+  private static final Credit NO_CREDIT = new Credit(() -> {});
+
+  private static final long BACKPRESSURE_POLL_MS = 10;
+  private static final long SAVE_MARKS_INTERVAL_MS = 10_000;
+
+  private final PubSub pubSub;
+  private final ProtocolContext context;
+  private final Tools tools;
+  private final Carrier.Host<Rpc> host;
+  private final MachineActor.Driver<GossipsubCommand> driver;
+
+  /**
+   * The router. Each step holds the router's monitor, so that other threads can call {@link
+   * #stateOf}.
+   */
+  private final Gossipsub router;
+
+  private final LinkCarrier<Rpc> carrier;
+  private final RouterMetrics metrics;
+  private final DeliveryPipeline pipeline;
+  private final TopicReconciler topics;
+  private final PeerExchangeDialer peerExchange;
+  private final MeshTagger meshTagger;
+
+  /** The flow-control credits of forwarded RPCs, by the peer whose send queue must drain first. */
+  private final Map<PeerId, List<Credit>> withheld = new HashMap<>();
+
+  final ActorRef<GossipsubModule.Request> self;
+
+  /** The flow-control credit of the RPC that is being handled. */
+  private Credit credit = NO_CREDIT;
+
+  /** The size limit for RPCs, which grows with the largest topic. */
+  private int maxRpcBytes;
+
+  private long marksSavedMs;
+  private boolean started;
+  private boolean expectingPeers;
+  private boolean shuttingDown;
+
+  GossipsubActorAdapter(PubSub pubSub, Incarnation<GossipsubCommand, Rpc> incarnation) {
+    GossipsubSettings settings = pubSub.settings();
+    GossipsubConfig config = settings.router();
+    ActorContext<?> actor = incarnation.actor();
+    this.pubSub = pubSub;
+    this.host = incarnation.host();
+    this.driver = incarnation.driver();
+    this.context = host.context();
+    this.tools = context.tools();
+    this.self = actor.getSelf().unsafeUpcast();
+    this.maxRpcBytes = settings.maxRpcBytes();
+    this.metrics =
+        new RouterMetrics(context.localPeer(), tools, pubSub.counters(), pubSub.duplicates);
+    this.pipeline =
+        new DeliveryPipeline(
+            pubSub,
+            tools,
+            metrics,
+            actor.getExecutionContext(),
+            new Children(actor, config.limits().peer().maxTopics()),
+            this::completeValidation);
+    this.carrier =
+        new LinkCarrier<>(
+            LinkConfig.of(Gossipsub.PROTOCOLS, maxRpcBytes),
+            new RpcStreamCodec(
+                settings.rpcCeilingBytes(), config.dataCentre(), pipeline::dropIfDuplicate));
+    this.router =
+        new Gossipsub(
+            context.localPeer(),
+            config,
+            new LiveNetworkStatus(),
+            new SplittableRandom(tools.random().nextLong()),
+            pubSub.retained);
+    if (pubSub.retained == null) {
+      SequenceNumberStore.read(tools.notes(), router.retained().seen());
+      pubSub.retained = router.retained();
+    }
+    this.topics = new TopicReconciler(pubSub.topics, config.topicDefaults(), incarnation, this);
+    this.peerExchange = new PeerExchangeDialer(context, actor.getExecutionContext());
+    this.meshTagger = new MeshTagger(context.swarm()::value);
+    pubSub.attach(this);
+    self.tell(new GossipsubModule.Start());
+  }
+
+  @Override
+  public Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> machine() {
+    return (in, nowMs, out) -> {
+      boolean heartbeat = in instanceof In.Fired(var timer) && timer == GossipsubTimer.HEARTBEAT;
+      long startNanos = heartbeat ? System.nanoTime() : 0;
+      synchronized (router) {
+        router.handle(in, nowMs, out);
+      }
+      if (heartbeat) {
+        afterHeartbeat(nowMs);
+        metrics.heartbeatNanos.accept(System.nanoTime() - startNanos);
+      }
+    };
+  }
+
+  @Override
+  public Carrier<Rpc> carrier() {
+    return carrier;
+  }
+
+  @Override
+  public List<String> protocols() {
+    return Gossipsub.PROTOCOLS;
+  }
+
+  @Override
+  public void asked(GossipsubModule.Request request) {
+    switch (request) {
+      case GossipsubModule.Start() -> start();
+      case GossipsubModule.Wake() -> {
+        if (started) {
+          wake();
+        }
+      }
+      case GossipsubModule.Execute(var command, Runnable onDequeued) -> {
+        onDequeued.run();
+        driver.command(command);
+      }
+      case GossipsubModule.Shutdown(Runnable flushed) -> shutDown(flushed);
+    }
+  }
+
+  @Override
+  public void emitted(GossipsubEvent event) {
+    switch (event) {
+      case GossipsubEvent.Validate request -> pipeline.validate(request, credit);
+      case GossipsubEvent.Delivered delivered ->
+          pipeline.deliver(delivered, delivered.from().equals(context.localPeer()));
+      case GossipsubEvent.Missed(String topic, int count) -> pipeline.missed(topic, count);
+      case GossipsubEvent.Published result -> pubSub.completePublish(result);
+      case GossipsubEvent.PublishRejected result -> pubSub.completePublish(result);
+      case GossipsubEvent.PublishLost result -> pubSub.completePublish(result);
+      case GossipsubEvent.Flushed() -> {
+        if (!pubSub.publishQueue.hasUnsubmitted()) { // otherwise a Wake is in the mailbox
+          leaveAllTopics();
+        }
+      }
+      case GossipsubEvent.Unclaimed(String topic) -> metrics.onUnclaimed(topic);
+      case GossipsubEvent.IDontWantReceived(PeerId from, Bytes id) -> carrier.cancel(from, id);
+      case GossipsubEvent.Backpressure(PeerId busyPeer) -> withholdCredit(busyPeer);
+      case GossipsubEvent.PartialReceived(PeerId from, var part) -> pubSub.onPartial(from, part);
+      case GossipsubEvent.TopicChanged changed -> {
+        TopicState state = stateOf(changed.topic());
+        pubSub.watchers.update(state);
+        meshTagger.update(state.topic(), state.meshPeers());
+      }
+      case GossipsubEvent.PeersExchanged(PeerId from, var topic, var peers) ->
+          peerExchange.dial(from, peers);
+      case GossipsubEvent.Dropped dropped -> metrics.onDropped(dropped);
+    }
+  }
+
+  /** Records metrics and refreshes watched topics; the router reports only the topics it uses. */
+  @Override
+  public Observer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> observer() {
+    Set<String> watched = pubSub.watchers.watchedTopics();
+    return metrics.and(
+        (in, effects, nowMs) -> {
+          if (in instanceof In.PeerDown) {
+            watched.forEach(this::refreshState);
+          } else if (in instanceof In.Received(var from, Rpc rpc)) {
+            for (SubOpts subscription : rpc.subscriptions()) {
+              if (watched.contains(subscription.topic())) {
+                refreshState(subscription.topic());
+              }
+            }
+          }
+        });
+  }
+
+  @Override
+  public void received(Runnable handle, Runnable taken) {
+    var current = new Credit(taken);
+    credit = current;
+    try {
+      handle.run();
+    } finally {
+      credit = NO_CREDIT;
+      current.release();
+    }
+  }
+
+  @Override
+  public void carried(PeerId peer, CarrierEvent event) {
+    if (event.key() instanceof Bytes id) {
+      driver.command(new SendCompleted(peer, id, outcomeOf(event)));
+    }
+  }
+
+  private static SendOutcome outcomeOf(CarrierEvent event) {
+    return switch (event) {
+      case CarrierEvent.Received received -> SendOutcome.ACKNOWLEDGED;
+      case CarrierEvent.Written written -> SendOutcome.WRITTEN;
+      case CarrierEvent.Lost lost ->
+          switch (lost.cause()) {
+            case CANCELLED -> SendOutcome.ACKNOWLEDGED; // the peer has sent IDONTWANT
+            case DISCONNECTED -> SendOutcome.DISCONNECTED;
+            case OVERFLOW -> SendOutcome.OVERFLOW;
+            case EXPIRED -> SendOutcome.EXPIRED;
+          };
+    };
+  }
+
+  @Override
+  public void rerouted(PeerId peer) {
+    driver.command(new GossipsubCommand.ResendSubscriptions(peer));
+  }
+
+  @Override
+  public void violated(PeerId peer, MalformedException cause) {
+    tools.counters().count("malformed");
+  }
+
+  @Override
+  public void stopped() {
+    pipeline.close();
+    metrics.close();
+    meshTagger.close();
+    pubSub.detach(this);
+    if (shuttingDown) {
+      pubSub.terminate();
+    }
+  }
+
+  @Override
+  public void configure(String topic, TopicConfig config, boolean joined) {
+    if (config.maxDataBytes() > maxRpcBytes - GossipsubSettings.ENVELOPE_BYTES) {
+      maxRpcBytes = config.maxDataBytes() + GossipsubSettings.ENVELOPE_BYTES;
+      carrier.resize(LinkConfig.of(Gossipsub.PROTOCOLS, maxRpcBytes));
+    }
+    pipeline.configure(topic, config, joined);
+  }
+
+  @Override
+  public void refreshState(String topic) {
+    pubSub.watchers.update(stateOf(topic));
+  }
+
+  /** Returns the state of a topic. Thread-safe; waits for at most one step of the router. */
+  TopicState stateOf(String topic) {
+    synchronized (router) {
+      return new TopicState(
+          topic,
+          router.hasJoined(topic),
+          router.peersOf(topic),
+          router.meshOf(topic),
+          router.partialPeersOf(topic));
+    }
+  }
+
+  /**
+   * Restores the application's state in the router. This runs through the mailbox, so that the send
+   * outcomes which the previous incarnation left there are applied before anything is resent.
+   */
+  private void start() {
+    if (started) {
+      return;
+    }
+    started = true;
+    pubSub.appScores.forEach(
+        (peer, score) -> driver.command(new GossipsubCommand.SetAppScore(peer, score)));
+    List<Publish> unfinished = pubSub.publishQueue.pollAll();
+    applyExpectedPeers();
+    topics.reconcileAll();
+    driver.command(new GossipsubCommand.ResumePublishing());
+    unfinished.stream().filter(pubSub.publishQueue::isUnfinished).forEach(driver::command);
+    wake();
+  }
+
+  private void wake() {
+    pubSub.clearWakeFlag();
+    // Polled first, so that whatever was set before these publishes reaches the router before them.
+    Publish publish = pubSub.publishQueue.poll();
+    applyExpectedPeers();
+    List<String> changed = pubSub.topics.pollChanged();
+    if (!changed.isEmpty()) {
+      topics.reconcile(changed);
+    }
+    if (publish != null) {
+      driver.command(publish);
+    }
+    if (pubSub.draining && !topics.hasLeftAll()) {
+      driver.command(new GossipsubCommand.AwaitFlush());
+    }
+  }
+
+  private void applyExpectedPeers() {
+    if (expectingPeers != pubSub.expectingPeers) {
+      expectingPeers = !expectingPeers;
+      driver.command(new GossipsubCommand.ExpectPeers(expectingPeers));
+    }
+  }
+
+  private void completeValidation(ValidationResult result, long ticket) {
+    // A step never runs in a later incarnation, whose tickets start from one again.
+    host.step(() -> driver.command(new GossipsubCommand.CompleteValidation(ticket, result)));
+  }
+
+  private void afterHeartbeat(long nowMs) {
+    pipeline.heartbeat();
+    pubSub.scores = Collections.unmodifiableMap(router.scores());
+    metrics.onScores(pubSub.scores, pubSub.settings().router().score().thresholds());
+    if (nowMs - marksSavedMs >= SAVE_MARKS_INTERVAL_MS) {
+      marksSavedMs = nowMs;
+      SequenceNumberStore.write(tools.notes(), router.retained().seen());
+    }
+  }
+
+  private void withholdCredit(PeerId busyPeer) {
+    if (withheld.isEmpty()) {
+      host.stepLater(BACKPRESSURE_POLL_MS, this::releaseCredits);
+    }
+    credit.retain();
+    withheld.computeIfAbsent(busyPeer, unused -> new ArrayList<>()).add(credit);
+  }
+
+  private void releaseCredits() {
+    for (var entries = withheld.entrySet().iterator(); entries.hasNext(); ) {
+      var entry = entries.next();
+      if (!carrier.isBusy(entry.getKey())) {
+        entry.getValue().forEach(Credit::release);
+        entries.remove();
+      }
+    }
+    if (!withheld.isEmpty()) {
+      host.stepLater(BACKPRESSURE_POLL_MS, this::releaseCredits);
+    }
+  }
+
+  /** Stops receiving. Subscribers still get the messages in their buffers. */
+  private void leaveAllTopics() {
+    if (!topics.hasLeftAll()) {
+      pipeline.beginShutdown(topics.topics());
+      topics.leaveAll();
+      pubSub.completeSubscribers();
+    }
+  }
+
+  /**
+   * Sends the publishes that were already admitted, leaves all topics and flushes the send queues.
+   */
+  private void shutDown(Runnable flushed) {
+    shuttingDown = true;
+    pubSub.publishQueue.close();
+    start();
+    wake();
+    driver.command(new GossipsubCommand.FinishPublishing());
+    leaveAllTopics();
+    SequenceNumberStore.write(tools.notes(), router.retained().seen());
+    carrier.flush(flushed);
+  }
+
+  /**
+   * Answers the router's lookups from the send queues of {@link LinkCarrier} and from the swarm.
+   */
+  private final class LiveNetworkStatus implements NetworkStatus {
+    @Override
+    public long roundTripMs(PeerId peer) {
+      return carrier.roundTripMs(peer);
+    }
+
+    @Override
+    public boolean isSlow(PeerId peer) {
+      return carrier.isSlow(peer);
+    }
+
+    @Override
+    public Bytes signedRecord(PeerId peer) {
+      return context.swarm().signedRecord(peer);
+    }
+
+    @Override
+    public boolean isBusy(PeerId peer) {
+      return carrier.isBusy(peer);
+    }
+
+    @Override
+    public boolean hasRoom(List<PeerId> peers) {
+      return carrier.hasRoom(peers);
+    }
+
+    @Override
+    public long ackTimeoutMs(PeerId peer) {
+      return carrier.patienceMs(peer, pubSub.settings().router().timing().minAckTimeoutMs());
+    }
+
+    @Override
+    public boolean hasConnections() {
+      return !context.swarm().peers().isEmpty();
+    }
+
+    @Override
+    public Map<String, Boolean> dataCentres() {
+      return pubSub.dataCentres.get();
+    }
+  }
+}
