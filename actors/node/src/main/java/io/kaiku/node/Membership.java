@@ -176,7 +176,10 @@ public final class Membership {
     return peers;
   }
 
-  /** Parses a PeerId, or a multiaddr that ends with one, as {@code kaiku node} prints it. */
+  /**
+   * Parses a PeerId, or a multiaddr with a final {@code /p2p} component, as {@code kaiku node}
+   * prints it.
+   */
   private static PeerId parsePeer(TextReader.Line line) throws MalformedException {
     String text = line.textBeforeComment();
     try {

@@ -282,7 +282,7 @@ public final class PeerHandle {
     }
   }
 
-  /** Returns the counters of a module, which all its incarnations share. */
+  /** Returns the counters of a module, which are kept across restarts of its actor. */
   private Counters countersOf(String module) {
     return counters.computeIfAbsent(module, name -> Metrics.events(peerTag(), name));
   }

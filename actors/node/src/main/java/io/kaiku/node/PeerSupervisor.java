@@ -61,7 +61,10 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
    */
   private static final long MAX_PAUSE_MS = 5_000;
 
-  /** The entry in {@link #unflushed} for the substreams that the application is serving. */
+  /**
+   * The name that represents the application's open inbound substreams in {@link #unflushed}, the
+   * set of things that a shutdown still waits for.
+   */
   private static final String INBOUND_SUBSTREAMS = "inbound substreams";
 
   private static final String OPEN_NETWORK_WARNING =
@@ -91,7 +94,8 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
   private final AnchoredClock clock;
   private final Set<String> unflushed = new LinkedHashSet<>();
   private long lastHousekeepingMs;
-  // Volatile, because the supervisors of module groups read it too.
+  // Whether the peer is shutting down. The field is volatile, because the supervisors of module
+  // groups read it too.
   private volatile boolean stopping;
   private boolean awaitingReceipt;
   private boolean closing;

@@ -45,7 +45,7 @@ final class Supervision<C> {
   private final BooleanSupplier isStopping;
 
   /**
-   * Creates the supervision for one incarnation of a parent.
+   * Creates the supervision for a parent actor that has just started or restarted.
    *
    * @param toMessage wraps a task in a message that makes the parent run it
    * @param isStopping whether the peer is shutting down; must be thread-safe
@@ -137,7 +137,10 @@ final class Supervision<C> {
     onSpawned.accept(child);
   }
 
-  /** Respawns a terminated child. Children stop only with their parent, so this one was killed. */
+  /**
+   * Respawns a terminated child. Children stop only with their parent, so a child that terminates
+   * earlier was killed from outside.
+   */
   private void replace(String name, Runnable respawn) {
     if (isStopping.getAsBoolean()) {
       return;

@@ -53,7 +53,7 @@ public record SwarmConfig(
       return membership.isOpen() && allowPeers.isEmpty();
     }
 
-    /** Adds the entries of the four lists to a gater. */
+    /** Adds the entries of the allow and deny lists to a gater. */
     public void teach(Gater gater) {
       denyPeers.forEach(gater::deny);
       allowPeers.forEach(gater::allow);
@@ -61,7 +61,7 @@ public record SwarmConfig(
       allowNetworks.forEach(gater::allow);
     }
 
-    /** Removes the entries of the four lists from a gater. */
+    /** Removes the entries of the allow and deny lists from a gater. */
     public void unteach(Gater gater) {
       denyPeers.forEach(gater::undeny);
       allowPeers.forEach(gater::unallow);

@@ -49,7 +49,7 @@ public interface TransportFactory {
    * @param names the resolver for DNS multiaddrs
    */
   record Transports(List<Transport> all, NameResolver names) {
-    /** Copies the list. */
+    /** Creates an instance with an immutable copy of the list of transports. */
     public Transports {
       all = List.copyOf(all);
     }

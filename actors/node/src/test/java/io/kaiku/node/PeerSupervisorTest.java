@@ -72,7 +72,7 @@ class PeerSupervisorTest {
     assertThat(seen.connections()).hasSize(1);
   }
 
-  /** A client-only module has no protocol ids to probe for, and must be skipped. */
+  /** A client-only module has no protocol ids, so protocol probing must skip it. */
   @Test
   void clientOnlyModuleDoesNotStopTheProbingOfProtocols() {
     PeerHandle alice = peers.start(Keys.of(1), new IdleModule(), aliceChat);

@@ -19,7 +19,10 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Messages that reach a restarted swarm actor but were meant for its previous incarnation. */
+/**
+ * Tests messages that reach a swarm actor after its restart but were meant for the actor before the
+ * restart.
+ */
 class SwarmRestartTest {
 
   private final PeerFixture peers = new PeerFixture("kaiku.node.restart.min-backoff = 10ms");
@@ -29,7 +32,7 @@ class SwarmRestartTest {
     peers.close();
   }
 
-  /** Both incarnations number their DNS lookups from one. */
+  /** The actor numbers its DNS lookups from one, both before and after its restart. */
   @Test
   void resolutionForAnEarlierIncarnationIsIgnored() throws InterruptedException {
     ManualResolver names = new ManualResolver();

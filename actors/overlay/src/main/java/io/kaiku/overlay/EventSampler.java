@@ -31,7 +31,10 @@ final class EventSampler implements PubSub.Tracer {
   /** The number of intervals for which a sampled topic is skipped, so that others get a turn. */
   private static final int TOPIC_INTERVALS = 10;
 
-  /** The sampling interval while there is a listener but no watcher. */
+  /**
+   * The sampling interval that applies while a local trace listener is registered but no overlay
+   * monitor has requested an interval.
+   */
   private static final long LISTENER_INTERVAL_MS = 1_000;
 
   private final Deque<TraceEvent> recent = new ArrayDeque<>();

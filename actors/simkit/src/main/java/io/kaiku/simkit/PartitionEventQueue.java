@@ -15,7 +15,7 @@ import java.util.function.Consumer;
  * <p>Time advances in windows that are no longer than the minimum latency between two peers
  * (conservative synchronization), so peers cannot affect each other within a window. Each peer
  * receives its messages ordered by time, sender and sequence number. The result therefore does not
- * depend on how the peers are divided among shards.
+ * depend on how the peers are partitioned.
  *
  * @param <B> the type of the message bodies
  */
@@ -42,7 +42,10 @@ public final class PartitionEventQueue<B> {
   private final long windowMicros;
   private final Map<Long, List<Envelope<B>>> windows = new HashMap<>();
 
-  /** The remaining messages of the current window for the peer that is being processed. */
+  /**
+   * The undelivered messages to the peer that is being processed that are due in the current window
+   * of simulated time.
+   */
   private final PriorityQueue<Envelope<B>> currentPeerQueue = new PriorityQueue<>();
 
   private List<Envelope<B>> sent = new ArrayList<>();
@@ -52,7 +55,7 @@ public final class PartitionEventQueue<B> {
     this.windowMicros = windowMicros;
   }
 
-  /** Queues a message that a peer of this shard has sent. */
+  /** Queues a message that a peer of this partition has sent. */
   public void send(Envelope<B> envelope) {
     if (envelope.to != envelope.from) {
       sent.add(envelope);
@@ -63,7 +66,10 @@ public final class PartitionEventQueue<B> {
     }
   }
 
-  /** Queues a message for a peer of this shard. It must be due in a window that has not started. */
+  /**
+   * Queues a message for a peer of this partition. Its delivery time must lie in a window of
+   * simulated time that has not started.
+   */
   public void receive(Envelope<B> envelope) {
     long due = envelope.atMicros / windowMicros;
     if (due <= window) {
@@ -75,7 +81,7 @@ public final class PartitionEventQueue<B> {
 
   /**
    * Delivers the messages of the next window to {@code handler}. Returns the messages that were
-   * sent to other peers, which the caller must pass to {@link #receive} on the recipients' shards.
+   * sent to other peers, which the caller must pass to {@link #receive} on the recipients' queues.
    */
   public List<Envelope<B>> advance(Consumer<Envelope<B>> handler) {
     List<Envelope<B>> due = Objects.requireNonNullElse(windows.remove(++window), List.of());

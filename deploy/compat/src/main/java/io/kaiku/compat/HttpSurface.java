@@ -28,7 +28,7 @@ final class HttpSurface implements Surface {
     try (var loader = build.newClassLoader();
         InputStream in = loader.getResourceAsStream(DESCRIPTION)) {
       if (in == null) {
-        // The first release has no description. It serves one route.
+        // The first release has no OpenAPI description, and serves only this route.
         return List.of("GET /metrics");
       }
       api = new ObjectMapper().readTree(in);

@@ -10,8 +10,10 @@ import java.time.Instant;
  * A routing table entry, value or provider record as it is persisted: eight bytes of time, followed
  * by the DHT message that carries the same information.
  *
- * @param message FIND_NODE with one closer peer for a server, otherwise PUT_VALUE or ADD_PROVIDER
- * @param storedAtMs when a record was stored; 0 for a server
+ * @param message PUT_VALUE for a value, ADD_PROVIDER for a provider record, or, for a routing table
+ *     entry, a FIND_NODE that lists that one peer
+ * @param storedAtMs the time at which the value or provider record was stored; 0 for a routing
+ *     table entry
  */
 public record DatastoreEntry(Message message, long storedAtMs) {
 

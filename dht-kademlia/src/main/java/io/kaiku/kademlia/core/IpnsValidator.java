@@ -98,7 +98,10 @@ final class IpnsValidator implements Validator {
     return versionOfValid(value).expiry;
   }
 
-  /** Returns the key of the name, which the record carries unless the name itself holds it. */
+  /**
+   * Returns the public key that must have signed an IPNS record: the key in the record's public key
+   * field or, if that field is absent, the key that is inlined in the IPNS name.
+   */
   private static PublicKey signerOf(UnknownFieldSet entry, PeerId name) throws MalformedException {
     Bytes embedded = bytes(entry, PUBLIC_KEY);
     if (embedded.isEmpty()) {

@@ -28,11 +28,13 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The stages that a received message passes outside the router, for one actor incarnation:
+ * The stages that a received message passes outside the router. Each start of the router's actor
+ * creates a new pipeline:
  *
  * <ol>
- *   <li>{@link #dropIfDuplicate}, on the event loop, spares the mailbox copies of the most recently
- *       delivered messages. It is only a shortcut: the router detects all other duplicates.
+ *   <li>{@link #dropIfDuplicate}, on the event loop, drops copies of the most recently delivered
+ *       messages before they reach the mailbox. It is only a shortcut: the router detects all other
+ *       duplicates.
  *   <li>{@link #validate} verifies the signature on the actor's dispatcher, then calls the topic's
  *       validator through a {@link ValidatorActor}, and returns the result to the router.
  *   <li>{@link #deliver} dispatches each message that the router has accepted to local subscribers,
@@ -130,8 +132,9 @@ final class DeliveryPipeline {
   }
 
   /**
-   * Applies the configuration of a topic. The duplicate shortcut is off where copies count towards
-   * scores (P3), and where the id function is application code, which may block an event loop.
+   * Applies the configuration of a topic. Duplicates are not dropped on the event loop if they
+   * count towards mesh delivery scores (P3), or if the id function is application code, which may
+   * block an event loop.
    */
   void configure(String topic, TopicConfig config, boolean joined) {
     MessageIdFunction ids = config.messageId();
@@ -218,7 +221,10 @@ final class DeliveryPipeline {
     recent = null;
   }
 
-  /** Starts to count missed messages for the log, because subscribers are about to complete. */
+  /**
+   * Starts counting the messages that are dropped during shutdown, so that they can be logged. The
+   * subscribers are about to complete and can no longer be notified.
+   */
   void beginShutdown(Set<String> topics) {
     droppedAtShutdown =
         topics.stream()
@@ -264,7 +270,8 @@ final class DeliveryPipeline {
         request.runValidator() ? pubSub.topics.get(request.message().topic()).validator : null;
     if (validator == null) {
       results.accept(ValidationResult.ACCEPT, ticket);
-    } else if (task.validator() == null) { // only with more validated topics than max-topics
+    } else if (task.validator()
+        == null) { // reached only if more topics than max-topics have validators
       results.accept(ValidationResult.IGNORE, ticket);
     } else {
       task.validator()

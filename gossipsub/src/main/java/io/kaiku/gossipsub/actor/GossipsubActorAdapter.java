@@ -41,7 +41,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
- * Connects one incarnation of the {@link Gossipsub} router to the streams of remote peers and to
+ * Connects one instance of the {@link Gossipsub} router to the streams of remote peers and to
  * {@link PubSub}. It turns requests into commands and performs the router's events.
  */
 final class GossipsubActorAdapter
@@ -205,7 +205,10 @@ final class GossipsubActorAdapter
     }
   }
 
-  /** Records metrics and refreshes watched topics; the router reports only the topics it uses. */
+  /**
+   * Returns an observer that records metrics and refreshes the state of watched topics. The refresh
+   * is needed because the router reports changes only for the topics that it uses.
+   */
   @Override
   public Observer<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> observer() {
     Set<String> watched = pubSub.watchers.watchedTopics();
@@ -305,7 +308,8 @@ final class GossipsubActorAdapter
 
   /**
    * Restores the application's state in the router. This runs through the mailbox, so that the send
-   * outcomes which the previous incarnation left there are applied before anything is resent.
+   * outcomes which were left there before the actor restarted are applied before anything is
+   * resent.
    */
   private void start() {
     if (started) {
@@ -324,7 +328,8 @@ final class GossipsubActorAdapter
 
   private void wake() {
     pubSub.clearWakeFlag();
-    // Polled first, so that whatever was set before these publishes reaches the router before them.
+    // Poll the publishes before the topic changes, so that every change that preceded a publish
+    // reaches the router before that publish.
     Publish publish = pubSub.publishQueue.poll();
     applyExpectedPeers();
     List<String> changed = pubSub.topics.pollChanged();
@@ -347,7 +352,7 @@ final class GossipsubActorAdapter
   }
 
   private void completeValidation(ValidationResult result, long ticket) {
-    // A step never runs in a later incarnation, whose tickets start from one again.
+    // This task is discarded after a restart, when the router reuses the same ticket numbers.
     host.step(() -> driver.command(new GossipsubCommand.CompleteValidation(ticket, result)));
   }
 
@@ -406,7 +411,8 @@ final class GossipsubActorAdapter
   }
 
   /**
-   * Answers the router's lookups from the send queues of {@link LinkCarrier} and from the swarm.
+   * Implements the router's view of the network, with data from the send queues of {@link
+   * LinkCarrier} and from the swarm.
    */
   private final class LiveNetworkStatus implements NetworkStatus {
     @Override

@@ -25,13 +25,13 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
   /** A message to the actor. Applications use {@link #pubSub} instead. */
   public sealed interface Request {}
 
-  /** Starts a new incarnation. */
+  /** Initializes the router after the actor has started or restarted. */
   record Start() implements Request {}
 
   /** Signals that {@link PubSub} has changes or publishes for the router. */
   record Wake() implements Request {}
 
-  /** Passes a command to the router. It is not repeated after a crash. */
+  /** Passes a command to the router. The command is not retried if the router crashes. */
   record Execute(GossipsubCommand command, Runnable onDequeued) implements Request {}
 
   /** Starts an orderly shutdown. */

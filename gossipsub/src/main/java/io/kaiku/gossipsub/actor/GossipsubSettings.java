@@ -87,8 +87,8 @@ public record GossipsubSettings(
   }
 
   /**
-   * Returns the size limit for all local subscriptions. They must fit into the send queue of a new
-   * peer together with as many GRAFTs.
+   * Returns the limit on the total encoded size of the local subscriptions. All subscriptions, and
+   * one GRAFT for each, must fit into the send queue of a new peer.
    */
   long maxAnnouncedBytes() {
     return LinkConfig.of(Gossipsub.PROTOCOLS, maxRpcBytes).maxQueueBytes() * 3L / 8;

@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.function.ObjIntConsumer;
 
 /**
- * Reports the number of meshes that each peer is in as the value of its connection, so that the
+ * Tags the connection to each peer with the number of meshes that the peer is in, so that the
  * connection manager closes connections to mesh peers last.
  */
 final class MeshTagger {

@@ -57,7 +57,7 @@ public final class PubSub {
   /** The most partial messages that may wait in the router's mailbox. */
   private static final int MAX_QUEUED_PARTIALS = 1_024;
 
-  // Shared with the current router incarnation.
+  // The following fields are shared with the running router.
   final Executor executor;
   final TopicTable topics;
   final TopicWatchers watchers;
@@ -351,7 +351,7 @@ public final class PubSub {
   public CompletionStage<TopicState> ready(String topic, int peers, long timeoutMs) {
     CompletableFuture<TopicState> ready =
         watchers.await(state(topic), state -> isReady(state, peers));
-    topics.markChanged(topic); // as in watch
+    topics.markChanged(topic); // the state may have changed before the wait began
     Runnable timeOut = () -> ready.completeExceptionally(notReady(topic, peers));
     Registration timer = tools.alarms().in(timeoutMs, () -> executor.execute(timeOut));
     return ready.whenComplete((state, failure) -> timer.close()).minimalCompletionStage();
@@ -406,7 +406,10 @@ public final class PubSub {
     }
   }
 
-  /** Lets the next change send another {@link GossipsubModule.Wake}. */
+  /**
+   * Clears the flag that coalesces wake-ups, so that the next change sends another {@link
+   * GossipsubModule.Wake}.
+   */
   void clearWakeFlag() {
     wakePending.set(false);
   }
@@ -427,7 +430,10 @@ public final class PubSub {
     }
   }
 
-  /** Counts a lost message. A disconnect fails a publish only while the peer is stopping. */
+  /**
+   * Counts a lost message, and returns the exception for its publish. A disconnect is the cause
+   * only while the local peer is stopping; at other times the message is resent.
+   */
   private PublishException lost(String topic, SendOutcome cause) {
     tools.counters().count("publish.lost");
     return cause == SendOutcome.DISCONNECTED

@@ -16,8 +16,8 @@ public abstract sealed class PublishException extends Exception {
   }
 
   /**
-   * The limits for publishes in progress were still reached when the caller's blocking time ran
-   * out.
+   * Too many publishes were in progress, and none completed within the time for which the caller
+   * was willing to block.
    */
   public static final class QueueFull extends PublishException {
     QueueFull(int maxWaiting, long maxWaitingBytes, long blockedMs) {

@@ -28,7 +28,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The metrics and warnings of one router incarnation. Metric names follow the common proposal for
+ * The metrics and warnings of one router instance. Metric names follow the common proposal for
  * gossipsub (libp2p/specs, pull request 695). Topics beyond the first few dozen are tagged {@code
  * other}.
  */

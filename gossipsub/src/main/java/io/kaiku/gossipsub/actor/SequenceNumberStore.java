@@ -9,8 +9,9 @@ import java.util.Set;
 
 /**
  * Persists the highest accepted sequence numbers of each author and topic (the high-water marks of
- * {@link SeenMessages}), so that replays are rejected after a restart. Each mark is a datastore key
- * without a value: the sequence number, the author's length, the author and the topic.
+ * {@link SeenMessages}), so that replays are rejected after a restart. Each high-water mark is
+ * stored as a datastore key without a value. The key consists of the sequence number, the author's
+ * length, the author and the topic.
  */
 final class SequenceNumberStore {
   private SequenceNumberStore() {}
@@ -25,7 +26,7 @@ final class SequenceNumberStore {
         });
   }
 
-  /** Writes the marks that have changed, and removes the obsolete ones. */
+  /** Writes the high-water marks that have changed, and removes the obsolete ones. */
   static void write(Notes datastore, SeenMessages seen) {
     if (datastore.equals(Notes.NONE)) {
       return;

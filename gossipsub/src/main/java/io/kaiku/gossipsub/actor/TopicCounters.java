@@ -87,7 +87,10 @@ public final class TopicCounters {
     return counts != null && counts.isPublic ? counts : new Counts();
   }
 
-  /** Returns the counts of a topic and exempts them from eviction. Callers pin few topics. */
+  /**
+   * Returns the counts of a topic and exempts them from eviction. Callers must pin only a few
+   * topics, because the table cannot shrink below them.
+   */
   public synchronized Counts pin(String topic) {
     Counts counts = of(topic);
     counts.pinned = true;

@@ -15,7 +15,7 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * Applies the desired state in the {@link TopicTable} to one router incarnation. Configuration is
+ * Applies the desired state in the {@link TopicTable} to one router instance. Configuration is
  * applied at once. Joins and leaves are batched, so that each remote peer receives few RPCs. Used
  * only in the router's actor.
  */
@@ -35,7 +35,10 @@ final class TopicReconciler {
   private boolean batchScheduled;
   private boolean leftAll;
 
-  /** Keeps the parts around the router in step with it. */
+  /**
+   * Receives the changes that are applied to the router, so that the components outside of the
+   * router can apply them too.
+   */
   interface Listener {
     /** Called before the router is given the configuration of a topic. */
     void configure(String topic, TopicConfig config, boolean joined);
@@ -56,7 +59,7 @@ final class TopicReconciler {
     this.lastBatchMs = nowMs() - BATCH_INTERVAL_MS;
   }
 
-  /** Applies every topic to a new router. */
+  /** Applies the desired state of every topic to a new router. */
   void reconcileAll() {
     table.pollChanged();
     reconcile(table.names());
@@ -94,7 +97,10 @@ final class TopicReconciler {
     }
   }
 
-  /** Applies the configuration of a topic, except that one about to be left keeps its own. */
+  /**
+   * Applies the desired configuration of a topic. A topic that is about to be left keeps its
+   * current configuration.
+   */
   private void reconcile(String topic) {
     Desired desired = desired(topic);
     boolean joined = applied.getOrDefault(topic, Desired.NONE).joined();
@@ -127,7 +133,8 @@ final class TopicReconciler {
   private void joinAndLeave() {
     batchScheduled = false;
     lastBatchMs = nowMs();
-    // One snapshot per topic, because the application may change the table at any moment.
+    // Read the desired state of each topic only once, because the application may change the table
+    // at any moment.
     Map<String, Desired> batch = new LinkedHashMap<>();
     pending.forEach(topic -> batch.put(topic, desired(topic)));
     pending.clear();

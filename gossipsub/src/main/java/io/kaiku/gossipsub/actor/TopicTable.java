@@ -15,8 +15,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The topics as the application wants them: their configuration, validator and subscribers. It
- * outlives the router, to which {@link TopicReconciler} applies the changes. Thread-safe.
+ * The desired state of each topic, as the application has set it: its configuration, validator and
+ * subscribers. It outlives the router, to which {@link TopicReconciler} applies the changes.
+ * Thread-safe.
  */
 final class TopicTable {
   /** The most that the protobuf fields around a topic name add to a subscription, in bytes. */
@@ -160,7 +161,10 @@ final class TopicTable {
     return entries.computeIfAbsent(topic, unused -> new Entry());
   }
 
-  /** Checks that another topic may be joined. Only joined topics are announced, and so limited. */
+  /**
+   * Checks that another topic may be joined. The limits apply only to joined topics, because only
+   * those are announced to remote peers.
+   */
   private void checkLimits(String topic) {
     int maxTopics = settings.router().limits().peer().maxTopics();
     if (joinedTopics + slots(topic) > maxTopics) {

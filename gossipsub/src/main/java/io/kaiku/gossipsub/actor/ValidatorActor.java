@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the application's validator for one topic, with limited concurrency. The router has one such
- * child per validated topic. A call that outlasts the router's timeout loses its concurrency slot.
- * The router's validation queue bounds the messages that wait here.
+ * child per validated topic. A call that outlasts the router's timeout no longer counts against the
+ * concurrency limit. The router's validation queue bounds the messages that wait here.
  */
 final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Request> {
   /** The router's validation timeout. */
@@ -64,7 +64,7 @@ final class ValidatorActor extends AbstractMatchingBehavior<ValidatorActor.Reque
   private boolean retired;
 
   /**
-   * Returns the behavior of one incarnation.
+   * Returns the behavior of the actor.
    *
    * @param executor runs the calls of the validator
    */

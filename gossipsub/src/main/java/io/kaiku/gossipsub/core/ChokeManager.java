@@ -29,7 +29,10 @@ final class ChokeManager {
 
     private boolean large;
 
-    /** Messages that arrived by push, and on request. Both are halved at each heartbeat. */
+    /**
+     * The number of messages that were pushed; the next field counts those requested with IWANT.
+     * Both counts are halved at each heartbeat.
+     */
     int pushed;
 
     private int pulled;
@@ -90,7 +93,7 @@ final class ChokeManager {
   /** Recomputes the push mode of each mesh peer, and sends a {@code Feed} where it has changed. */
   void updateFeeds(LocalTopic topic) {
     if (context.scorer.paramsOf(topic).expectsDeliveries()) {
-      // P3 counts full messages, because an IHAVE proves nothing.
+      // Mesh delivery scoring (P3) counts only full messages, because an IHAVE proves no delivery.
       topic.mesh.stream()
           .filter(member -> member.peer.kaiku)
           .forEach(member -> requestPush(topic, member, PushMode.COPIES));
@@ -118,7 +121,8 @@ final class ChokeManager {
       }
     }
     if (stats.large && local.size() > dEager) {
-      // Chosen at random, because the fastest peers are close together and would form a cycle.
+      // The eager peers are chosen at random, because the fastest peers are close together and
+      // would form a cycle.
       context
           .shufflePrefix(local, local.size())
           .sort(Comparator.comparingInt(ChokeManager::priority).reversed());
@@ -135,7 +139,10 @@ final class ChokeManager {
     return member.peer.slow ? -1 : member.eager ? 2 : member.peer.outbound ? 1 : 0;
   }
 
-  /** Makes a peer eager. A peer in another data centre gets a lease, which grows each time. */
+  /**
+   * Makes a mesh peer push its messages to this peer. A peer in another data centre does so only
+   * for a limited number of heartbeats, which grows with each promotion.
+   */
   private void promote(LocalTopic topic, Neighbour peer) {
     mesh.tryGraft(topic, peer);
     Member member = topic.member(peer);

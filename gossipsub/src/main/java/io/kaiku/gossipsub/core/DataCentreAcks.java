@@ -47,7 +47,10 @@ final class DataCentreAcks {
     private long smoothedMs = MAX_TIMEOUT_MS;
     private long lateUntilMs = Long.MIN_VALUE;
 
-    /** Returns the timeout for a message that is sent now, or 0 if the data centre lags. */
+    /**
+     * Returns the timeout for a message that is sent now, or 0 if the data centre responds too late
+     * to be waited for.
+     */
     long onSent(Bytes id, long nowMs) {
       if (sample == null) {
         sample = id;
@@ -56,7 +59,10 @@ final class DataCentreAcks {
       return nowMs < lateUntilMs || nowMs - sentMs >= timeoutMs() ? 0 : timeoutMs();
     }
 
-    /** Adopts a shorter response time at once, and a longer one gradually. */
+    /**
+     * Updates the estimate from an acknowledgement. A shorter response time is adopted at once, and
+     * a longer one gradually.
+     */
     void onAck(Bytes id, long nowMs) {
       long elapsedMs = Math.min(MAX_TIMEOUT_MS, nowMs - sentMs);
       boolean late = sample != null && elapsedMs >= timeoutMs();

@@ -8,21 +8,24 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Chooses the neighbours that carry local messages of a topic into data centres to which this peer
- * has no bridge. At first every neighbour forwards them. The first to report {@code Reached}
- * becomes the delegate for as long as it keeps reporting, and the copies for all other neighbours
- * list that data centre as served.
+ * Selects, for one topic, the connected peer that forwards locally published messages into each
+ * data centre in which this peer has no directly usable subscriber.
+ *
+ * <p>At first every neighbour forwards the messages. The first neighbour that reports {@code
+ * Reached} for a data centre becomes its <em>delegate</em>, and remains so while it keeps
+ * reporting. The copies that are sent to all other neighbours list that data centre as already
+ * served, so that they do not forward into it.
  */
 final class DataCentreForwarderSelector {
   private final long timeoutMs;
 
-  /** The delegates, by the short id of their data centre. */
+  /** The selected forwarding peer for each data centre, by the short id of the data centre. */
   private final Map<Integer, Delegate> delegates = new LinkedHashMap<>();
 
   private static final class Delegate {
     final Neighbour peer;
 
-    /** When the delegate's next {@code Reached} is due. */
+    /** The time by which the selected peer must send its next {@code Reached} report. */
     long dueMs = Long.MAX_VALUE;
 
     Delegate(Neighbour peer) {
@@ -44,7 +47,10 @@ final class DataCentreForwarderSelector {
     }
   }
 
-  /** Groups the first hop of a message by the served list that each copy carries. */
+  /**
+   * Groups the peers to which a local message is pushed by the {@link Served} list that their copy
+   * of the message carries.
+   */
   Map<Served, List<Neighbour>> groupByServed(
       Served servedLocally, List<Neighbour> firstHop, long nowMs) {
     delegates.keySet().removeIf(servedLocally::contains);

@@ -175,7 +175,8 @@ final class GossipEmitter {
   }
 
   /**
-   * Returns how many cache windows to announce. Kaiku peers keep IHAVEs, so they need none twice.
+   * Returns how many heartbeat windows of the message cache to announce to a peer. Kaiku peers
+   * remember the IHAVEs that they receive, so no window is announced to them twice.
    */
   private int windowsToSend(LocalTopic topic, Neighbour peer) {
     for (int age = 1; peer.kaiku && age <= recentTargets.size(); age++) {

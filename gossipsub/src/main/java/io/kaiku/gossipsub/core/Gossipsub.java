@@ -119,7 +119,7 @@ public final class Gossipsub
         : Optional.of(Rpc.ofExtensions(Priority.CONTROL, List.of(hello)));
   }
 
-  /** Returns the x of a protocol id that ends in 1.x.0. */
+  /** Returns the minor version of a gossipsub protocol id, such as 2 for {@code /meshsub/1.2.0}. */
   static int minorVersionOf(String protocol) {
     return protocol.charAt(protocol.length() - 3) - '0';
   }
@@ -195,7 +195,7 @@ public final class Gossipsub
     return scores;
   }
 
-  /** Returns the state to pass to a successor. */
+  /** Returns the state to pass to the router that replaces this one after a crash. */
   public RetainedState retained() {
     return context.retained;
   }

@@ -12,8 +12,8 @@ public sealed interface GossipsubCommand {
   record Configure(String topic, TopicConfig config) implements GossipsubCommand {}
 
   /**
-   * Releases the configuration of a topic that is not joined. It still protects the cached and
-   * pending messages of the topic until the topic expires or is used again.
+   * Releases the configuration of a topic that is not joined. The configuration still applies to
+   * the cached and pending messages of the topic until the topic expires or is used again.
    */
   record Release(String topic) implements GossipsubCommand {}
 
@@ -74,8 +74,9 @@ public sealed interface GossipsubCommand {
   record AwaitFlush() implements GossipsubCommand {}
 
   /**
-   * Continues the publishes of a crashed predecessor. A router with inherited state publishes
-   * nothing until then, so that its topics and their allow-lists can be configured first.
+   * Continues the unfinished publishes of the crashed router that this one has replaced. A router
+   * with inherited state publishes nothing until then, so that its topics and their allow-lists can
+   * be configured first.
    */
   record ResumePublishing() implements GossipsubCommand {}
 

@@ -79,8 +79,9 @@ public sealed interface GossipsubEvent {
   record IDontWantReceived(PeerId from, Bytes id) implements GossipsubEvent {}
 
   /**
-   * A peer that depends on this one for the RPC being handled has a full send queue. The sender of
-   * the RPC should be slowed down until that queue has room, so that a burst is not lost.
+   * The send queue is full for a peer that can receive the message of the current RPC only through
+   * the local peer. The sender of the RPC should be slowed down until that queue has room, so that
+   * a burst is not lost.
    */
   record Backpressure(PeerId busyPeer) implements GossipsubEvent {}
 

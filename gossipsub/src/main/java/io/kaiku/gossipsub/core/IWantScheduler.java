@@ -32,8 +32,8 @@ final class IWantScheduler {
   private static final long PROMISE_TIMEOUT_MS = 3_000;
 
   /**
-   * The number of recently pushed messages above which a late message is probably still in a send
-   * queue rather than lost.
+   * The load threshold: if more messages than this were pushed to this peer recently, a late
+   * message is probably still in a send queue rather than lost.
    */
   private static final int BUSY_MESSAGES = 300;
 
@@ -45,7 +45,10 @@ final class IWantScheduler {
   private final LinkedHashMap<Bytes, IWantRequest> requests = new LinkedHashMap<>();
   private final Map<Neighbour, List<PendingIHave>> pendingByPeer = new LinkedHashMap<>();
 
-  /** One sampled request per peer and heartbeat, oldest first, to detect broken promises. */
+  /**
+   * The IWANT requests that are tracked to detect broken promises (P7), oldest first. One request
+   * is sampled per peer and heartbeat.
+   */
   private final ArrayDeque<Promise> promises = new ArrayDeque<>(0);
 
   private int pendingCount;
@@ -108,8 +111,8 @@ final class IWantScheduler {
   }
 
   /**
-   * Requests the overdue messages, preferring responsive local peers, then outbound peers, then
-   * higher scores.
+   * Requests the overdue messages, preferring responsive peers in the local data centre, then
+   * outbound peers, then higher scores.
    */
   void requestOverdue() {
     long cacheTtlMs =
@@ -173,8 +176,9 @@ final class IWantScheduler {
   }
 
   /**
-   * Returns how long to wait for a push before sending IWANT. The delay is random across data
-   * centres, so that one local peer requests the message and forwards it to the rest.
+   * Returns how long to wait for a push before sending IWANT. If the IHAVE came from another data
+   * centre, the delay is random, so that only one peer of the local data centre requests the
+   * message and forwards it to the rest.
    */
   private long delayMs(Neighbour from, LocalTopic topic) {
     int bytes = topic.stats == null ? 0 : topic.stats.meanBytes;

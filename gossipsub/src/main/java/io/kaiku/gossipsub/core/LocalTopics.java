@@ -36,16 +36,16 @@ final class LocalTopics {
     final List<Neighbour> fanout = new ArrayList<>(0);
 
     /**
-     * One bridge per remote data centre. {@link MessageForwarder} recomputes them when they are
-     * stale.
+     * For each remote data centre, the subscribers through which messages are sent into it. {@link
+     * MessageForwarder} recomputes them when they are stale.
      */
     List<MessageForwarder.Bridge> bridges = List.of();
 
     boolean bridgesStale = true;
 
     /**
-     * The delegates for remote data centres; null until a local message has reached a data centre
-     * through other peers.
+     * Selects the peers that forward local messages into data centres that are reached only
+     * indirectly; null until a local message has reached a data centre through other peers.
      */
     @Nullable DataCentreForwarderSelector delegates;
 
@@ -105,7 +105,9 @@ final class LocalTopics {
     }
   }
 
-  /** See {@link GossipsubCommand.Release}. */
+  /**
+   * Releases the configuration of a topic that is not joined; see {@link GossipsubCommand.Release}.
+   */
   void release(String name) {
     LocalTopic topic = topics.get(name);
     if (topic == null) {

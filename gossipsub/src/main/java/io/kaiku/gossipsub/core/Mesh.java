@@ -51,7 +51,7 @@ final class Mesh {
   static final class Member {
     final Neighbour peer;
 
-    /** Whether this peer sent the GRAFT. */
+    /** Whether the local peer sent the GRAFT that added this member. */
     final boolean graftedLocally;
 
     /** Which messages this peer pushes to the member, as the member has requested. */
@@ -70,8 +70,8 @@ final class Mesh {
     boolean eager;
 
     /**
-     * The remaining heartbeats for which the member pushes all messages, and the length of its last
-     * lease.
+     * The number of heartbeats for which the member still pushes all messages. The next field is
+     * the length of the last such period.
      */
     int lease;
 
@@ -131,8 +131,8 @@ final class Mesh {
   }
 
   /**
-   * Prunes an eager peer that delivers nothing if the mesh is full, because a full mesh rejects
-   * honest peers.
+   * Prunes a peer that was asked to push messages but delivers none, if the mesh is full. Such a
+   * peer would otherwise keep honest peers out of the mesh.
    */
   void pruneIfFull(LocalTopic topic, Member unproductive) {
     if (topic.mesh.size() >= params.dHigh() && unproductive.firstDeliveries < 1) {
@@ -164,9 +164,9 @@ final class Mesh {
   }
 
   /**
-   * Applies P7 for a GRAFT during back-off. A restarted peer has lost the back-offs of all its
-   * topics, so first violations count only once per heartbeat. A v1.0 peer has no back-offs and
-   * retries at each heartbeat, which is not penalised.
+   * Applies the behaviour penalty (P7) for a GRAFT during back-off. A restarted peer has lost the
+   * back-offs of all its topics, so first violations count only once per heartbeat. A v1.0 peer has
+   * no back-offs and retries at each heartbeat, which is not penalised.
    */
   private void penaliseEarlyGraft(Neighbour peer, BackoffTable.Backoff backoff) {
     long elapsedMs = context.nowMs - backoff.startedMs;

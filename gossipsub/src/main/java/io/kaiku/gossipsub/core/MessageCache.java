@@ -35,7 +35,10 @@ final class MessageCache {
     final long receivedMs;
     Served served;
 
-    /** Another message with this id. Unsigned topics may carry equal payloads, and so equal ids. */
+    /**
+     * The next cached message with the same id, or null. Unsigned topics may carry equal payloads,
+     * and so equal ids.
+     */
     @Nullable Entry nextWithSameId;
 
     private int window;
@@ -103,7 +106,10 @@ final class MessageCache {
     return entry;
   }
 
-  /** The recent ids of one topic, oldest first, with the number in each window, newest first. */
+  /**
+   * The recent message ids of one topic, oldest first, together with the number of ids in each
+   * heartbeat window, newest window first.
+   */
   static final class Recent {
     final List<Bytes> ids = new ArrayList<>();
     private final int[] counts;

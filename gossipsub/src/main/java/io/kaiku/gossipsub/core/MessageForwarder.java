@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class MessageForwarder {
   /**
-   * The most data centres that get a bridge. Peers in further ones are treated like local peers.
+   * The maximum number of remote data centres for which a single entry peer is selected. Peers in
+   * additional data centres are treated like peers of the local one.
    */
   static final int MAX_BRIDGES = 32;
 
@@ -51,8 +52,8 @@ final class MessageForwarder {
   private final int mark;
 
   /**
-   * The entry into a remote data centre. Messages are pushed to the primary, and announced to the
-   * standby in case that fails.
+   * The two subscribers through which messages enter a remote data centre. Messages are pushed to
+   * {@code primary}, and announced with IHAVE to {@code standby} in case the push fails.
    */
   record Bridge(Neighbour primary, Neighbour standby) {}
 
@@ -90,7 +91,7 @@ final class MessageForwarder {
         });
   }
 
-  /** Sends a local message to its first hop. */
+  /** Sends a locally published message to the peers that {@link #firstHop} has selected. */
   void publish(LocalTopic topic, Entry entry, List<Neighbour> targets) {
     entry.served = servedList(Served.EMPTY, targets);
     if (topic.delegates == null) {
@@ -177,9 +178,10 @@ final class MessageForwarder {
   }
 
   /**
-   * Reports the full send queues among the peers that depend on this one alone for the message of
-   * an RPC. These are the peers of the local data centre if the message comes from another one, and
-   * otherwise the bridges that its publisher has left to this peer.
+   * Emits a back-pressure event for each peer that has a full send queue and can receive the
+   * message of an RPC only through this peer. If the message comes from another data centre, these
+   * are the peers of the local data centre. Otherwise they are the entry peers of the data centres
+   * that the publisher has not served.
    */
   void applyBackpressure(Neighbour from, Rpc rpc) {
     GossipMessage message = dataCentre.isEmpty() ? null : rpc.singleMessage();
@@ -202,7 +204,7 @@ final class MessageForwarder {
     return peer.dataCentre.equals(dataCentre) && !served.contains(peer.mark);
   }
 
-  /** Returns the primary bridges into the data centres that are not on a served list. */
+  /** Returns the entry peer of each remote data centre that is not on a {@link Served} list. */
   private List<Neighbour> unservedBridges(LocalTopic topic, Served served) {
     List<Neighbour> targets = new ArrayList<>();
     for (Bridge bridge : bridges(topic)) {
@@ -310,9 +312,10 @@ final class MessageForwarder {
   }
 
   /**
-   * Extends a served list with the targets of a push. Data centres come first, because not all
-   * peers may fit, and room is left for delegates. A data centre whose bridge is slow is omitted,
-   * so that other peers serve it.
+   * Adds the targets of a push to a {@link Served} list. Data centres are added before peers,
+   * because the list may be too short for all peers, and room is left for the entries of {@link
+   * DataCentreForwarderSelector}. A data centre whose entry peer is slow is omitted, so that other
+   * peers forward the message into it.
    */
   private Served servedList(Served before, List<Neighbour> pushed) {
     List<Neighbour> targets = pushed.stream().filter(peer -> !peer.remote || !peer.slow).toList();
@@ -351,9 +354,9 @@ final class MessageForwarder {
   }
 
   /**
-   * Adds one IHAVE target per remote data centre. For a data centre on the served list, only
-   * witnesses do so: the publisher's neighbours, and the peers at which the message enters a data
-   * centre.
+   * Adds one IHAVE target per remote data centre. For a data centre that is already on the {@link
+   * Served} list, a target is added only if {@code witness} is true, that is, if this peer is
+   * connected to the publisher or is the peer at which the message entered its own data centre.
    */
   private void addStandbys(
       LocalTopic topic,
@@ -411,8 +414,9 @@ final class MessageForwarder {
   private record Candidate(Neighbour peer, long cost) {}
 
   /**
-   * Builds a bridge. The standby is an outbound peer if possible, because an attacker can claim any
-   * label and be nearby.
+   * Selects the primary and the standby entry peer of a data centre. The standby is an outbound
+   * peer if possible, because an attacker can claim any data centre label and have a short
+   * round-trip time.
    */
   private static Bridge bridgeOf(List<Candidate> bestFirst) {
     Neighbour first = bestFirst.getFirst().peer;
@@ -426,8 +430,9 @@ final class MessageForwarder {
   }
 
   /**
-   * Returns the round-trip time, discounted for the current primary because a change of bridge can
-   * reorder messages.
+   * Returns the cost of using a peer as the entry into its data centre, based on its round-trip
+   * time. The peer that is currently in use gets a discount, so that it is rarely replaced:
+   * switching to another peer can reorder messages.
    */
   private long cost(Neighbour peer, @Nullable Bridge current) {
     if (peer.slow || peer.score() < 0) {

@@ -167,7 +167,10 @@ final class MessageHandler {
     return true;
   }
 
-  /** Reports a message that is dropped under load, unless a variant of it is pending. */
+  /**
+   * Reports a message that is dropped under load as missed, unless another message with the same id
+   * awaits validation.
+   */
   private DropReason shed(Neighbour from, Bytes id, GossipMessage message, DropReason reason) {
     if (!context.validationQueue.contains(id)) {
       reorderBuffer.drop(id, message, from.id, context.nowMs);
@@ -194,7 +197,7 @@ final class MessageHandler {
     if (peer != null) {
       gater.onValidated(peer, result);
     }
-    // A variant with the same id may have been accepted, and evicted, while this one waited.
+    // Another message with the same id may have been accepted, and evicted, while this one waited.
     boolean isNew =
         result != ValidationResult.FORGED
             && !seen.isReplay(pending.message(), context.nowMs)
@@ -236,7 +239,10 @@ final class MessageHandler {
     context.validationQueue.overdue(context.nowMs).forEach(this::abandon);
   }
 
-  /** Returns false if the message had its result, and was only waiting behind an abandoned one. */
+  /**
+   * Gives up on the validation of a message. Returns false if the message already had its
+   * validation result, and was only waiting behind another abandoned message.
+   */
   private boolean abandon(Pending pending) {
     boolean waiting = context.validationQueue.remove(pending.ticket()) != null;
     if (waiting) {
@@ -273,7 +279,10 @@ final class MessageHandler {
     }
   }
 
-  /** Counts a copy towards P3, once per peer, if it arrives within the delivery window. */
+  /**
+   * Counts a duplicate towards the mesh delivery score (P3), once per peer, if it arrives within
+   * the delivery window.
+   */
   private void countMeshDelivery(Neighbour peer, LocalTopic topic, Bytes id) {
     ScoreParams.TopicScoreParams params = context.scorer.paramsOf(topic);
     Entry entry = params.expectsDeliveries() ? context.cache.get(topic.name, id) : null;

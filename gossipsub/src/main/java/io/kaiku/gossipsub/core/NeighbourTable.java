@@ -30,10 +30,13 @@ final class NeighbourTable {
     /** Whether this peer dialed the connection. An attacker cannot choose outbound peers. */
     final boolean outbound;
 
-    /** The x of the negotiated protocol version 1.x. */
+    /** The minor version of the negotiated protocol, such as 2 for gossipsub v1.2. */
     final int minorVersion;
 
-    /** Whether it is a direct peer, which receives every message regardless of mesh and score. */
+    /**
+     * Whether the neighbour is a configured direct peer, which receives every message regardless of
+     * mesh and score.
+     */
     final boolean direct;
 
     /** The short id of the peer in {@link Extension.Served} lists. */
@@ -52,7 +55,10 @@ final class NeighbourTable {
 
     int dataCentreMark;
 
-    /** Whether both peers have data centre labels, and they differ. */
+    /**
+     * Whether the neighbour is in another data centre: it and the local peer have different,
+     * non-empty labels.
+     */
     boolean remote;
 
     /** Whether the peer was {@linkplain NetworkStatus#isSlow slow} at the last heartbeat. */
@@ -143,7 +149,7 @@ final class NeighbourTable {
     return byId.values();
   }
 
-  /** Returns the peers whose id matches. */
+  /** Returns the peers whose PeerId satisfies a predicate. */
   List<Neighbour> all(Predicate<PeerId> matching) {
     return byId.values().stream().filter(peer -> matching.test(peer.id)).toList();
   }

@@ -17,8 +17,8 @@ import java.util.List;
  */
 final class PartialMessages {
   /**
-   * The flags of a subscription are stored in {@link RemoteTopics}, as the topic name plus a
-   * suffix.
+   * The suffix that marks a request for partial messages. The flags of a subscription are stored in
+   * {@link RemoteTopics}, as the topic name plus a suffix.
    */
   private static final String REQUESTS_SUFFIX = "\0wants";
 

@@ -20,7 +20,8 @@ final class PeerGater {
   private static final int MAX_SOURCES = 4_096;
 
   /**
-   * Decay factors per heartbeat: this one reaches 1 % after 120 heartbeats, the next after 3,600.
+   * The decay factor per heartbeat that reduces a counter to 1 % after 120 heartbeats. The next
+   * constant does so after 3,600 heartbeats.
    */
   private static final double DECAY = 0.9624;
 

@@ -72,7 +72,10 @@ public final class PublishTracker {
     /** The message id, once the current router has sent the message. */
     @Nullable Bytes id;
 
-    /** The peers that have no outcome yet, and the subset that the result waits for. */
+    /**
+     * The peers for which no send outcome is known yet. The next field holds those of them that the
+     * result waits for.
+     */
     private final Set<PeerId> outstanding = new LinkedHashSet<>();
 
     private final Set<PeerId> awaited = new HashSet<>();
@@ -178,7 +181,10 @@ public final class PublishTracker {
     finish(publication, new GossipsubEvent.PublishRejected(publication.token, reason));
   }
 
-  /** Applies an outcome to the oldest publication with this id that has none from the peer. */
+  /**
+   * Applies a send outcome to the oldest publication with this message id that has no outcome for
+   * that peer yet.
+   */
   void onSendCompleted(Bytes id, PeerId peer, SendOutcome outcome) {
     for (Publication publication : inFlight.getOrDefault(id, List.of())) {
       if (publication.outstanding.remove(peer)) {

@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Publishes local messages: takes them from the {@link PublishTracker} while the send queues have
- * room, checks them, delivers them locally and sends them to the first hop. A message whose topic
- * has no remote subscriber is held for the first one.
+ * room, checks them, delivers them locally and sends them to remote subscribers. A message whose
+ * topic has no remote subscriber is held for the first one.
  */
 final class Publisher {
   /**
@@ -40,7 +40,10 @@ final class Publisher {
   /** How long a message is held for the first subscriber of its topic. */
   private static final long HOLD_MS = 10_000;
 
-  /** How long results in a new topic wait for a subscription that may already be in transit. */
+  /**
+   * How long the result of a publish to a newly used topic is delayed, to wait for a remote
+   * subscription that may already be in transit.
+   */
   private static final long FIRST_SUBSCRIBER_MS = 1_000;
 
   private final RouterContext context;
@@ -104,7 +107,8 @@ final class Publisher {
           flush();
         }
       }
-      // Losses are reported one by one. Flushing between them would overtake the later resends.
+      // Lost messages are reported one by one. Flushing after each would send newer messages
+      // ahead of the resends that are still to be reported.
       case DISCONNECTED -> scheduleFlush();
       case OVERFLOW, EXPIRED -> {}
     }
@@ -176,7 +180,10 @@ final class Publisher {
     }
   }
 
-  /** Sends one batch of queued messages, from the topics whose first hop has room. */
+  /**
+   * Sends one batch of queued messages, from the topics whose recipients have room in their send
+   * queues.
+   */
   private void flush() {
     blocked = false;
     if (paused || !tracker.hasQueued()) {
@@ -351,7 +358,10 @@ final class Publisher {
     }
   }
 
-  /** Completes the publishes of held messages unless a subscriber is expected. They stay held. */
+  /**
+   * Completes the publishes of the messages that wait for a first subscriber, unless a subscriber
+   * is expected soon. The messages themselves keep waiting.
+   */
   private void completeHeld(LocalTopic topic) {
     if (expectingPeers
         || (hasConnections && context.nowMs - topic.createdMs < FIRST_SUBSCRIBER_MS)) {

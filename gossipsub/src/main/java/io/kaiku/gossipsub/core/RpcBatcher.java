@@ -73,8 +73,8 @@ final class RpcBatcher {
   }
 
   /**
-   * Sends subscriptions to several peers. The RPCs are shared, except that the last part joins a
-   * peer's batch if it has one.
+   * Sends subscriptions to several peers. All peers share the same RPC instances, except that the
+   * last RPC is merged into a peer's pending control messages if there are any.
    */
   void announce(Iterable<Neighbour> peers, List<SubOpts> subscriptions) {
     List<Rpc> parts = subscriptionRpcs(subscriptions);

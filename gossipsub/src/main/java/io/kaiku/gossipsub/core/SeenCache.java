@@ -24,7 +24,7 @@ final class SeenCache {
   static final class Slice {
     private static final long[] DROPPED = {};
 
-    /** When the last of its ids has outlived the time to live. */
+    /** The time at which the newest id of this slice exceeds its time to live. */
     final long expiresMs;
 
     private final long startMs;

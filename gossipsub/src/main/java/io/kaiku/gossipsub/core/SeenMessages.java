@@ -17,14 +17,16 @@ import java.util.function.Predicate;
  * router, so that a restarted router does not deliver a message again. Only one router may use it
  * at a time.
  *
- * <p>A mark rises exactly when the cache drops a slice, to the highest number accepted in that
- * slice. Every accepted message is therefore either in the cache or at or below a mark, at any
- * message rate, and messages may arrive out of order for as long as the cache retains their ids.
+ * <p>A high-water mark rises exactly when the cache drops a time slice, to the highest number
+ * accepted in that slice. Every accepted message is therefore either in the cache or at or below a
+ * mark, at any message rate, and messages may arrive out of order for as long as the cache retains
+ * their ids.
  *
- * <p>There is one mark per run: the numbers that share their upper 32 bits. An author whose clock
- * has gone back across a restart, or that draws random numbers as js-libp2p does, starts a new run.
- * Numbers below 2^32 are counters that start over with the process (nim-libp2p, py-libp2p). Their
- * marks expire together with the ids that they replace, and are not stored.
+ * <p>There is one mark for each range of sequence numbers that share their upper 32 bits, which the
+ * code calls a run. An author whose clock has gone back across a restart, or that draws random
+ * numbers as js-libp2p does, starts a new run. Numbers below 2^32 are counters that start over with
+ * the process (nim-libp2p, py-libp2p). Their marks expire together with the ids that they replace,
+ * and are not stored.
  */
 public final class SeenMessages {
   /** The maximum number of high-water marks. Beyond it, the least recently used is dropped. */
@@ -35,7 +37,10 @@ public final class SeenMessages {
   private final Map<String, SeenCache> caches = new LinkedHashMap<>();
   private final LinkedHashMap<Run, HighWater> runs = new LinkedHashMap<>(16, 0.75f, true);
 
-  /** The highest accepted sequence number of a run, as it is stored across restarts of a peer. */
+  /**
+   * The highest accepted sequence number among those of one author and topic that share their upper
+   * 32 bits, as it is stored across restarts of a peer.
+   */
   public record Mark(String topic, Bytes author, long seqno) {}
 
   private record Run(String topic, Bytes author, int upper) implements Comparable<Run> {
@@ -48,7 +53,10 @@ public final class SeenMessages {
     }
   }
 
-  /** The highest sequence number of a run among the ids of one slice. */
+  /**
+   * The highest sequence number, within one {@link HighWater} range, among the messages of one time
+   * slice of the seen cache.
+   */
   private static final class SliceMaximum {
     final Slice slice;
     long highest = -1;
@@ -58,7 +66,10 @@ public final class SeenMessages {
     }
   }
 
-  /** The state of one run. It holds only the lower 32 bits of sequence numbers. */
+  /**
+   * The high-water mark for one range of an author's sequence numbers that share their upper 32
+   * bits. It stores only the lower 32 bits.
+   */
   private static final class HighWater {
     final boolean expires;
 
@@ -72,7 +83,10 @@ public final class SeenMessages {
       this.expires = expires;
     }
 
-    /** Applies the slices that the cache has dropped, and returns the mark; -1 if there is none. */
+    /**
+     * Raises the high-water mark to cover the time slices that the seen cache has dropped, and
+     * returns the mark, or -1 if there is none.
+     */
     long advance(long nowMs) {
       expire(nowMs);
       while (!maxima.isEmpty() && maxima.getFirst().slice.isDropped()) {
@@ -102,7 +116,10 @@ public final class SeenMessages {
     this.salt = salt;
   }
 
-  /** Returns the highest accepted sequence number of each run, except for counters. */
+  /**
+   * Returns the high-water marks to persist. Sequence numbers below 2^32 are omitted, because their
+   * authors count from the start again after a restart.
+   */
   public List<Mark> marks() {
     List<Mark> marks = new ArrayList<>();
     runs.forEach(
@@ -114,7 +131,10 @@ public final class SeenMessages {
     return marks;
   }
 
-  /** Applies a stored high-water mark at once. Marks of counters are ignored. */
+  /**
+   * Applies a stored high-water mark at once. A mark below 2^32 is ignored, because its author
+   * counts from the start again after a restart.
+   */
   public void restore(Mark mark) {
     HighWater water = run(mark.topic, mark.author, (int) (mark.seqno >>> 32));
     if (!water.expires) {

@@ -141,8 +141,8 @@ final class SubscriptionHandler {
 
   /**
    * Handles the subscriptions and GRAFTs of an RPC. Those for local topics cause work, so they are
-   * limited per heartbeat. The limit exceeds what a Kaiku peer sends that constantly joins and
-   * leaves as many topics.
+   * limited per heartbeat. The limit is high enough for a Kaiku peer that constantly joins and
+   * leaves all of those topics.
    */
   void handleSubscriptions(Neighbour from, Rpc rpc) {
     int maxChanges = MAX_CHANGES_PER_TOPIC * Math.max(MIN_TOPICS, context.topics.all().size());

@@ -16,10 +16,10 @@ import org.jspecify.annotations.Nullable;
  * @param subscribers the peers that are sent messages and the local subscription; null for all
  */
 public record TopicAccess(@Nullable Set<PeerId> publishers, @Nullable Set<PeerId> subscribers) {
-  /** No restrictions. */
+  /** The access rules that allow every publisher and every subscriber. */
   public static final TopicAccess OPEN = new TopicAccess(null, null);
 
-  /** Copies the lists, and rejects empty ones. */
+  /** Creates the rules with copies of the allow-lists, and rejects an empty allow-list. */
   public TopicAccess {
     publishers = copy("publishers", publishers);
     subscribers = copy("subscribers", subscribers);
@@ -50,7 +50,10 @@ public record TopicAccess(@Nullable Set<PeerId> publishers, @Nullable Set<PeerId
     return subscribers == null || subscribers.contains(peer);
   }
 
-  /** Returns whether a peer may learn of the local subscription, which publishers also need. */
+  /**
+   * Returns whether the local subscription may be announced to a peer. Allowed publishers qualify
+   * too, because they must know the subscribers.
+   */
   boolean isMember(PeerId peer) {
     return maySubscribe(peer) || (publishers != null && publishers.contains(peer));
   }

@@ -59,8 +59,9 @@ final class ValidationQueue {
   }
 
   /**
-   * Returns whether a message is a duplicate: either it is pending, in which case the peer is added
-   * to its sources, or the peer has already sent a variant with this id.
+   * Returns whether a received message is a duplicate. It is one if the same message awaits
+   * validation, in which case the peer is added to its senders, or if the peer has already sent
+   * different content with this id.
    */
   boolean addSourceIfPending(PeerId from, Bytes id, GossipMessage message) {
     for (Pending variant : byId.getOrDefault(id, List.of())) {

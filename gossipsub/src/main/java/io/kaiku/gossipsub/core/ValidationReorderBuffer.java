@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  * dropped without a result is reported as {@link GossipsubEvent.Missed} at its position in that
  * order.
  *
- * <p>Every slot belongs to a message in {@link ValidationQueue}, which bounds their number.
+ * <p>Every position in the buffer belongs to a message in {@link ValidationQueue}, which bounds
+ * their number.
  */
 final class ValidationReorderBuffer {
   /** How many ids of dropped messages are kept, so that their copies are not counted again. */
@@ -71,7 +72,10 @@ final class ValidationReorderBuffer {
     }
   }
 
-  /** The slots of one source in arrival order. Between calls, the first one is never done. */
+  /**
+   * The buffered messages of one author (or forwarding peer) in arrival order. Between calls, the
+   * first message always lacks its result.
+   */
   private static final class Backlog {
     final SequencedSet<Slot> slots = new LinkedHashSet<>();
     int accepted;
@@ -100,14 +104,20 @@ final class ValidationReorderBuffer {
     this.gaps = gaps;
   }
 
-  /** Reserves a position for a message. The results of other messages pass straight through. */
+  /**
+   * Reserves a position in the delivery order for a message. The result of a message without a
+   * position is passed on immediately.
+   */
   void add(Pending pending) {
     Slot slot = new Slot(pending);
     byTicket.put(slot.ticket, slot);
     queues.computeIfAbsent(sourceOf(pending), source -> new Backlog()).slots.add(slot);
   }
 
-  /** Passes a result on; an acceptance waits for the earlier messages of its source. */
+  /**
+   * Passes on a validation result. An acceptance is delayed until the earlier messages of the same
+   * author have their results.
+   */
   void complete(Pending pending, ValidationResult result) {
     Slot slot = byTicket.isEmpty() ? null : byTicket.get(pending.ticket());
     if (slot == null) {
@@ -116,7 +126,7 @@ final class ValidationReorderBuffer {
       Key source = sourceOf(pending);
       Backlog queue = Objects.requireNonNull(queues.get(source));
       if (result == ValidationResult.ACCEPT
-          || slot.missedAfter > 0) { // a gap keeps its position, too
+          || slot.missedAfter > 0) { // the report of a missed message also keeps its position
         slot.done = true;
         slot.result = result;
         queue.account(slot, 1);
@@ -129,7 +139,10 @@ final class ValidationReorderBuffer {
     }
   }
 
-  /** Returns the message that blocks a source, or null if no accepted message waits behind it. */
+  /**
+   * Returns the unvalidated message that delays the accepted messages of an author, or null if no
+   * accepted message is waiting.
+   */
   @Nullable Stall stallOf(GossipMessage message, PeerId forwarder) {
     Backlog queue = queues.get(Key.ofSource(message, forwarder));
     return queue == null || queue.accepted == 0
@@ -154,7 +167,8 @@ final class ValidationReorderBuffer {
   }
 
   /**
-   * Cancels the report of a dropped message because a copy was admitted, if it is still pending.
+   * Handles the admission of a copy of a message that was dropped earlier. If the drop has not been
+   * reported as missed yet, that report is cancelled.
    */
   void onAdmitted(String topic, Bytes id) {
     Slot slot = dropped.isEmpty() ? null : dropped.remove(new Key(topic, id));

@@ -29,7 +29,10 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** The duplicate shortcut and signature verification; {@link ValidatorActorTest} has validators. */
+/**
+ * Tests the early dropping of duplicates, and signature verification. {@link ValidatorActorTest}
+ * covers validators.
+ */
 class DeliveryPipelineTest {
   private static final Identity AUTHOR = Identity.ed25519(Bytes.wrap(new byte[32]));
   private static final long THROWING_TICKET = 13;

@@ -28,11 +28,17 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 final class GossipsubCluster implements AutoCloseable {
   private static final long TIMEOUT_SECONDS = 30;
 
-  /** These peers lack identify, so their protocols are probed after this deadline. */
+  /**
+   * The node settings. The peers do not run identify, so their protocols are probed after the
+   * identify timeout.
+   */
   private static final Config NODE =
       ConfigFactory.parseString("kaiku.node.identify-timeout = 20ms");
 
-  /** Quick heartbeats, and an acknowledgement timeout that a busy machine does not reach. */
+  /**
+   * The gossipsub settings: frequent heartbeats, and an acknowledgement timeout that a busy host
+   * does not reach.
+   */
   private static final String DEFAULTS = "timing.heartbeat = 100ms, publish.min-ack-timeout = 5s";
 
   private final ActorSystem<Void> system =

@@ -119,7 +119,9 @@ class GossipsubModuleTest {
     assertThat(collector.texts()).last().isEqualTo("early 19");
   }
 
-  /** The router still counts on a departing peer until its remaining RPCs have been read. */
+  /**
+   * The router treats a disconnecting peer as connected until its remaining RPCs have been read.
+   */
   @Test
   void aPublishDuringTheLastDisconnectWaitsForTheNextSubscriber() {
     Node[] pair = connectedPair();

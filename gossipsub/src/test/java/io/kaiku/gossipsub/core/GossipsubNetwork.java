@@ -39,7 +39,10 @@ final class GossipsubNetwork {
   private final Map<PeerId, MessageAuthor> authors = new LinkedHashMap<>();
   private long published;
 
-  /** The drops that occur between honest peers when messages cross or are lost. */
+  /**
+   * The reasons for which a router may drop input even from an honest peer, because RPCs can be
+   * lost or be sent in both directions at the same time.
+   */
   private static final List<DropReason> EXPECTED =
       List.of(
           DropReason.DUPLICATE,
@@ -104,7 +107,7 @@ final class GossipsubNetwork {
     return (double) delivered / due;
   }
 
-  /** Asserts that mesh links are symmetric, connected and within the configured degrees. */
+  /** Asserts that the meshes are symmetric, connected and within the configured degrees. */
   void assertMeshes() {
     for (var peer : net.peers()) {
       if (peer.alive()) {

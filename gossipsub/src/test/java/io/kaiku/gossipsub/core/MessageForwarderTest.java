@@ -28,7 +28,10 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** Which peers get a message and which an IHAVE. The mark of a numbered peer is its number. */
+/**
+ * Tests which peers receive a full message and which only an IHAVE. The short id of each test peer
+ * equals its number.
+ */
 class MessageForwarderTest {
   private static final GossipMessage SMALL = signedBy(98, "t", "x".repeat(1_023));
   private static final GossipMessage LARGE = signedBy(99, "t", "x".repeat(1_024));

@@ -91,7 +91,7 @@ class PublishSimTest {
     private final Set<List<Object>> arrivals = new HashSet<>();
     private final Set<List<Object>> deliveries = new HashSet<>();
 
-    /** The last token of each sequence that must ascend. */
+    /** The last publish token (request id) of each sequence whose tokens must be ascending. */
     private final Map<List<Object>, Long> lastTokens = new HashMap<>();
 
     private @Nullable RetainedState retained;
@@ -261,7 +261,10 @@ class PublishSimTest {
           .isGreaterThan(previous == null ? 0 : previous);
     }
 
-    /** One incarnation of the publisher's router. It checks the invariants of every step. */
+    /**
+     * One instance of the publisher's router, from its start until it crashes. It checks the
+     * invariants of every step.
+     */
     private final class PublisherActor
         implements Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
       private final Gossipsub router;
@@ -403,7 +406,10 @@ class PublishSimTest {
         return !queue.dead;
       }
 
-      /** Only a successor's first step may repeat a result, and it must be the same one. */
+      /**
+       * Records the result of a publish. Only the first step of a restarted router may repeat a
+       * result, and the repetition must be identical.
+       */
       private void onResult(long token, GossipsubEvent result) {
         GossipsubEvent previous = results.put(token, result);
         if (previous != null) {

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** A link status whose values the test sets. */
+/** A {@link NetworkStatus} whose values the test sets. */
 final class TestNetworkStatus implements NetworkStatus {
   final Map<PeerId, Long> roundTripsMs = new HashMap<>();
   final Set<PeerId> slow = new HashSet<>();

@@ -58,7 +58,10 @@ class ValidationQueueTest {
     assertThat(queue.size()).isEqualTo(3);
   }
 
-  /** Otherwise a peer could guess the id of a future message and use up its variants. */
+  /**
+   * If one peer could queue many messages with the same id, it could guess the id of a future
+   * message and crowd that message out with forgeries.
+   */
   @Test
   void acceptsOneVariantPerPeer() {
     var queue = new ValidationQueue(100, 10_000);

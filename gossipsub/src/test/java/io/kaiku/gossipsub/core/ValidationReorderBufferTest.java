@@ -22,7 +22,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Delivery order and gap reports of a validated topic; the first letter names the author. */
+/**
+ * Tests the delivery order and the reports of missed messages in a topic with a validator. The
+ * first letter of each payload names its author.
+ */
 class ValidationReorderBufferTest {
   private static final int MAX_PENDING = 4;
 

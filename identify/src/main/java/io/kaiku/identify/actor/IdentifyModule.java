@@ -119,7 +119,10 @@ public final class IdentifyModule
     return new Requests<>(settings.requests(), List.of(IdentifyProtocol.values()));
   }
 
-  /** Returns true, because a peer's protocols are unknown until it has been identified. */
+  /**
+   * Returns true, so that the state machine receives {@code PeerUp} for every connected peer: a
+   * peer's protocols are unknown until it has been identified.
+   */
   @Override
   protected boolean isForAll() {
     return true;

@@ -162,7 +162,7 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
     return "substream " + (channel == null ? "?" : channel.streamId()) + " " + direction;
   }
 
-  // Called by the muxer.
+  // The following methods are the interface through which QuicMuxer drives this stream.
 
   /** Returns whether the codec has created the stream's channel. */
   boolean isOpen() {

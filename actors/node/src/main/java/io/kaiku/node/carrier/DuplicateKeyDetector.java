@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Detects two processes that share a PeerId, by observing the substreams to and from one peer. A
  * peer reads one substream per PeerId, so such processes keep displacing each other. A failover
- * between connections can show the same symptom once, so only a repetition is reported.
+ * between connections can cause the same displacement once, so only a repetition is reported.
  */
 final class DuplicateKeyDetector {
   private static final long REPEAT_WITHIN_MS = 30_000;
@@ -19,8 +19,8 @@ final class DuplicateKeyDetector {
   private OptionalLong lastSymptomMs = OptionalLong.empty();
 
   /**
-   * Records an inbound substream. The symptom is a return to an older connection while the newer
-   * one is open.
+   * Records an inbound substream. Two processes are suspected if the substream arrives on an older
+   * connection than the previous substream did, while the newer connection is still open.
    *
    * @return the connection of the other process, if the remote PeerId is duplicated
    */
@@ -32,8 +32,8 @@ final class DuplicateKeyDetector {
   }
 
   /**
-   * Records the end of the outbound substream. The symptom is that the remote peer resets it with
-   * {@code SUPPLANTED}.
+   * Records the end of the outbound substream. Two processes are suspected if the remote peer has
+   * reset the substream with {@code SUPPLANTED}.
    *
    * @return whether the local PeerId is duplicated
    */

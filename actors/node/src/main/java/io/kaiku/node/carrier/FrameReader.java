@@ -98,7 +98,10 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
     this(credit, credit::maxFrameBytes, budget, sink);
   }
 
-  /** Creates a reader whose frame size limit may change; it overrides that of the credit. */
+  /**
+   * Creates a reader whose maximum frame size is read from a supplier, so that it may change. The
+   * supplier overrides {@link Credit#maxFrameBytes}.
+   */
   FrameReader(Credit credit, IntSupplier maxFrameBytes, ByteBudget budget, Sink sink) {
     this.credit = credit;
     this.budget = budget;
@@ -106,7 +109,10 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
     this.decoder = new FrameDecoder(maxFrameBytes);
   }
 
-  /** Returns the credit of a handled message of the given size, and resumes reading if possible. */
+  /**
+   * Releases the flow-control credit of a handled message of the given size, and resumes reading if
+   * possible.
+   */
   public void release(int size) {
     framesInFlight.decrementAndGet();
     bytesInFlight.addAndGet(-size);
@@ -156,7 +162,8 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
       cancelUpstream();
       return;
     }
-    // Read before parsing: the last chunk and the end may both arrive while this method runs.
+    // Read the end state before parsing: the last chunk and the end of the stream may both arrive
+    // while this method runs.
     Throwable cause = failure;
     boolean last = completed;
     try {

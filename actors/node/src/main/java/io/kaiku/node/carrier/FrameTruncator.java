@@ -43,7 +43,7 @@ final class FrameTruncator implements Flow.Subscriber<Bytes> {
           return Varint.encode(remaining).concat(take(chunk.slice(i + 1)));
         } catch (MalformedException e) {
           remaining = 0;
-          return prefix; // the frame decoder downstream rejects it, too
+          return prefix; // the downstream frame decoder also rejects this prefix
         }
       }
     }

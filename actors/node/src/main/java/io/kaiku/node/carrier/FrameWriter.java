@@ -71,7 +71,7 @@ public final class FrameWriter {
 
   private void drain() {
     while (!completed && !cancelled && demand.get() > 0) {
-      // Read before the poll: a message may be queued between an empty poll and finish().
+      // Read the flag before the poll: a message may be queued between an empty poll and finish().
       boolean last = finishing;
       Bytes next = remainder.isEmpty() ? source.poll() : remainder;
       if (next == null) {

@@ -51,7 +51,8 @@ import org.jspecify.annotations.Nullable;
  * to another host is lost, unacknowledged messages are retransmitted on the next one, so the
  * receiver must tolerate duplicates.
  *
- * <p>An instance belongs to one incarnation of an actor. Call its methods in that actor.
+ * <p>An instance belongs to one actor, and must not be reused after that actor restarts. Call its
+ * methods in that actor.
  *
  * @param <M> the state machine's message type
  */
@@ -71,7 +72,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   private static final long DEFAULT_MIN_ACK_TIMEOUT_MS = 200;
 
   private final LinkCodec<M> codec;
-  // Concurrent, because a metrics gauge reads it.
+  // The sender for each peer. The map is concurrent, because a metrics gauge reads it.
   private final Map<PeerId, MessageStreamSender> links = new ConcurrentHashMap<>();
   private final Set<Substream> openSubstreams = ConcurrentHashMap.newKeySet();
   private final Map<Executor, List<MessageStreamSender>> linksToWake = new HashMap<>();
@@ -88,7 +89,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   private String lastProtocol = "";
   private @Nullable Frame lastFrame;
 
-  /** Creates a protocol handler for one incarnation of an actor. */
+  /** Creates a protocol handler. Create a new one each time the actor starts or restarts. */
   public LinkCarrier(LinkConfig config, LinkCodec<M> codec) {
     this.config = config;
     this.codec = codec;
@@ -249,7 +250,10 @@ public final class LinkCarrier<M> implements Carrier<M> {
     return link != null ? link.roundTripMs() : 0;
   }
 
-  /** Returns {@link #patienceMs(PeerId, long)} for a minimum timeout of 200 ms. */
+  /**
+   * Returns the acknowledgement timeout for a peer, as {@link #patienceMs(PeerId, long)} does with
+   * a minimum of 200 ms.
+   */
   public long patienceMs(PeerId peer) {
     return patienceMs(peer, DEFAULT_MIN_ACK_TIMEOUT_MS);
   }
@@ -270,8 +274,9 @@ public final class LinkCarrier<M> implements Carrier<M> {
    * Returns whether a publisher should send more to the given peers now, or apply back-pressure.
    *
    * <p>The result is false while any peer {@linkplain #isBusy is busy}, so that a burst is not
-   * lost. A peer that is slow or disconnecting makes it false only if no peer has room, and a peer
-   * that has stalled never does, so such peers do not hold back healthy ones.
+   * lost. If the only peers without room are slow or disconnecting, the result is false only when
+   * no other peer has room. Stalled peers are ignored. Unhealthy peers therefore do not hold back
+   * healthy ones.
    */
   public boolean hasRoom(Iterable<PeerId> peers) {
     long nowMs = nowMs();

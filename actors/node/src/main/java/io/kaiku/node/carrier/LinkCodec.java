@@ -27,8 +27,8 @@ public interface LinkCodec<M> {
    * Encodes one message. Called in the actor, and only once for consecutive sends of the same
    * instance with the same protocol, so several peers may share the result.
    *
-   * @param protocol the protocol id with which the peer came up; the substream has negotiated
-   *     either this id or a preferred one
+   * @param protocol the protocol id that the state machine received in the peer's {@code PeerUp};
+   *     the substream has negotiated either this id or a preferred one
    */
   Frame encode(M message, String protocol);
 

@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The receiving half of a {@link LinkCarrier}, which reads one substream from each peer.
+ * Reads one long-lived inbound substream from each peer, on behalf of a {@link LinkCarrier}.
  * Thread-safe.
  *
  * <p>A newer substream replaces the active one only when its first message arrives, because until
@@ -67,7 +67,7 @@ final class MessageStreamReceiver<M> implements Consumer<Substream> {
   private volatile boolean stopped;
 
   /**
-   * Creates the receiving half.
+   * Creates a receiver without substreams.
    *
    * @param onOpened runs in the actor with the connection on which a peer has opened a substream
    */
@@ -115,7 +115,8 @@ final class MessageStreamReceiver<M> implements Consumer<Substream> {
   }
 
   /**
-   * Notifies the actor, with at most one mailbox entry per peer however many substreams it opens.
+   * Notifies the actor of a new substream, with at most one mailbox entry per peer however many
+   * substreams it opens.
    */
   private void notifyOpened(Connection connection) {
     PeerId peer = connection.remotePeer();
@@ -243,7 +244,10 @@ final class MessageStreamReceiver<M> implements Consumer<Substream> {
       substream.reset(code);
     }
 
-    /** Resets the substream. Only the violations up to the disconnect are reported to the actor. */
+    /**
+     * Resets the substream. A protocol violation is reported to the actor only until the peer has
+     * reached the limit at which it is disconnected.
+     */
     private void onViolation(MalformedException malformed) {
       tools.counters().count("link.malformed");
       tools.log().note("link.malformed", peer, malformed::getMessage);

@@ -23,8 +23,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The sending half of a {@link LinkCarrier} for one peer: its send queue, and the substream that
- * drains the queue. It performs the actions that its {@link StreamRecovery} decides on.
+ * Sends the messages of a {@link LinkCarrier} to one peer. It holds the peer's send queue, and the
+ * substream that drains the queue. It performs the actions that its {@link StreamRecovery} decides
+ * on.
  *
  * <p>Methods are called in the actor unless noted otherwise. The event loop of the connection
  * writes the frames. It shares the queue, the volatile fields and the {@link AckTracker} with the
@@ -86,7 +87,7 @@ final class MessageStreamSender {
     this.queue = queue;
   }
 
-  // Events.
+  // Handlers of connection and substream events.
 
   void start() {
     perform(recovery.start());
@@ -193,7 +194,7 @@ final class MessageStreamSender {
     perform(recovery.onProbed(alive));
   }
 
-  // Actions.
+  // Execution of the actions that StreamRecovery returns.
 
   private void perform(List<Action> actions) {
     int attempt = recovery.attempt();
@@ -316,7 +317,7 @@ final class MessageStreamSender {
     tools.log().warn("link.duplicate_key", duplicated, () -> text);
   }
 
-  // Writing, on the event loop.
+  // Methods that write to the substream, on the connection's event loop.
 
   /** Returns the event loop that writes, or null while no substream is open. */
   @Nullable Executor eventLoop() {
@@ -383,7 +384,7 @@ final class MessageStreamSender {
     }
   }
 
-  // Queries.
+  // Queries about the peer's progress.
 
   /** Returns whether sending can continue on a new connection without losing frames. */
   boolean isResumable() {

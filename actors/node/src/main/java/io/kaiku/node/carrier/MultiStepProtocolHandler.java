@@ -53,9 +53,9 @@ public abstract class MultiStepProtocolHandler<M> implements Carrier<M> {
   private Registration handler = () -> {};
 
   /**
-   * Creates a protocol handler for one incarnation of an actor.
+   * Creates a protocol handler. Create a new one each time the actor starts or restarts.
    *
-   * @param bounds the timeout of a step, and the quota of inbound requests
+   * @param bounds the timeout of each step of an exchange, and the quota of inbound requests
    * @param servedProtocols the protocol ids whose inbound streams this protocol handler accepts
    */
   protected MultiStepProtocolHandler(

@@ -131,7 +131,10 @@ final class PeerSendQueue {
     return null;
   }
 
-  /** Puts frames ahead of the queued ones of their priority, and renews every time to live. */
+  /**
+   * Queues frames for retransmission, ahead of the queued frames of the same priority, and restarts
+   * the time to live of all queued frames.
+   */
   synchronized void requeue(List<Frame> unacknowledged, long nowMs) {
     List<Frame> all = new ArrayList<>(unacknowledged);
     removeAll(all::add);
@@ -207,7 +210,8 @@ final class PeerSendQueue {
   }
 
   /**
-   * Returns the oldest entry of the lowest priority, unless that priority outranks the given one.
+   * Returns the oldest entry of the lowest priority, or null if all queued frames have a higher
+   * priority than the given one.
    */
   private @Nullable Entry findVictim(int priority) {
     for (int i = byPriority.size() - 1; i >= priority; i--) {

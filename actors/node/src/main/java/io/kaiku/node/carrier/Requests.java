@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Messages are limited in size by {@link Frames}. Requests are limited in duration, and inbound
  * ones also in number, by {@link Bounds}. A substream that exceeds a limit is reset.
  *
- * <p>An instance belongs to one incarnation of an actor.
+ * <p>An instance belongs to one actor, and must not be reused after that actor restarts.
  *
  * @param <M> the state machine's message type
  */
@@ -97,7 +97,7 @@ public final class Requests<M> implements Carrier<M> {
     }
 
     /**
-     * Returns whether this protocol carries the given request. A protocol handler with several
+     * Returns whether the given request is sent with this protocol. A protocol handler with several
      * protocols uses the first that returns true. The default is true.
      */
     default boolean asks(M request) {
@@ -209,7 +209,10 @@ public final class Requests<M> implements Carrier<M> {
   private final List<Registration> handlers = new ArrayList<>();
   private @Nullable Host<M> host;
 
-  /** Creates a protocol handler for one incarnation of an actor. The protocols share the quota. */
+  /**
+   * Creates a protocol handler whose protocols share one quota of inbound requests. Create a new
+   * one each time the actor starts or restarts.
+   */
   public Requests(Bounds bounds, List<? extends Protocol<M>> protocols) {
     this.bounds = bounds;
     this.quota = new PeerQuota(bounds.served());

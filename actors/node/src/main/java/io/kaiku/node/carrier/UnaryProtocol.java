@@ -60,7 +60,7 @@ public final class UnaryProtocol<M> implements Requests.Protocol<M> {
   /**
    * Allows the responder to close the stream without a message, which is otherwise malformed.
    *
-   * @param value the value that stands for a missing response. Sending it writes nothing, and a
+   * @param value the value that represents a missing response. Sending it writes nothing, and a
    *     stream that ends without a message yields it
    * @param oneWay selects the requests to which no other response is valid
    */

@@ -18,7 +18,8 @@ public final class SerialExecutor {
   private static final long PAUSE_NANOS = 200_000;
 
   /**
-   * The duration of a pause from which it is assumed that another busy thread ran in the meantime.
+   * The threshold for detecting contention: if a pause lasts at least this long, another busy
+   * thread is assumed to have run during the pause.
    */
   private static final long CONTENDED_NANOS = 1_000_000;
 

@@ -36,7 +36,10 @@ public final class DeprecatedSettings {
   private static final Config DEFAULTS =
       ConfigFactory.parseResources(DeprecatedSettings.class.getClassLoader(), DEFAULTS_RESOURCE);
 
-  /** Entries are applied in this order, and each sees the results of the earlier ones. */
+  /**
+   * The deprecated settings. They are translated in this order, and each translation sees the
+   * results of the earlier ones.
+   */
   private static final List<Entry> TABLE =
       List.of(
           renamed("node.identify-deadline", "node.identify-timeout"),
@@ -168,14 +171,19 @@ public final class DeprecatedSettings {
     if (!settings.hasPath(key)) {
       return false;
     }
-    // A substitution copies the origin of another default, so the value is compared too.
+    // A value that is substituted from another default has the origin of a default, so the
+    // origin alone does not show whether the user has set the key. Compare the value too.
     ConfigValue value = settings.getValue(key);
     return !(DEFAULTS_RESOURCE.equals(value.origin().resource())
         && DEFAULTS.hasPath(key)
         && DEFAULTS.getValue(key).equals(value));
   }
 
-  /** Returns the key of the timeout in a protocol's section: {@code deadline} if that is set. */
+  /**
+   * Returns the name of the setting that holds the request timeout in a protocol's section: the
+   * deprecated {@code deadline} if the user has set it or if the section has no {@code timeout},
+   * and otherwise {@code timeout}.
+   */
   public static String timeoutKey(Config section) {
     boolean isSet =
         section.hasPath("deadline")
@@ -276,7 +284,10 @@ public final class DeprecatedSettings {
     return converted(key, (settings, old) -> Map.of());
   }
 
-  /** A named DHT has the keys of {@code kaiku.dht}, so their aliases apply within it too. */
+  /**
+   * Translates the renamed settings within each additional, user-named DHT section. Such a section
+   * accepts the same settings as {@code kaiku.dht}, including the deprecated ones.
+   */
   private static Map<String, ConfigValue> namedDhts(Config settings, String key) {
     Map<String, ConfigValue> values = new HashMap<>();
     for (String name : settings.getObject(key).keySet()) {
@@ -300,7 +311,10 @@ public final class DeprecatedSettings {
     return values;
   }
 
-  /** Limits now apply to single IPv4 addresses, which the longest prefix is closest to. */
+  /**
+   * Translates a list of limits per IPv4 prefix. Its successor limits single addresses, so the rule
+   * with the longest prefix is the closest match.
+   */
   private static Map<String, ConfigValue> narrowestRule(Config settings, String key) {
     return settings.getConfigList(key).stream()
         .max(Comparator.comparingInt(rule -> rule.getInt("length")))
@@ -312,7 +326,10 @@ public final class DeprecatedSettings {
         .orElse(Map.of());
   }
 
-  /** The networks stay exempt from the limits per address. Their own totals have no successor. */
+  /**
+   * Translates a list of networks with their own limits. The networks stay exempt from the limits
+   * per address, but the limit on each network's total has no successor.
+   */
   private static Map<String, ConfigValue> exemptNetworks(Config settings, String key) {
     Set<String> exempt = new LinkedHashSet<>(settings.getStringList(PREFIX_LIMITS + "exempt"));
     settings.getConfigList(key).forEach(network -> exempt.add(network.getString("prefix")));

@@ -7,9 +7,10 @@ import com.typesafe.config.ConfigFactory;
 public final class PekkoSettings {
 
   /**
-   * A service that runs Pekko itself shares {@code application.conf} with Kaiku. With its values
-   * for these settings, Kaiku's system would join its cluster, start its extensions a second time,
-   * drop or serialize internal messages, or end the JVM when a peer closes.
+   * The Pekko settings that the application cannot override. A service that runs Pekko itself
+   * shares {@code application.conf} with Kaiku. With its values for these settings, Kaiku's system
+   * would join its cluster, start its extensions a second time, drop or serialize internal
+   * messages, or end the JVM when a peer closes.
    */
   private static final String FIXED =
       """

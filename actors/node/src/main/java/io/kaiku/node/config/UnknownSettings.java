@@ -20,8 +20,8 @@ public final class UnknownSettings {
   private static final String ROOT = "kaiku";
 
   /**
-   * The resource limits, which are missing from {@code reference.conf} because their defaults are
-   * computed.
+   * Matches the settings of the resource limits, which are missing from {@code reference.conf}
+   * because their defaults are computed.
    */
   private static final Pattern LIMIT =
       Pattern.compile(
@@ -33,14 +33,17 @@ public final class UnknownSettings {
                       "swarm\\.limits\\.(",
                       ")\\.(connections|streams)\\.(inbound|outbound|total)")));
 
-  /** The index of a list element that is set by a system property, such as {@code listen.0}. */
+  /**
+   * Matches the index of a list element that is set by a system property, such as {@code listen.0}.
+   */
   private static final Pattern ITEM = Pattern.compile("\\.\\d+$");
 
-  /** The settings of user-named topics, which are checked where they are parsed. */
+  /** Matches the settings of user-named topics, which are checked where they are parsed. */
   private static final Pattern TOPIC = Pattern.compile("streams\\.topics\\..+");
 
   /**
-   * The prefix of an additional, user-named DHT, which has the same settings as the default one.
+   * Matches the prefix of an additional, user-named DHT, which has the same settings as the default
+   * one.
    */
   private static final Pattern NAMED_DHT = Pattern.compile("^dht\\.instances\\.[^.]+\\.");
 

@@ -135,8 +135,8 @@ public final class Metrics {
   }
 
   /**
-   * All code that needs Kamon at run time. An instance is the counters of one metric, distinguished
-   * by a tag with a bounded number of values.
+   * Isolates all code that needs Kamon at run time. An instance holds the counters of one metric,
+   * which differ in one tag with a bounded number of values.
    */
   private static final class KamonMetrics implements Counters {
     private static final int MAX_NAMES = 2_000;

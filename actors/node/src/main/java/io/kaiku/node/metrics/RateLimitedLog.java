@@ -41,7 +41,7 @@ public final class RateLimitedLog {
     }
   }
 
-  /** The state of one class of events, over all peers. */
+  /** The rate limit state of one kind of event, summed over all peers. */
   private static final class Totals {
     int linesInInterval;
 

@@ -11,7 +11,10 @@ import java.util.regex.Pattern;
 final class TagValues {
   private static final HexFormat HEX = HexFormat.of().withUpperCase();
 
-  /** A quote, an ASCII control character, or a percent sign that would read as one of the codes. */
+  /**
+   * Matches a quote, an ASCII control character, or a percent sign that could be mistaken for a
+   * percent-encoded character.
+   */
   private static final Pattern UNSAFE =
       Pattern.compile("[\"\\p{Cntrl}]|%(?=22|25|7F|[01][0-9A-F])");
 

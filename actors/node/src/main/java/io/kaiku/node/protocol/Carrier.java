@@ -14,9 +14,9 @@ import java.util.concurrent.CompletionStage;
  * requests and responses, or {@link io.kaiku.node.carrier.LinkCarrier} for a long-lived stream of
  * one-way messages. A state machine that exchanges no messages uses {@code new Carrier<>() {}}.
  *
- * <p>An instance belongs to one incarnation of an actor. Its methods are called in that actor,
- * except {@link #ask}, and must not block. A protocol handler passes what happens on other threads
- * to the actor through its {@link Host}.
+ * <p>An instance belongs to one actor, and must not be reused after that actor restarts. Its
+ * methods are called in that actor, except {@link #ask}, and must not block. A protocol handler
+ * passes what happens on other threads to the actor through its {@link Host}.
  *
  * @param <M> the state machine's message type
  */
@@ -179,14 +179,18 @@ public interface Carrier<M> {
      */
     void mended(PeerId peer);
 
-    /** Calls {@link MachineShell#rerouted}. Must be called in the actor. */
+    /**
+     * Reports that the messages to a peer have moved to a new substream without a {@code PeerDown};
+     * see {@link MachineShell#rerouted}. Must be called in the actor.
+     */
     default void rerouted(PeerId peer) {}
 
-    /** Runs a task in the actor, unless this incarnation ends first. */
+    /** Runs a task in the actor, unless the actor stops or restarts first. */
     void step(Runnable task);
 
     /**
-     * Runs a task in the actor after a delay in milliseconds, unless this incarnation ends first.
+     * Runs a task in the actor after a delay in milliseconds, unless the actor stops or restarts
+     * first.
      */
     void stepLater(long delayMs, Runnable task);
 

@@ -58,7 +58,7 @@ public final class Children {
 
   /**
    * Like {@link #child}, for a child that is started by a single message and then runs to
-   * completion. It is never restarted, because a new incarnation would wait for that message
+   * completion. It is never restarted, because the restarted child would wait for that message
    * forever.
    *
    * @param aborted called in the child, at most once, if it throws or is stopped before it

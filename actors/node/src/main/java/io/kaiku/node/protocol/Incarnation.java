@@ -5,8 +5,9 @@ import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
- * One incarnation of a {@link MachineActor}, as it is passed to the constructor of its actor
- * adapter.
+ * The handles to one incarnation of a {@link MachineActor}, that is, one run from its start or
+ * restart until it fails or stops. They are passed to the constructor of a {@link
+ * StateMachineAdapter}.
  *
  * @param actor spawns children; use it only in the actor
  * @param host runs tasks in this incarnation

@@ -66,11 +66,14 @@ public final class MachineActor<X, C, M, T, E>
   private record Incoming<X, M>(PeerId from, M message, Runnable taken) implements Message<X, M> {}
 
   /**
-   * A task that runs only in the incarnation of the actor that submitted it, which is {@code life}.
+   * A task that is discarded if the actor has restarted since it was submitted. {@code life}
+   * identifies the actor instance that submitted it.
    */
   private record Step<X, M>(Object life, Runnable step) implements Message<X, M> {}
 
-  /** Delivery outcomes, possibly of messages that an earlier incarnation sent. */
+  /**
+   * The delivery outcomes of sent messages, which may have been sent before the actor restarted.
+   */
   private record Carried<X, M>(PeerId peer, List<? extends CarrierEvent> events)
       implements Message<X, M> {}
 
@@ -91,8 +94,8 @@ public final class MachineActor<X, C, M, T, E>
   private static final long DRAIN_TIMEOUT_MS = 5_000;
 
   /**
-   * How long a disconnected peer stays up if the protocol handler {@linkplain Carrier#resumes
-   * resumes}.
+   * How long PeerDown is delayed for a disconnected peer if the protocol handler {@linkplain
+   * Carrier#resumes can continue on a new connection}.
    */
   private static final long RESUME_TIMEOUT_MS = 15_000;
 
@@ -132,7 +135,10 @@ public final class MachineActor<X, C, M, T, E>
   private final Deque<In<C, M, T>> inputs = new ArrayDeque<>();
   private final Map<PeerId, ActivePeer> peers = new HashMap<>();
 
-  /** The entries of {@link #peers} that are down, but whose last messages are still arriving. */
+  /**
+   * The entries of {@link #peers} that have disconnected, but whose last messages are still
+   * arriving.
+   */
   private final Map<PeerId, ActivePeer> draining = new HashMap<>();
 
   private boolean running;
@@ -434,7 +440,10 @@ public final class MachineActor<X, C, M, T, E>
     }
   }
 
-  /** Runs the state machine on an input. Inputs that its effects cause are queued, never nested. */
+  /**
+   * Runs the state machine on an input. If an effect causes another input, that input is queued, so
+   * the state machine is never called reentrantly.
+   */
   private void run(In<C, M, T> in) {
     inputs.add(in);
     if (running) {

@@ -61,12 +61,12 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
     this.protocols = List.copyOf(protocols);
   }
 
-  /** Creates the state machine. Called once for each incarnation of the actor. */
+  /** Creates the state machine. Called each time the actor starts or restarts. */
   protected abstract Machine<C, M, T, E> machine(ProtocolContext context);
 
   /**
-   * Creates the protocol handler for the state machine's messages. Called once for each
-   * incarnation.
+   * Creates the protocol handler for the state machine's messages. Called each time the actor
+   * starts or restarts.
    */
   protected abstract Carrier<M> carrier();
 
@@ -74,7 +74,8 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
   protected abstract void happened(E event, Life<C, M> incarnation);
 
   /**
-   * One incarnation of the module's actor.
+   * The handles to one incarnation of the module's actor, that is, one run from its start or
+   * restart until it fails or stops.
    *
    * @param context the services of the local peer
    * @param self accepts commands from any thread
@@ -125,7 +126,10 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
     return false;
   }
 
-  /** Initializes an incarnation. Called after the protocol handler has started. */
+  /**
+   * Initializes the module each time its actor starts or restarts. Called after the protocol
+   * handler has started.
+   */
   protected void began(Life<C, M> incarnation) {}
 
   @Override

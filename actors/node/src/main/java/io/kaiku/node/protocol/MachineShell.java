@@ -8,13 +8,13 @@ import java.util.List;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
- * The adapter between a state machine and its actor, which holds the code with side effects. It
- * supplies the state machine and its protocol handler to a {@link MachineActor}, translates the
- * messages of local callers into commands, and acts on the state machine's events. Implement it
- * only if {@link MachineModule} is not flexible enough.
+ * The adapter between a state machine and its actor. The adapter holds the protocol's code that has
+ * side effects. It supplies the state machine and its protocol handler to a {@link MachineActor},
+ * translates the messages of local callers into commands, and acts on the state machine's events.
+ * Implement it only if {@link MachineModule} is not flexible enough.
  *
- * <p>An instance belongs to one incarnation of the actor. All methods are called in the actor and
- * must not block. An exception restarts the actor.
+ * <p>A new instance is created each time the actor starts or restarts. All methods are called in
+ * the actor and must not block. An exception restarts the actor.
  *
  * @param <X> the type of the messages that local callers send to the actor
  * @param <C> the state machine's command type
@@ -24,7 +24,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
  */
 public interface MachineShell<X, C, M, T, E> {
 
-  /** Creates the protocol's state machine. Called once for each incarnation of the actor. */
+  /** Creates the protocol's state machine. Called each time the actor starts or restarts. */
   Machine<C, M, T, E> machine();
 
   /**
@@ -119,7 +119,7 @@ public interface MachineShell<X, C, M, T, E> {
   default void stopped() {}
 
   /**
-   * Creates the actor adapter of each incarnation.
+   * Creates a new actor adapter each time the actor starts or restarts.
    *
    * @param <X> the type of the messages that local callers send to the actor
    */

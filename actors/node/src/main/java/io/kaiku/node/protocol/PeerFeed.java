@@ -6,12 +6,12 @@ import java.util.List;
  * A subscription to changes of remote peers, which the subscriber drains at its own pace.
  *
  * <p>The changes of one peer are coalesced into its latest state, and at most one notification is
- * outstanding. A slow subscriber therefore costs at most one entry for each peer that is connected
- * or that it last saw as connected. Thread-safe.
+ * outstanding. The subscription of a slow subscriber therefore holds at most one entry for each
+ * peer that is connected or that it last saw as connected. Thread-safe.
  */
 public interface PeerFeed extends Registration {
 
-  /** A feed that is always empty. */
+  /** A subscription that never reports a change. */
   PeerFeed NONE =
       new PeerFeed() {
         @Override

@@ -50,8 +50,8 @@ public interface ProtocolModule<X> {
   }
 
   /**
-   * Returns the behavior of one incarnation of the actor. Called again for each restart, so the
-   * result must not reuse the mutable state of an earlier one.
+   * Returns the behavior of the module's actor. Called again for each restart, so the result must
+   * not reuse the mutable state of an earlier one.
    */
   Behavior<X> behavior(ProtocolContext context);
 

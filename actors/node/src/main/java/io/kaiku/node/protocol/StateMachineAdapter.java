@@ -8,8 +8,8 @@ import java.util.function.Consumer;
 
 /**
  * The base class for the actor adapter of a state machine whose commands are also the messages of
- * its actor. An instance holds the state of one incarnation, and releases it when that incarnation
- * ends.
+ * its actor. An instance is created when the actor starts or restarts, and releases its resources
+ * when the actor fails or stops.
  *
  * <p>A subclass registers its listeners in its constructor, and implements {@link #machine} and
  * {@link #emitted}. By default it has no protocol handler and no protocol ids, so its state machine
@@ -34,7 +34,10 @@ public abstract class StateMachineAdapter<C, M, T, E> implements MachineShell<C,
   private final List<Registration> resources = new ArrayList<>(0);
   private final List<Runnable> peerDrains = new ArrayList<>(0);
 
-  /** Creates the actor adapter of an incarnation; see {@link Incarnation#behavior}. */
+  /**
+   * Creates the adapter for an actor that is starting or restarting; see {@link
+   * Incarnation#behavior}.
+   */
   protected StateMachineAdapter(Incarnation<C, M> incarnation) {
     this.incarnation = incarnation;
     this.context = incarnation.host().context();
@@ -95,12 +98,15 @@ public abstract class StateMachineAdapter<C, M, T, E> implements MachineShell<C,
     incarnation.driver().command(command);
   }
 
-  /** Passes a command to the state machine from any thread, unless this incarnation ends first. */
+  /**
+   * Passes a command to the state machine from any thread, unless the actor stops or restarts
+   * first.
+   */
   protected final void submit(C command) {
     execute(() -> command(command));
   }
 
-  /** Runs a task in the actor, unless this incarnation ends first. Thread-safe. */
+  /** Runs a task in the actor, unless the actor stops or restarts first. Thread-safe. */
   protected final void execute(Runnable task) {
     host().step(task);
   }
@@ -115,7 +121,7 @@ public abstract class StateMachineAdapter<C, M, T, E> implements MachineShell<C,
     return incarnation.host();
   }
 
-  /** Returns the child actors of this incarnation, of which there can be 1,024. */
+  /** Returns the set of this actor's children, which is limited to 1,024. */
   protected final Children children() {
     return children;
   }

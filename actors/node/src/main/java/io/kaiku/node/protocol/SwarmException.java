@@ -26,7 +26,10 @@ public abstract sealed class SwarmException extends Exception {
     }
   }
 
-  /** The only connection is a limited relay connection, which the caller has not opted in to. */
+  /**
+   * The only connection to the peer is a limited relay connection, and the caller has not allowed
+   * such connections.
+   */
   public static final class OnlyLimited extends SwarmException {
     public OnlyLimited(PeerId peer) {
       super(

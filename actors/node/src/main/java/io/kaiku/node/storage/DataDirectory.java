@@ -87,7 +87,7 @@ public final class DataDirectory implements Notes.Book {
     try {
       DataFormat.record(directory);
     } catch (IOException e) {
-      // A missing version file is harmless as long as it implies the current version.
+      // This failure is harmless while a directory without the file counts as the current version.
       LOG.warn("Cannot write the format version of {}: {}", directory, TextReader.describe(e));
     }
     return opened;
@@ -263,7 +263,7 @@ public final class DataDirectory implements Notes.Book {
 
   private synchronized void onFailure(MVStore target, Throwable failure) {
     if (!target.equals(store)) {
-      return; // another thread has replaced it
+      return; // another thread has replaced the store
     }
     if (!mayReplace || target.isReadOnly() || !isCorruption(failure)) {
       logWriteFailure(failure);

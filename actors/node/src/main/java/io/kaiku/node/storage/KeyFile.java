@@ -166,8 +166,9 @@ public final class KeyFile {
   }
 
   /**
-   * Returns whether the permissions are too wide. A process that is not root can read a file of
-   * root only through its group, so that is allowed if the file is read-only for the process.
+   * Returns whether the permissions are too wide. Group read access is allowed for a file that root
+   * owns and that this process cannot write, because a non-root process can read such a file only
+   * through its group.
    */
   static boolean isExposed(
       Set<PosixFilePermission> granted, boolean ownedByRoot, boolean writable) {

@@ -298,7 +298,7 @@ public final class ConnectionAdmission implements Inbound {
     PeerId peer = connection.remotePeer();
     String remote = peer + " at " + connection.remoteAddress();
     tools.counters().count("connection.refused." + cause.rule());
-    // Dials of a load-balanced seed reach this peer itself repeatedly; one warning is enough.
+    // A peer that dials a load-balanced seed address may reach itself repeatedly, so warn once.
     if (peer.equals(self.id()) && warnedOfOwnIdentity.getAndSet(true)) {
       tools.log().note("connection.refused", peer, () -> refusal(remote, cause));
     } else {

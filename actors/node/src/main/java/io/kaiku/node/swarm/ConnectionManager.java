@@ -318,8 +318,8 @@ public final class ConnectionManager {
   }
 
   /**
-   * Runs the listeners of feeds. Call it without holding the lock, because a notified subscriber
-   * takes the lock immediately.
+   * Notifies the subscribers to peer changes. Call this method without holding the lock, because a
+   * notified subscriber takes the lock immediately.
    */
   private void notifyFeeds() {
     for (Feed feed : feeds) {
@@ -327,7 +327,7 @@ public final class ConnectionManager {
     }
   }
 
-  /** One subscription. Its collections are guarded by the lock of the manager. */
+  /** One subscription to peer changes. Its collections are guarded by the lock of the manager. */
   private final class Feed implements PeerFeed {
     private final Runnable listener;
 

@@ -22,8 +22,9 @@ import org.jspecify.annotations.Nullable;
  * The table from protocol ids to the handlers of inbound substreams. Thread-safe.
  *
  * <p>The ids of a module stay supported for as long as the peer runs. Substreams that arrive while
- * the module's actor restarts are queued for its next incarnation, because a remote peer would take
- * the multistream-select response {@code na} to mean that the protocol is not supported at all.
+ * the module's actor restarts are queued until the restart is complete, because a remote peer would
+ * take the multistream-select response {@code na} to mean that the protocol is not supported at
+ * all.
  */
 public final class InboundProtocols {
 
@@ -57,7 +58,7 @@ public final class InboundProtocols {
     this.onChanged = onChanged;
   }
 
-  /** Reserves ids for a module, which installs its handler later. */
+  /** Reserves protocol ids for a module, which installs its handler later. */
   public void reserve(String module, List<String> protocols) {
     for (String protocol : protocols) {
       Binding binding = new Binding(module, true);
@@ -71,7 +72,7 @@ public final class InboundProtocols {
   }
 
   /**
-   * Installs the handler of the given ids. A module's handler replaces its previous one.
+   * Installs the handler of the given protocol ids. A module's handler replaces its previous one.
    *
    * @param owner the name of a module, or another name for the application
    */
@@ -85,21 +86,21 @@ public final class InboundProtocols {
     };
   }
 
-  /** Returns the currently supported ids, sorted. */
+  /** Returns the currently supported protocol ids, sorted. */
   public Set<String> ids() {
     Set<String> ids = new TreeSet<>(bindings.keySet());
     ids.removeAll(withheld);
     return ids;
   }
 
-  /** Disables or re-enables an id. */
+  /** Disables or re-enables a protocol id. */
   void withhold(String protocol, boolean disabled) {
     if (disabled ? withheld.add(protocol) : withheld.remove(protocol)) {
       onChanged.run();
     }
   }
 
-  /** Returns whether an id is currently supported. */
+  /** Returns whether a protocol id is currently supported. */
   public boolean supports(String protocol) {
     return bindings.containsKey(protocol) && !withheld.contains(protocol);
   }

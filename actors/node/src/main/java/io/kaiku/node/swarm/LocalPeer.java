@@ -119,7 +119,10 @@ public final class LocalPeer {
     return List.copyOf(addresses);
   }
 
-  /** Returns the addresses that are forwarded to this peer: the announced and the mapped ones. */
+  /**
+   * Returns the external addresses whose traffic is forwarded to this peer: the configured announce
+   * addresses, and those of port mappings.
+   */
   public synchronized List<Multiaddr> forwarded() {
     return Stream.concat(announced.stream(), mapped.stream()).toList();
   }

@@ -78,7 +78,7 @@ public final class PeerstoreActor extends AbstractMatchingBehavior<Peerbook.Upda
     return this;
   }
 
-  /** Marks the peers that have disconnected while no incarnation of this actor was running. */
+  /** Marks the peers that have disconnected while this actor was being restarted. */
   private void markDisconnected(ConnectionManager connections, long nowMs) {
     for (PeerInfo known : peerstore.snapshot(nowMs)) {
       if (known.presence().connected() && connections.peer(known.peer()).isEmpty()) {

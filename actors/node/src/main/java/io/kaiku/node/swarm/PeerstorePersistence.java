@@ -50,8 +50,8 @@ public final class PeerstorePersistence {
   }
 
   /**
-   * Adds a peer as if it had disconnected at its last-seen time, which is stored as the sequence
-   * number.
+   * Adds a saved peer to the peerstore as if it had disconnected at its last-seen time. That time
+   * is stored in the sequence number field of the record.
    */
   private static void restore(PeerRecord record, Peerstore peerstore) {
     long lastSeenMs = record.seq();
@@ -83,7 +83,10 @@ public final class PeerstorePersistence {
     written.putAll(current);
   }
 
-  /** Omits unsigned addresses from third parties, which a restore would promote to IDENTIFY. */
+  /**
+   * Returns the addresses of a peer that may be saved. Unsigned addresses from third parties are
+   * omitted, because restored addresses are trusted as if the peer had reported them by identify.
+   */
   private static List<Multiaddr> firstHandAddresses(PeerInfo peer) {
     return peer.addresses().stream()
         .filter(known -> known.provenance() != Provenance.PEER_EXCHANGE)

@@ -342,8 +342,9 @@ public final class Swarm {
   }
 
   /**
-   * Sets the value of a peer to this module, like {@code TagPeer} in go-libp2p. When there are too
-   * many connections, those to the peers with the lowest total over all modules are closed first.
+   * Sets how important the connections to a peer are to this module, like {@code TagPeer} in
+   * go-libp2p. When there are too many connections, those to the peers with the lowest total over
+   * all modules are closed first.
    *
    * @param value higher is better; 0 removes this module's entry, which otherwise outlives the
    *     connection

@@ -81,8 +81,8 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   }
 
   /**
-   * A task that runs only in the given incarnation of the actor, because a later incarnation reuses
-   * the same dial and attempt ids.
+   * A task that is discarded if the actor has restarted since it was submitted, because a restarted
+   * actor reuses the same dial and attempt ids.
    */
   private record Task(SwarmActor incarnation, Runnable action) implements Command {}
 
@@ -161,7 +161,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     return this;
   }
 
-  /** Runs a task in this incarnation. Thread-safe. */
+  /** Runs a task in this actor, unless the actor restarts first. Thread-safe. */
   private void execute(Runnable action) {
     self.tell(new Task(this, action));
   }
@@ -175,7 +175,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     return swarm.tools.clock().nowMs();
   }
 
-  // Remote peers.
+  // Handling of the changes of remote peers.
 
   private void drainPeerChanges() {
     feed.drain().forEach(this::onPeerChanged);

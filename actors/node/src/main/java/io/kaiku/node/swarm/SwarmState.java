@@ -55,7 +55,7 @@ public final class SwarmState {
   /** The dial requests that have not completed. A new swarm actor starts by processing them. */
   final Set<SwarmActor.DialRequest> pendingDials = ConcurrentHashMap.newKeySet();
 
-  /** Implements {@link Swarm#upgraded}. */
+  /** The function that waits for the end of a hole punch to a peer; see {@link Swarm#upgraded}. */
   volatile Function<PeerId, CompletionStage<?>> awaitHolePunch = CompletableFuture::completedFuture;
 
   private final LocalPeer self;
@@ -90,7 +90,10 @@ public final class SwarmState {
     tools.notes().forEach(beliefs::recall);
   }
 
-  /** Returns the swarm as seen by one owner of protocol handlers and peer values. */
+  /**
+   * Returns a view of the swarm that registers protocol handlers and connection tags under the name
+   * of one owner, such as a module.
+   */
   public Swarm swarmFor(String owner) {
     return new Swarm(this, owner);
   }
@@ -239,8 +242,8 @@ public final class SwarmState {
   }
 
   /**
-   * Closes all connections and transports. Relayed connections go first, because other connections
-   * carry them. The result never fails.
+   * Closes all connections and transports. Relayed connections are closed first, because they run
+   * over other connections. The result never fails.
    */
   public CompletionStage<Void> closeAll() {
     List<Connection> relayed = connections.all().stream().filter(Connection::relayed).toList();

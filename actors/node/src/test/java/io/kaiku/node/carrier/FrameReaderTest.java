@@ -134,7 +134,10 @@ class FrameReaderTest {
     assertThat(small.usedBytes()).isZero();
   }
 
-  /** Otherwise a peer that keeps opening substreams could fill a mailbox with empty messages. */
+  /**
+   * If empty messages did not count against the budget, a peer that keeps opening substreams could
+   * fill a mailbox with empty messages.
+   */
   @Test
   void emptyMessagesCountAgainstTheBudget() {
     ByteBudget small = new ByteBudget(3 * FrameReader.OVERHEAD + 10);

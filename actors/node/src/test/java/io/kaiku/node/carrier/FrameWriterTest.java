@@ -83,7 +83,10 @@ class FrameWriterTest {
     assertThat(window.written).hasSize(1);
   }
 
-  /** Otherwise the queue of a peer that has stopped reading would drain into its substream. */
+  /**
+   * If the writer ignored demand, the queue of a peer that has stopped reading would drain into its
+   * substream.
+   */
   @Test
   void stalledSubstreamPullsLittleMoreThanItsWindow() {
     long[] taken = {0};
@@ -101,7 +104,7 @@ class FrameWriterTest {
     assertThat(taken[0]).isBetween(256L << 10, 2L << 20);
   }
 
-  /** Becomes unwritable after 256 KiB. */
+  /** A substream writer that becomes unwritable after 256 KiB. */
   private static final class StallingWriter implements OutboundSubscriber.Writer {
     private int queued;
 

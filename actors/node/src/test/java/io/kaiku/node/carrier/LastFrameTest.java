@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * The last frame and the end of the stream arrive while a drain loop is running. Reentrant calls
- * stand in for the second thread.
+ * simulate the second thread.
  */
 class LastFrameTest {
   private FrameWriter writer;

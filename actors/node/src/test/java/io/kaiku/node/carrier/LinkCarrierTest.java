@@ -28,7 +28,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The link carrier inside the actor that runs a machine, against stub connections. */
+/**
+ * Tests {@link LinkCarrier} inside the actor that runs a state machine, against stub connections.
+ */
 class LinkCarrierTest {
 
   private static final Identity ALICE = Keys.of(1);
@@ -394,7 +396,7 @@ class LinkCarrierTest {
     expect("lost anybody? DISCONNECTED");
   }
 
-  /** The machine sees the peer as up until its remaining messages have been delivered. */
+  /** The state machine sees the peer as up until its remaining messages have been delivered. */
   @Test
   void messageToADrainingPeerIsLostImmediately() throws InterruptedException {
     StubConnection connection = up();

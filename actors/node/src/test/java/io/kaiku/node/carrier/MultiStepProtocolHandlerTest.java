@@ -28,7 +28,10 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A multi-step carrier inside a shell, whose machine responds to each request in upper case. */
+/**
+ * Tests a {@link MultiStepProtocolHandler} inside an actor whose state machine responds to each
+ * request in upper case.
+ */
 class MultiStepProtocolHandlerTest {
 
   private static final String ID = "/steps/1.0.0";

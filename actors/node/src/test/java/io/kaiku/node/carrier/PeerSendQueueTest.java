@@ -122,7 +122,7 @@ class PeerSendQueueTest {
     assertThat(queue.isEmpty()).isTrue();
   }
 
-  /** Random operations also keep the queue within its limits. */
+  /** The queue must also stay within its limits under random operations. */
   @Test
   void everyFrameIsPolledOrDroppedExactlyOnce() {
     for (long seed = 0; seed < 300; seed++) {

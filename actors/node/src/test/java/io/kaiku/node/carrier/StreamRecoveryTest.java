@@ -29,7 +29,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** How a link recovers from failed substreams and lost connections. Nothing is dialed. */
+/**
+ * Tests how the message stream to a peer recovers from failed substreams and lost connections.
+ * Nothing is dialed.
+ */
 class StreamRecoveryTest {
   private static final String PROTOCOL = "/kaiku/chat/1.0.0";
   private static final String LOOPBACK = "/ip4/127.0.0.1/tcp/4001";

@@ -35,12 +35,14 @@ public final class Census implements Machine<Census.Count, Census.Exchange, Void
   private long asked;
   private long over;
 
-  /** Creates a machine without neighbours. */
+  /** Creates a state machine without neighbours. */
   public Census(PeerId self) {
     this.self = self;
   }
 
-  /** Creates a machine with the given neighbours, for a child actor, which receives no PeerUp. */
+  /**
+   * Creates a state machine with the given neighbours, for a child actor, which receives no PeerUp.
+   */
   public static Census from(PeerId self, List<PeerId> neighbours) {
     Census census = new Census(self);
     census.neighbours.addAll(neighbours);

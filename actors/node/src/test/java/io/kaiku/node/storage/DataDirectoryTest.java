@@ -95,7 +95,10 @@ class DataDirectoryTest {
     assertThat(reopen(directory)).containsExactly(Map.entry(KEY, VALUE));
   }
 
-  /** The check precedes the creation of the key, whose failure would hide this cause. */
+  /**
+   * The check of the data directory precedes the creation of the key, whose failure would hide this
+   * cause.
+   */
   @Test
   void aFileIsRefusedAsTheDirectory() throws IOException {
     Path file = Files.createFile(directory.resolve("file"));
@@ -115,7 +118,7 @@ class DataDirectoryTest {
     assertThat(reopen(directory)).containsEntry(KEY, VALUE);
   }
 
-  /** Permissions do not stop root, so a directory stands in for a file that cannot be opened. */
+  /** Permissions do not stop root, so a directory simulates a file that cannot be opened. */
   @Test
   void anInaccessibleFileIsNotCorrupt() throws IOException {
     Files.createDirectory(directory.resolve("known.db"));

@@ -23,7 +23,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.apache.pekko.actor.typed.Behavior;
 
-/** A minimal protocol on a link carrier that sends text to peers and logs all its events. */
+/** A minimal protocol on a {@link LinkCarrier} that sends text to peers and logs all its events. */
 public final class ChatModule implements ProtocolModule<ChatModule.Command> {
 
   public static final String ID = "/chat/1.0.0";
@@ -37,16 +37,16 @@ public final class ChatModule implements ProtocolModule<ChatModule.Command> {
   /** Starts a timer, which is logged when it fires. */
   public record StartTimer(long delayMs, String timer) implements Command {}
 
-  /** Logs whether the carrier considers a peer slow. */
+  /** Logs whether the protocol handler considers a peer slow. */
   public record IsSlow(PeerId peer) implements Command {}
 
-  /** Makes the machine throw. */
+  /** Makes the state machine throw. */
   public record Crash() implements Command {}
 
-  /** Flushes the carrier. */
+  /** Flushes the protocol handler. */
   public record Flush(Runnable flushed) implements Command {}
 
-  /** The events of all incarnations, in order. */
+  /** The logged events in order, across all restarts of the actor. */
   public final BlockingQueue<String> log = new LinkedBlockingQueue<>();
 
   private final LinkConfig config;

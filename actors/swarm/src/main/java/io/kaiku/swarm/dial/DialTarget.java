@@ -30,7 +30,10 @@ public sealed interface DialTarget {
     };
   }
 
-  /** Returns the peer whose ID ends the address, or else any peer at that address. */
+  /**
+   * Returns the target for an address. If the address ends with {@code /p2p/<id>}, the target
+   * accepts only that peer; otherwise it accepts any peer at the address.
+   */
   static DialTarget of(Multiaddr address) {
     return address.peerId().<DialTarget>map(Peer::new).orElseGet(() -> new AnyPeerAt(address));
   }

@@ -73,7 +73,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
 
   private long lastId;
 
-  /** The time of the input being handled; {@code out} receives its effects. */
+  /** The time at which the input that is being handled arrived, in milliseconds. */
   private long nowMs;
 
   private Outbox<Void, DialTimer, DialEvent> out = new Outbox<>();

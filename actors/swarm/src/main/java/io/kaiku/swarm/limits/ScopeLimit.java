@@ -16,7 +16,7 @@ public record ScopeLimit(Counts connections, Counts streams) {
       }
     }
 
-    /** Creates counts with the same limit for each direction and for the total. */
+    /** Creates a limit with the same maximum for the inbound, the outbound and the total count. */
     public Counts(int each) {
       this(each, each, each);
     }

@@ -21,7 +21,9 @@ final class PeerEntry {
 
   /** The eviction class of an entry, from first evicted to never evicted. */
   enum Retention {
-    /** The peer is known only from other sources. */
+    /**
+     * The peer has never been connected, and is known only indirectly, for example by discovery.
+     */
     NEVER_CONNECTED,
     /** The peer has been connected before. */
     PREVIOUSLY_CONNECTED,

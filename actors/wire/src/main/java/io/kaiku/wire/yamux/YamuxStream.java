@@ -48,7 +48,10 @@ public final class YamuxStream implements MuxStream {
   private boolean finishing;
   private boolean writerPaused;
 
-  /** Whether the substream was reset locally, so that only its end is still reported. */
+  /**
+   * Whether the substream was reset locally, in which case no further event is reported to its
+   * handler except that the substream has ended.
+   */
   private boolean resetLocally;
 
   /** Whether the substream ended because the session did. */

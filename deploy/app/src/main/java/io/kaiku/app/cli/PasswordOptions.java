@@ -73,9 +73,11 @@ public final class PasswordOptions {
   }
 
   /**
-   * Returns the password, followed by the verbatim first line if that differs. Existing keys may be
-   * encrypted with the latter, even if it is a comment or starts with a byte order mark. Spaces are
-   * part of a password, and a file that has only comments is taken to start with the password.
+   * Reads a password file, and returns the passwords to try in order. The first is the file's first
+   * line that is not skipped as a comment or blank, including its spaces; if all lines are skipped,
+   * it is the first line. The second is the file's unprocessed first line, if that differs: an
+   * existing key may be encrypted with that line even if it is a comment or starts with a byte
+   * order mark.
    */
   static List<String> candidates(Path file) {
     try (var reader = TextReader.of(Files.newInputStream(file), MAX_BYTES)) {

@@ -66,7 +66,7 @@ public final class ProcessInput {
     return Bytes.wrap(bytes.toByteArray());
   }
 
-  /** Returns an argument that must be text, or rejects it. */
+  /** Returns a command-line argument unchanged, or rejects it if its bytes are not valid UTF-8. */
   public static String text(String argument) {
     if (argument.codePoints().anyMatch(ProcessInput::isEscape)) {
       throw new TypeConversionException("'" + bytes(argument).utf8() + "' is not UTF-8");

@@ -43,7 +43,7 @@ final class BenchmarkResults {
 
   JsonFields json(String benchmark) {
     var json = JsonFields.document().put("bench", benchmark);
-    // Existing scripts read Kaiku's own medians at the top level.
+    // Also write Kaiku's medians as top-level JSON fields, where existing scripts read them.
     for (var metric : metrics) {
       samples(Contender.KAIKU, metric)
           .ifPresent(samples -> json.put(metric.name(), SampleSeries.rounded(samples.median())));

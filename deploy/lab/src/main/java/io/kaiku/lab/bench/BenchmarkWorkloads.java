@@ -375,7 +375,10 @@ final class BenchmarkWorkloads {
       return WARM_UP + " connections";
     }
 
-    /** Starts the contender as the server. The client is always Kaiku's pool of minimal peers. */
+    /**
+     * Starts the libp2p implementation under test as the server. The client is always a pool of
+     * lightweight Kaiku peers.
+     */
     @Override
     Participant start(Contender contender, CpuAffinity cores) throws IOException {
       WorkerProcess server = contender.start(cores, 0);

@@ -20,7 +20,10 @@ public sealed interface Extension {
   record Hello(boolean partialMessages, boolean test, @Nullable String dataCentre)
       implements Extension {}
 
-  /** Sent once between peers that both have the test extension. */
+  /**
+   * The message of the spec's test extension, which is sent once between peers that both have the
+   * test extension.
+   */
   record TestExtension() implements Extension {}
 
   /**
@@ -32,7 +35,10 @@ public sealed interface Extension {
    */
   record Partial(String topic, Bytes group, Bytes data, Bytes metadata) implements Extension {}
 
-  /** Selects which messages a mesh peer pushes to the sender. It announces the rest with IHAVE. */
+  /**
+   * A request to a mesh peer that selects which messages of a topic it pushes to the requesting
+   * peer. The mesh peer announces all other messages with IHAVE.
+   */
   record Feed(String topic, PushMode push) implements Extension {}
 
   /** Which messages a mesh peer pushes. The ordinals are wire values. */
@@ -70,13 +76,13 @@ public sealed interface Extension {
     public static final int MAX_MARKS = 128;
     static final int MAX_BYTES = MAX_MARKS * Integer.BYTES;
 
-    /** Returns the mark of a peer: the last four bytes of its id. */
+    /** Returns the short id of a peer: the last four bytes of its id. */
     public static int markOf(PeerId peer) {
       Bytes id = peer.bytes();
       return id.size() < Integer.BYTES ? 0 : id.beInt(id.size() - Integer.BYTES);
     }
 
-    /** Returns the mark of a data centre: the CRC-32 of its label. */
+    /** Returns the short id of a data centre: the CRC-32 of its label. */
     public static int markOf(String dataCentre) {
       var crc = new CRC32();
       crc.update(Bytes.utf8(dataCentre).asByteBuffer());

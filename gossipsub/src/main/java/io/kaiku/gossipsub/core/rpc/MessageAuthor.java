@@ -11,8 +11,9 @@ import java.util.function.UnaryOperator;
  */
 public final class MessageAuthor {
   /**
-   * The bits of a sequence number that, if all are set, mark the message as traced. Every receiver
-   * therefore makes the same decision, and other implementations are unaffected.
+   * The mask of the trace flag: a message is traced if all these bits of its sequence number are
+   * set. Every receiver can read the flag, and other implementations see an ordinary sequence
+   * number.
    */
   static final long TRACED = 0x3ff;
 

@@ -161,7 +161,7 @@ public final class Rpc {
     return new Rpc(List.of(), List.of(message), Control.NONE, priority, id);
   }
 
-  /** Returns an RPC with one message and its served list, for Kaiku peers. */
+  /** Returns an RPC with one message and its {@link Extension.Served} list, for Kaiku peers. */
   public static Rpc ofMessage(
       GossipMessage message, Bytes id, Priority priority, Extension.Served served) {
     return new Rpc(
@@ -171,7 +171,7 @@ public final class Rpc {
         new Contents(List.of(), List.of(message), Control.NONE, List.of(served)));
   }
 
-  /** Returns an IDONTWANT. go-libp2p reads at most ten ids of one. */
+  /** Returns an IDONTWANT. go-libp2p reads at most ten message ids from one IDONTWANT. */
   public static Rpc idontwant(List<Bytes> ids) {
     var control = new Control(List.of(), List.of(), List.of(), List.of(), ids);
     return new Rpc(List.of(), List.of(), control, Priority.URGENT, null);
@@ -204,7 +204,9 @@ public final class Rpc {
     return contents().extensions;
   }
 
-  /** Returns the served list of the message, which may be empty. */
+  /**
+   * Returns the peers and data centres to which the message has already been sent; may be empty.
+   */
   public Extension.Served served() {
     return extensions().size() == 1 && extensions().getFirst() instanceof Extension.Served served
         ? served

@@ -27,8 +27,8 @@ public record RpcSplitter(int maxControlBytes, int maxRpcBytes, int maxMessages)
   private static final int MAX_SUBSCRIPTIONS = 100;
 
   /**
-   * The limit for each of GRAFT, PRUNE and IHAVE, which short topic names reach before the size
-   * limit.
+   * The maximum number of GRAFTs, of PRUNEs and of IHAVEs in one RPC. With short topic names, this
+   * limit is reached before the size limit.
    */
   private static final int MAX_CONTROLS = 1_000;
 

@@ -122,7 +122,10 @@ class MessageSigningTest {
     }
   }
 
-  /** Other implementations are unaffected, because sequence numbers still only increase. */
+  /**
+   * Encoding the trace flag in the sequence number does not affect other implementations, because
+   * sequence numbers still only increase.
+   */
   @Test
   void theSequenceNumberEncodesTheTraceFlag() {
     var author = MessageAuthor.of(ALICE, NANOS);

@@ -132,10 +132,8 @@ public final class PeerExchange
       In<SetSelf, PexMessage, Timer> in, long nowMs, Outbox<PexMessage, Timer, Event> out) {
     for (var peer : remembered) {
       var id = peer.metadata().peerId();
-      if (peer.metadata().sharesNetwork(self)
-          && !id.equals(
-              self.peerId())) { // The local identity or network name may have changed since the
-        // peer was stored.
+      // The local identity or network name may have changed since the peer was stored.
+      if (peer.metadata().sharesNetwork(self) && !id.equals(self.peerId())) {
         known.put(peer, id, false, nowMs, evicted -> emitRemoved(evicted, out));
       }
     }

@@ -43,10 +43,10 @@ public record PeerExchangeConfig(int targetDegree, int maxKnown) {
   /** The burst, and the rate per minute, of each shared budget in {@link DialBudgets}. */
   static final int SHARED_DIALS = 32;
 
-  /** The burst of entries that are verified for one sender. */
+  /** The burst size of the rate limit on verifying the entries from one sender. */
   static final int VERIFY_BURST = 64;
 
-  /** The sustained rate of entries that are verified for one sender. */
+  /** The sustained rate, per second, at which the entries from one sender are verified. */
   static final double VERIFY_PER_SECOND = 16;
 
   /**

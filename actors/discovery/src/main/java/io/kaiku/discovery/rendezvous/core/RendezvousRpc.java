@@ -186,7 +186,8 @@ public sealed interface RendezvousRpc {
     try {
       verified = Optional.of(SignedRecord.open(record));
     } catch (MalformedException e) {
-      // Left empty: a server responds with INVALID_SIGNED_PEER_RECORD, and a client skips it.
+      // An invalid record leaves `verified` empty. A server then responds with
+      // INVALID_SIGNED_PEER_RECORD, and a client skips the registration.
     }
     return new Register(register.getNs(), record, verified, register.getTtl());
   }

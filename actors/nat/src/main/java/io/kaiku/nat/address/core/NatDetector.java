@@ -59,7 +59,7 @@ public final class NatDetector
   /** The longest time that a hole punch waits for probes. */
   private static final long REFRESH_TIMEOUT_MS = 1_500;
 
-  /** An input from the actor. */
+  /** A command to the NAT detector from the module that runs it. */
   public sealed interface Command {}
 
   /**

@@ -62,7 +62,10 @@ public final class SimultaneousConnect
   /** Starts the simultaneous connect after a delay. */
   public record Start(long delayMs) implements Command {}
 
-  /** A connectivity check, or the response to one, has arrived with the local token. */
+  /**
+   * A connectivity check, or the response to one, has arrived. Its STUN transaction ID is the token
+   * that this peer chose for the hole punch.
+   */
   public record CheckReceived(Multiaddr from, boolean isRequest) implements Command {}
 
   /** Ends the attempt. A graceful stop gives handshakes in progress time to finish. */
@@ -84,9 +87,10 @@ public final class SimultaneousConnect
   public record StartDial(Dial dial) implements Event {}
 
   /**
-   * Requests that a connectivity check, or the response to one, is sent with the remote token.
+   * Requests the sending of a STUN connectivity check, or of the response to one. Its transaction
+   * ID is the token that the remote peer chose for this hole punch.
    *
-   * @param ttl 0 for the default
+   * @param ttl the IP time to live of the packet, or 0 for the system's default
    */
   public record SendCheck(PeerId peer, int fromPort, Multiaddr to, boolean isRequest, int ttl)
       implements Event {}

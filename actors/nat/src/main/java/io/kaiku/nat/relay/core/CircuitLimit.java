@@ -24,7 +24,10 @@ public record CircuitLimit(long seconds, long bytes) {
         : Optional.empty();
   }
 
-  /** Converts a limit. The default instance of an absent field yields {@link #NONE}. */
+  /**
+   * Converts the protobuf message {@code Limit}. If the field was absent, protobuf supplies an
+   * empty message, which yields {@link #NONE}.
+   */
   static CircuitLimit fromProto(Limit limit) {
     return new CircuitLimit(Integer.toUnsignedLong(limit.getDuration()), limit.getData());
   }

@@ -46,7 +46,8 @@ public final class AckTracker<F> {
   private final Deque<F> retained = new ArrayDeque<>(0);
   private long retainedBytes;
 
-  // The keys, messages, frames and bytes that were sent since the last request.
+  // The keys of the messages that were sent since the last acknowledgement request. The following
+  // fields count the messages, frames and bytes of the same period.
   private List<Object> newKeys = new ArrayList<>();
   private int newMessages;
   private int newFrames;
@@ -83,7 +84,7 @@ public final class AckTracker<F> {
     newMessages++;
   }
 
-  /** Retains a sent frame until it is acknowledged, if there is a window. */
+  /** Retains a sent frame until it is acknowledged, unless the retransmission window is 0. */
   public void retain(F frame, int bytes) {
     if (windowBytes > 0) {
       retained.add(frame);
@@ -104,7 +105,8 @@ public final class AckTracker<F> {
   }
 
   /**
-   * Returns whether a request is due. If so, the caller must write one, and it is recorded as sent.
+   * Returns whether an acknowledgement request is due. If so, the caller must write one, and it is
+   * recorded as sent.
    *
    * @param idle whether the sender has no frame that it could write now
    */
@@ -134,7 +136,10 @@ public final class AckTracker<F> {
     return true;
   }
 
-  /** Records responses to the oldest requests, and returns the keys that they acknowledge. */
+  /**
+   * Records responses to the oldest acknowledgement requests, and returns the keys of the messages
+   * that they acknowledge.
+   */
   public List<Object> onResponses(int count, long nowMs) {
     List<Object> acknowledged = new ArrayList<>();
     long skipped = Math.min(expired, count);
@@ -164,7 +169,10 @@ public final class AckTracker<F> {
     return unacknowledged;
   }
 
-  /** Returns whether a request is outstanding or a key is unacknowledged. */
+  /**
+   * Returns whether an acknowledgement request is unanswered, or a message with a key is
+   * unacknowledged.
+   */
   public boolean isWaiting() {
     return !requests.isEmpty() || !newKeys.isEmpty();
   }
@@ -185,7 +193,10 @@ public final class AckTracker<F> {
     return roundTripMs < 0 ? maxMs : Math.min(maxMs, minMs + 2 * roundTripMs);
   }
 
-  /** Lowers the estimate at once but raises it slowly, so that queueing does not inflate it. */
+  /**
+   * Updates the round-trip estimate. A shorter sample is adopted at once and a longer one
+   * gradually, so that queueing delay does not inflate the estimate.
+   */
   private void sampleRoundTrip(long sampleMs) {
     roundTripMs =
         roundTripMs < 0 || sampleMs < roundTripMs

@@ -53,15 +53,15 @@ public final class StreamRecovery<F> {
     /** Renew the time to live of queued frames, and notify the protocol of the new substream. */
     REPORT_RESUMED,
     /**
-     * Stop waiting for acknowledgements, and mark as stale the inbound substreams that the peer had
-     * open when the outbound one ended.
+     * Stop waiting for acknowledgements. Also mark, for {@link #RESET_INBOUND}, the inbound
+     * substreams that the peer had open when the outbound substream ended.
      */
     BREAK,
     /** Record that so many attempts have failed that the peer counts as unreachable. */
     REPORT_UNREACHABLE,
-    /** Mark the substreams that the peer has open now as stale. */
+    /** Mark the inbound substreams that the peer has open now, for {@link #RESET_INBOUND}. */
     MARK_INBOUND,
-    /** Reset the peer's stale substreams, so that it sends its state again. */
+    /** Reset the marked inbound substreams, so that the peer sends its protocol state again. */
     RESET_INBOUND,
     /** Drop queued frames, and report PeerDown unless the peer is already down. */
     REPORT_DOWN,
@@ -119,7 +119,7 @@ public final class StreamRecovery<F> {
     return limited ? LIMITED_WINDOW_BYTES : maxQueueBytes / 2;
   }
 
-  /** Starts the first attempt. */
+  /** Starts the first attempt to open a substream. */
   public List<Action> start() {
     return open(new ArrayList<>());
   }
@@ -261,7 +261,10 @@ public final class StreamRecovery<F> {
         : Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS << (failures - 1));
   }
 
-  /** Returns whether the latest substream retained its unacknowledged frames. */
+  /**
+   * Returns whether the unacknowledged frames of the latest substream were retained for
+   * retransmission.
+   */
   public boolean isResumable() {
     return windowBytes > 0;
   }

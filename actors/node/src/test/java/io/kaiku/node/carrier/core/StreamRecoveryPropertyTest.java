@@ -10,7 +10,10 @@ import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** Drives the machine with random events, in a model of the link that performs its actions. */
+/**
+ * Drives {@link StreamRecovery} with random events, in a model of the sender that performs its
+ * actions.
+ */
 class StreamRecoveryPropertyTest {
 
   private static final int WINDOW = 100;
@@ -89,7 +92,7 @@ class StreamRecoveryPropertyTest {
     return recovery;
   }
 
-  /** What the link is waiting for. */
+  /** The event that the modelled sender is waiting for. */
   private enum Phase {
     OPENING,
     OPEN,
@@ -119,7 +122,10 @@ class StreamRecoveryPropertyTest {
       perform(recovery.start());
     }
 
-    /** Even seeds fail so often that the peer becomes unreachable. */
+    /**
+     * Applies one random event. With an even seed, attempts fail so often that the peer becomes
+     * unreachable.
+     */
     void randomStep() {
       nowMs += random.nextInt(3_000);
       switch (random.nextInt(12)) {
@@ -140,7 +146,7 @@ class StreamRecoveryPropertyTest {
       }
     }
 
-    /** Delivers the event that the link is waiting for. */
+    /** Delivers the event that the modelled sender is waiting for. */
     private void advance(boolean opens) {
       check(recovery.isCurrent(attempt), "the awaited event belongs to the current attempt");
       switch (phase) {
