@@ -77,11 +77,12 @@ public final class PingModule implements ProtocolModule<Ping.Command> {
 
   @Override
   public Behavior<Ping.Command> behavior(ProtocolContext context) {
-    return Incarnation.behavior(Ping.Command.class, context, Shell::new);
+    return Incarnation.behavior(Ping.Command.class, context, ActorAdapter::new);
   }
 
-  private final class Shell extends StateMachineAdapter<Ping.Command, Ping.Rpc, Void, Ping.Event> {
-    Shell(Incarnation<Ping.Command, Ping.Rpc> incarnation) {
+  private final class ActorAdapter
+      extends StateMachineAdapter<Ping.Command, Ping.Rpc, Void, Ping.Event> {
+    ActorAdapter(Incarnation<Ping.Command, Ping.Rpc> incarnation) {
       super(incarnation);
       onStop(
           context

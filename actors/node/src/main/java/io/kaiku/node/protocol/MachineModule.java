@@ -144,14 +144,14 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
 
   @Override
   public final Behavior<C> behavior(ProtocolContext context) {
-    return Incarnation.<C, C, M, T, E>behavior(commandType, context, Shell::new);
+    return Incarnation.<C, C, M, T, E>behavior(commandType, context, ActorAdapter::new);
   }
 
-  private final class Shell extends StateMachineAdapter<C, M, T, E> {
+  private final class ActorAdapter extends StateMachineAdapter<C, M, T, E> {
     private final Carrier<M> carrier = MachineModule.this.carrier();
     private final Life<C, M> life;
 
-    Shell(Incarnation<C, M> incarnation) {
+    ActorAdapter(Incarnation<C, M> incarnation) {
       super(incarnation);
       ActorRef<C> self = incarnation.actor().getSelf().unsafeUpcast();
       life = new Life<>(context, self, children(), new Carrier.Shared<>(carrier, host()));

@@ -49,7 +49,7 @@ class MultiStepProtocolHandlerTest {
     actor =
         KIT.spawn(
             Incarnation.<String, String, String, Void, String>behavior(
-                String.class, swarm.context("steps"), Shell::new));
+                String.class, swarm.context("steps"), ActorAdapter::new));
     expect("connected true");
   }
 
@@ -114,9 +114,9 @@ class MultiStepProtocolHandlerTest {
     assertThat(log.poll(30, TimeUnit.SECONDS)).isEqualTo(entry);
   }
 
-  private final class Shell extends StateMachineAdapter<String, String, Void, String> {
+  private final class ActorAdapter extends StateMachineAdapter<String, String, Void, String> {
 
-    Shell(Incarnation<String, String> incarnation) {
+    ActorAdapter(Incarnation<String, String> incarnation) {
       super(incarnation);
       onPeerChanged(state -> log.add("connected " + state.connected()));
       onStop(() -> log.add("stopped"));

@@ -72,7 +72,7 @@ public final class ChatModule implements ProtocolModule<ChatModule.Command> {
   @Override
   public Behavior<Command> behavior(ProtocolContext context) {
     return MachineActor.<Command, Command, String, String, String>create(
-        Command.class, context, (actor, driver) -> new Shell(driver));
+        Command.class, context, (actor, driver) -> new ActorAdapter(driver));
   }
 
   @Override
@@ -80,11 +80,12 @@ public final class ChatModule implements ProtocolModule<ChatModule.Command> {
     return Optional.of(new Flush(flushed));
   }
 
-  private final class Shell implements MachineShell<Command, Command, String, String, String> {
+  private final class ActorAdapter
+      implements MachineShell<Command, Command, String, String, String> {
     private final MachineActor.Driver<Command> driver;
     private final LinkCarrier<String> carrier = new LinkCarrier<>(config, new Codec());
 
-    Shell(MachineActor.Driver<Command> driver) {
+    ActorAdapter(MachineActor.Driver<Command> driver) {
       this.driver = driver;
       log.add("started");
     }

@@ -64,17 +64,17 @@ public final class MdnsModule implements ProtocolModule<Mdns.Command> {
 
   @Override
   public Behavior<Mdns.Command> behavior(ProtocolContext context) {
-    return Incarnation.behavior(Mdns.Command.class, context, Shell::new);
+    return Incarnation.behavior(Mdns.Command.class, context, ActorAdapter::new);
   }
 
-  private final class Shell
+  private final class ActorAdapter
       extends StateMachineAdapter<Mdns.Command, Void, Mdns.Timer, Mdns.Event> {
     private final SplittableRandom random =
         new SplittableRandom(context.tools().random().nextLong());
     private final String instanceName = MdnsPacket.randomInstanceName(random);
     private final MulticastSockets sockets;
 
-    Shell(Incarnation<Mdns.Command, Void> incarnation) {
+    ActorAdapter(Incarnation<Mdns.Command, Void> incarnation) {
       super(incarnation);
       discovered.clear();
       sockets = new MulticastSockets(() -> submit(new Mdns.Command.LinkAdded()), this::onPacket);

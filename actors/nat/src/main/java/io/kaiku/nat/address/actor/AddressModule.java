@@ -49,7 +49,7 @@ public final class AddressModule implements ProtocolModule<Command> {
   private final List<Multiaddr> stunServers;
   private final BiFunction<Connection, Alarms, CompletionStage<Multiaddr>> identify;
   private volatile List<Port> ports = List.of();
-  private volatile @Nullable Shell current;
+  private volatile @Nullable ActorAdapter current;
 
   /**
    * Creates the module; see {@link NatDetector} for the first two parameters.
@@ -75,7 +75,7 @@ public final class AddressModule implements ProtocolModule<Command> {
   /** Returns the ports after pending probes have ended, with fresh predictions. Never fails. */
   public CompletionStage<List<Port>> refreshPorts() {
     CompletableFuture<List<Port>> result = new CompletableFuture<>();
-    Shell shell = current;
+    ActorAdapter shell = current;
     if (shell != null) {
       shell.refresh(result);
     }
@@ -84,7 +84,7 @@ public final class AddressModule implements ProtocolModule<Command> {
 
   /** Records the address at which the remote end of a connection observes this peer. */
   public void onObservedAddress(Connection connection, Multiaddr reported) {
-    Shell shell = current;
+    ActorAdapter shell = current;
     if (shell != null) {
       shell.observe(connection, reported);
     }
@@ -102,15 +102,16 @@ public final class AddressModule implements ProtocolModule<Command> {
 
   @Override
   public Behavior<Command> behavior(ProtocolContext context) {
-    return Incarnation.behavior(Command.class, context, Shell::new);
+    return Incarnation.behavior(Command.class, context, ActorAdapter::new);
   }
 
-  private final class Shell extends StateMachineAdapter<Command, Void, NatDetector.Timer, Event> {
+  private final class ActorAdapter
+      extends StateMachineAdapter<Command, Void, NatDetector.Timer, Event> {
     private final StunObserver stun = new StunObserver(context, stunServers);
     private final Map<Long, Connection> observers = new HashMap<>();
     private final List<CompletableFuture<List<Port>>> refreshes = new ArrayList<>();
 
-    Shell(Incarnation<Command, Void> incarnation) {
+    ActorAdapter(Incarnation<Command, Void> incarnation) {
       super(incarnation);
       LocalPeer self = context.self();
       onSelfChanged(

@@ -51,13 +51,13 @@ public final class AutonatClientModule implements ProtocolModule<SetAddresses> {
 
   @Override
   public Behavior<SetAddresses> behavior(ProtocolContext context) {
-    return Incarnation.behavior(SetAddresses.class, context, Shell::new);
+    return Incarnation.behavior(SetAddresses.class, context, ActorAdapter::new);
   }
 
-  private final class Shell
+  private final class ActorAdapter
       extends StateMachineAdapter<
           SetAddresses, AutonatMessage, AutonatClient.Tick, ReachabilityChanged> {
-    Shell(Incarnation<SetAddresses, AutonatMessage> incarnation) {
+    ActorAdapter(Incarnation<SetAddresses, AutonatMessage> incarnation) {
       super(incarnation);
       onSelfChanged(() -> command(new SetAddresses(context.self().candidates())));
     }

@@ -49,15 +49,15 @@ public final class AutonatServerModule implements ProtocolModule<DialResult> {
 
   @Override
   public Behavior<DialResult> behavior(ProtocolContext context) {
-    return Incarnation.behavior(DialResult.class, context, Shell::new);
+    return Incarnation.behavior(DialResult.class, context, ActorAdapter::new);
   }
 
-  private final class Shell
+  private final class ActorAdapter
       extends StateMachineAdapter<DialResult, AutonatMessage, Void, StartDial> {
     private final DialBackDialer dialer =
         new DialBackDialer(context, settings.requests().deadlineMs(), hasRoute);
 
-    Shell(Incarnation<DialResult, AutonatMessage> incarnation) {
+    ActorAdapter(Incarnation<DialResult, AutonatMessage> incarnation) {
       super(incarnation);
       onStop(dialer::close);
     }

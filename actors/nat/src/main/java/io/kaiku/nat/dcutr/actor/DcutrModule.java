@@ -74,17 +74,17 @@ public final class DcutrModule implements ProtocolModule<Command> {
 
   @Override
   public Behavior<Command> behavior(ProtocolContext context) {
-    return Incarnation.behavior(Command.class, context, Shell::new);
+    return Incarnation.behavior(Command.class, context, ActorAdapter::new);
   }
 
-  private final class Shell
+  private final class ActorAdapter
       extends StateMachineAdapter<Command, HolePunchMessage, HolePuncher.Timer, Event> {
     private final Swarm swarm = context.swarm();
     private final PunchActors punches = new PunchActors(context, children());
     private final Map<PeerId, CompletableFuture<Void>> waiters = new HashMap<>();
     private final HolePuncher machine;
 
-    Shell(Incarnation<Command, HolePunchMessage> incarnation) {
+    ActorAdapter(Incarnation<Command, HolePunchMessage> incarnation) {
       super(incarnation);
       int ttl = swarm.limitsHops() ? openerTtl : 0;
       machine =

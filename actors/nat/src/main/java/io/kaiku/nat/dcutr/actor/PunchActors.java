@@ -30,11 +30,11 @@ final class PunchActors {
   /** The number of inbound packets that may reach the mailbox of one child. */
   private static final int MAX_PACKETS = 32;
 
-  private record Child(PeerId peer, ActorRef<Command> actor, AtomicInteger packets) {}
+  private record RunningPunch(PeerId peer, ActorRef<Command> actor, AtomicInteger packets) {}
 
   private final ProtocolContext context;
   private final Children children;
-  private final Map<Bytes, Child> byLocalToken = new ConcurrentHashMap<>();
+  private final Map<Bytes, RunningPunch> byLocalToken = new ConcurrentHashMap<>();
 
   PunchActors(ProtocolContext context, Children children) {
     this.context = context;
@@ -57,7 +57,8 @@ final class PunchActors {
             cause -> dials.forEach(PendingDial::cancel))
         .ifPresent(
             child -> {
-              byLocalToken.put(punch.localToken(), new Child(peer, child, new AtomicInteger()));
+              byLocalToken.put(
+                  punch.localToken(), new RunningPunch(peer, child, new AtomicInteger()));
               child.tell(new SimultaneousConnect.OpenNat());
             });
   }
@@ -79,7 +80,7 @@ final class PunchActors {
     StunMessage.read(packet)
         .ifPresent(
             message -> {
-              Child child = byLocalToken.get(message.id());
+              RunningPunch child = byLocalToken.get(message.id());
               if (child != null && child.packets.incrementAndGet() <= MAX_PACKETS) {
                 boolean isRequest = message instanceof StunMessage.Request;
                 child.actor.tell(new SimultaneousConnect.CheckReceived(from, isRequest));

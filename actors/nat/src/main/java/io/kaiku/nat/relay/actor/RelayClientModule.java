@@ -76,15 +76,15 @@ public final class RelayClientModule implements ProtocolModule<Command> {
 
   @Override
   public Behavior<Command> behavior(ProtocolContext context) {
-    return Incarnation.behavior(Command.class, context, Shell::new);
+    return Incarnation.behavior(Command.class, context, ActorAdapter::new);
   }
 
-  private final class Shell
+  private final class ActorAdapter
       extends StateMachineAdapter<Command, RelayMessage, AutoRelay.Timer, Event> {
     /** Keeps the connection manager from pruning the relays that hold a reservation. */
     private final Map<PeerId, Registration> protections = new HashMap<>();
 
-    Shell(Incarnation<Command, RelayMessage> incarnation) {
+    ActorAdapter(Incarnation<Command, RelayMessage> incarnation) {
       super(incarnation);
       for (Multiaddr relay : settings.staticRelays()) {
         PeerId peer = relay.peerId().orElseThrow();

@@ -44,14 +44,14 @@ public final class RelayServiceModule implements ProtocolModule<Void> {
 
   @Override
   public Behavior<Void> behavior(ProtocolContext context) {
-    return Incarnation.behavior(Void.class, context, Shell::new);
+    return Incarnation.behavior(Void.class, context, ActorAdapter::new);
   }
 
-  private final class Shell extends StateMachineAdapter<Void, RelayMessage, Void, Void> {
+  private final class ActorAdapter extends StateMachineAdapter<Void, RelayMessage, Void, Void> {
     private final CircuitRelay machine =
         new CircuitRelay(context.localPeer(), settings.resources());
 
-    Shell(Incarnation<Void, RelayMessage> incarnation) {
+    ActorAdapter(Incarnation<Void, RelayMessage> incarnation) {
       super(incarnation);
     }
 
