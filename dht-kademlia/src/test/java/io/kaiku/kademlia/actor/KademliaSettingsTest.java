@@ -11,7 +11,7 @@ class KademliaSettingsTest {
   void privateAddressesStayOutOfThePublicDht() {
     String config =
         """
-        kaiku.dht { mode = client, more {
+        kaiku.dht { mode = client, instances {
           world { protocol = "/ipfs/kad/1.0.0" }
           lan { protocol = "/ipfs/lan/kad/1.0.0" }
         } }
