@@ -74,7 +74,7 @@ class ConfigReloadTest {
       assertThat(response).contains("\"afterRestart\":[\"kaiku.ping.timeout\"]");
       assertThat(node.await("disconnected").path("peerId").asText()).isEqualTo(peer);
 
-      Files.writeString(file, "kaiku.ping.dedline = 7s");
+      Files.writeString(file, "kaiku.ping.timout = 7s");
       assertThat(reload(node)).contains("did you mean kaiku.ping.timeout?");
 
       node.handle().destroy();
