@@ -95,7 +95,7 @@ final class ArchitectureRules {
             "node",
             "swarm",
             "kernel"));
-    allowed.put("app", List.of("streams", "reach", "kernel"));
+    allowed.put("app", List.of("streams", "node.config", "reach", "kernel"));
     allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
     allowed.put(
         "lab",
