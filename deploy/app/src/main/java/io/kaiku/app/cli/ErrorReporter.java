@@ -1,5 +1,6 @@
 package io.kaiku.app.cli;
 
+import io.kaiku.kernel.error.Spelling;
 import io.kaiku.streams.KaikuException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -60,7 +61,11 @@ public final class ErrorReporter {
     if (e instanceof UnmatchedArgumentException unmatched) {
       var suggestions = unmatched.getSuggestions();
       if (!suggestions.isEmpty()) {
-        message.append("; did you mean ").append(String.join(" or ", suggestions)).append('?');
+        // picocli suggests every name with the same prefix, however different the rest is.
+        String meant =
+            Spelling.closestMatch(unmatched.getUnmatched().getFirst(), suggestions)
+                .orElse(String.join(" or ", suggestions));
+        message.append("; did you mean ").append(meant).append('?');
       }
     }
     message
