@@ -108,7 +108,7 @@ class StreamCommandTest {
     var listen = KaikuProcess.run("listen", "/ipfs/ping/1.0.0", "--listen", KaikuProcess.LOOPBACK);
 
     assertThat(listen.exitCode()).isEqualTo(2);
-    assertThat(listen.stderr()).contains("choose another name");
+    assertThat(listen.stderr()).contains("already handled by ping", "use another protocol ID");
   }
 
   private static void writeAndEnd(KaikuProcess process, byte[] data) {
