@@ -33,11 +33,11 @@ class OutboundSubscriberTckTest {
   public static final class Rules extends FlowSubscriberBlackboxVerification<Bytes> {
 
     /**
-     * The timeout is generous because the machine may be busy. The TCK sleeps for the poll
-     * interval.
+     * Leaves the poll interval equal to the timeout. TCK 1.0.4 stops waiting for an error after its
+     * first poll, so a shorter interval would race the clock.
      */
     public Rules() {
-      super(new TestEnvironment(5_000, 50, 20));
+      super(new TestEnvironment(5_000, 50));
     }
 
     @Override

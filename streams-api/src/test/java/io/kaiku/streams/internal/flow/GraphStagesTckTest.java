@@ -50,9 +50,12 @@ class GraphStagesTckTest {
   /** Verifies {@link SubscriberSink} as a publisher. */
   public static class SinkVerification extends FlowPublisherVerification<Long> {
 
-    /** Uses a long timeout, because the machine may be busy. */
+    /**
+     * Leaves the poll interval equal to the timeout. TCK 1.0.4 stops waiting for an error after its
+     * first poll, so a shorter interval would race the clock.
+     */
     public SinkVerification() {
-      super(new TestEnvironment(5_000, 50, 10));
+      super(new TestEnvironment(5_000, 50));
     }
 
     @Override
@@ -93,9 +96,12 @@ class GraphStagesTckTest {
   /** Verifies the subscriber inside a running {@link PublisherSource}. */
   public static final class SourceVerification extends FlowSubscriberBlackboxVerification<Integer> {
 
-    /** Uses a long timeout, because the machine may be busy. */
+    /**
+     * Leaves the poll interval equal to the timeout. TCK 1.0.4 stops waiting for an error after its
+     * first poll, so a shorter interval would race the clock.
+     */
     public SourceVerification() {
-      super(new TestEnvironment(5_000, 50, 10));
+      super(new TestEnvironment(5_000, 50));
     }
 
     @Override
