@@ -43,7 +43,7 @@ class StatusCodecTest {
     var topic = new Membership("t\n", true, Collections.nCopies(99, "m"), Long.MAX_VALUE, 0, 0);
     var member =
         new Member(
-            "somebody else",
+            "other peer id",
             "\u001b[31m" + "n".repeat(999),
             "eu",
             "v".repeat(999),

@@ -93,13 +93,13 @@ class StreamCommandTest {
         assertThat(dialer.exitCode()).isZero();
       }
 
-      var rejected = KaikuProcess.run("stream", node.address(), "/nobody/1.0.0", "--json");
+      var rejected = KaikuProcess.run("stream", node.address(), "/absent/1.0.0", "--json");
       assertThat(rejected.exitCode()).isEqualTo(1);
       assertThat(rejected.lines()).as("bytes only, after the first line").hasSize(1);
       var error = KaikuProcess.json(rejected.stderr());
       assertThat(error.path("event").asText()).isEqualTo("error");
       assertThat(error.path("setting").asText()).isEqualTo("PROTOCOL");
-      assertThat(error.path("message").asText()).contains("/nobody/1.0.0");
+      assertThat(error.path("message").asText()).contains("/absent/1.0.0");
     }
   }
 

@@ -392,8 +392,8 @@ class LinkCarrierTest {
     connection.close(ErrorCode.NO_ERROR, "gone");
 
     expect("down " + A);
-    actor.tell(new ChatModule.Send(ALICE.peerId(), "anybody?"));
-    expect("lost anybody? DISCONNECTED");
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "greeting"));
+    expect("lost greeting DISCONNECTED");
   }
 
   /** The state machine sees the peer as up until its remaining messages have been delivered. */
@@ -407,9 +407,9 @@ class LinkCarrierTest {
     swarm.connections.remove(connection, End.FINISHED);
     settle();
 
-    actor.tell(new ChatModule.Send(ALICE.peerId(), "anybody?"));
+    actor.tell(new ChatModule.Send(ALICE.peerId(), "greeting"));
 
-    expect("lost anybody? DISCONNECTED");
+    expect("lost greeting DISCONNECTED");
   }
 
   @Test
