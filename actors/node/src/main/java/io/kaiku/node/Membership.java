@@ -88,7 +88,10 @@ public final class Membership {
     return keys.map(source -> source.value).orElse(List.of());
   }
 
-  /** Returns whether neither file is configured, so that any peer may join. */
+  /**
+   * Returns whether neither a pre-shared key file nor a member list is configured, so that any peer
+   * may join.
+   */
   public boolean isOpen() {
     return keys.isEmpty() && members.isEmpty();
   }
@@ -194,7 +197,7 @@ public final class Membership {
     }
   }
 
-  /** Parses the content of a file. */
+  /** Parses the content of the pre-shared key file or of the member list. */
   private interface Parser<V> {
     V parse(Bytes content) throws MalformedException;
   }

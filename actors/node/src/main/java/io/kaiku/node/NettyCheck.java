@@ -11,7 +11,10 @@ public final class NettyCheck {
 
   private NettyCheck() {}
 
-  /** Returns the remedy if Netty cannot work at all, and warns once if it is only outdated. */
+  /**
+   * Checks Netty's version. Returns a message that explains the fix if the version is unsupported,
+   * and empty otherwise. Logs one warning if the version is supported but outdated.
+   */
   public static Optional<String> run() {
     if (!NettyVersion.isSupported()) {
       return Optional.of(NettyVersion.REMEDY);

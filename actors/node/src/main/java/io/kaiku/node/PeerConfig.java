@@ -64,7 +64,7 @@ public record PeerConfig(
    * @param maxBackoff the maximum delay; an actor that runs this long resets the back-off
    */
   public record Restart(Duration minBackoff, Duration maxBackoff) {
-    /** Checks that the minimum is positive and does not exceed the maximum. */
+    /** Checks that {@code minBackoff} is positive and does not exceed {@code maxBackoff}. */
     public Restart {
       require(minBackoff.isPositive(), "restart.min-backoff", "must be positive", minBackoff);
       require(
@@ -84,7 +84,10 @@ public record PeerConfig(
    * @param deadline the limit for the whole shutdown, including the closing of connections
    */
   public record Shutdown(Duration flush, Duration receipt, Duration deadline) {
-    /** Checks that no timeout is negative, and that the deadline covers the other two. */
+    /**
+     * Checks that no timeout is negative, and that the total shutdown timeout ({@code deadline}) is
+     * positive and at least {@code flush} plus {@code receipt}.
+     */
     public Shutdown {
       require(!flush.isNegative(), "shutdown.flush-timeout", "must not be negative", flush);
       require(!receipt.isNegative(), "shutdown.drain-timeout", "must not be negative", receipt);

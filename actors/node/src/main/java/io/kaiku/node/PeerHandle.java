@@ -209,7 +209,11 @@ public final class PeerHandle {
     swarm().gate(unchanged -> {});
   }
 
-  /** Like {@link #reloadMembers}, but tolerates files that are being written, and logs errors. */
+  /**
+   * Rereads the network key file and the member list, and disconnects peers that are no longer
+   * members. Unlike {@link #reloadMembers}, it tolerates half-written files and logs errors instead
+   * of throwing.
+   */
   void pollMembers() {
     if (membership().poll()) {
       swarm().gate(unchanged -> {});
@@ -268,7 +272,10 @@ public final class PeerHandle {
     }
   }
 
-  /** Schedules a task, or runs it at once if the system has terminated, so that timeouts fire. */
+  /**
+   * Schedules a task. If the actor system has terminated, runs the task at once, so that operations
+   * still time out instead of waiting forever.
+   */
   private static Registration schedule(ActorSystem<?> system, long delayMs, Runnable task) {
     try {
       Cancellable scheduled =

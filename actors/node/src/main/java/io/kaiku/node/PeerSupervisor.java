@@ -126,9 +126,10 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
   }
 
   /**
-   * Returns the behavior of a peer, for callers that spawn the actor themselves.
+   * Returns the behavior of a peer's root actor, for callers that spawn the actor themselves.
    *
-   * @param started is completed like the result of {@link #start}
+   * @param started completes when the peer is listening, or fails if it cannot start; see {@link
+   *     #start}
    */
   public static Behavior<Command> create(
       PeerSettings settings, CompletableFuture<PeerHandle> started) {

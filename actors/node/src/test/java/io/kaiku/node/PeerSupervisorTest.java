@@ -425,8 +425,8 @@ class PeerSupervisorTest {
   }
 
   /**
-   * Asserts the next log entries of a module. Greetings may arrive at any time and are skipped
-   * unless expected.
+   * Asserts the next log entries of a module. Received "hello" messages may appear at any time and
+   * are skipped unless expected.
    */
   private static void expect(ChatModule chat, String... what) throws InterruptedException {
     for (String next : what) {

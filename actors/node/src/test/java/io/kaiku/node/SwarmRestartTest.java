@@ -32,7 +32,10 @@ class SwarmRestartTest {
     peers.close();
   }
 
-  /** The actor numbers its DNS lookups from one, both before and after its restart. */
+  /**
+   * The swarm actor's DNS lookup ids start at 1 again after a restart, so a late result of an old
+   * lookup can have the id of a new one.
+   */
   @Test
   void resolutionForAnEarlierIncarnationIsIgnored() throws InterruptedException {
     ManualResolver names = new ManualResolver();

@@ -8,8 +8,8 @@ public final class ByteBudget {
   /** Signals that a reservation would exceed the budget. */
   public static final class ExhaustedException extends Exception {
     /**
-     * Creates an exception without a stack trace, because remote peers decide how often this
-     * happens.
+     * Creates the exception without a stack trace, which would be costly because remote peers can
+     * trigger it at any rate.
      */
     ExhaustedException(long maxBytes) {
       super(

@@ -71,7 +71,8 @@ public final class FrameWriter {
 
   private void drain() {
     while (!completed && !cancelled && demand.get() > 0) {
-      // Read the flag before the poll: a message may be queued between an empty poll and finish().
+      // Read the finishing flag before polling the source. Otherwise a message that is queued
+      // between an empty poll and finish() would never be written.
       boolean last = finishing;
       Bytes next = remainder.isEmpty() ? source.poll() : remainder;
       if (next == null) {

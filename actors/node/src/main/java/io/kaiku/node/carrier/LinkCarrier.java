@@ -176,7 +176,8 @@ public final class LinkCarrier<M> implements Carrier<M> {
     }
   }
 
-  // Fan-out sends the same instance to each peer, and equals would be slower.
+  // Messages are compared by identity: a message for several peers is the same instance each time,
+  // and equals would be slower.
   @SuppressWarnings("ReferenceEquality")
   private Frame encode(M message, String protocol) {
     if (lastFrame == null || message != lastMessage || !protocol.equals(lastProtocol)) {
@@ -341,7 +342,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
     links.values().forEach(link -> link.queue.clear(Cause.DISCONNECTED));
   }
 
-  // MessageStreamSender and MessageStreamReceiver call the remaining, thread-safe methods.
+  // The methods below are thread-safe. MessageStreamSender and MessageStreamReceiver call them.
 
   /** Returns whether substreams of a protocol carry acknowledgements. */
   static boolean hasAcks(String protocol) {

@@ -131,8 +131,8 @@ final class MessageStreamReceiver<M> implements Consumer<Substream> {
 
   /** Returns an action that resets the substreams that a peer has open now, and no later ones. */
   Runnable resetterOf(PeerId peer) {
-    // A substream that opens later must notify the actor again, after the task that the caller
-    // submits.
+    // Clear the pending-notification flag, so that a substream that opens later queues a new
+    // notification behind the task that the caller is about to submit to the actor.
     notified.remove(peer);
     List<Receiver> current = receiversOf(peer);
     return () -> current.forEach(receiver -> receiver.reset(ErrorCode.NO_ERROR));

@@ -284,7 +284,10 @@ final class MessageStreamSender {
     resetStaleInbound = ending.resetInbound();
   }
 
-  /** Reports unacknowledged messages as written, because no acknowledgement can arrive any more. */
+  /**
+   * Reports unacknowledged messages with the outcome {@code Written} (sent, delivery unknown),
+   * because no acknowledgement can arrive any more.
+   */
   void abandonAcks() {
     List<Object> keys = withAcks(AckTracker::abandon, List.of());
     acks = null;
@@ -384,9 +387,12 @@ final class MessageStreamSender {
     }
   }
 
-  // Queries about the peer's progress.
+  // Methods that report whether the remote peer keeps up with the messages sent to it.
 
-  /** Returns whether sending can continue on a new connection without losing frames. */
+  /**
+   * Returns whether unacknowledged frames are retained, so that sending can continue on a new
+   * connection without losing any.
+   */
   boolean isResumable() {
     return recovery.isResumable();
   }

@@ -41,7 +41,7 @@ public abstract class MultiStepProtocolHandler<M> implements Carrier<M> {
   /** The actor that runs the state machine. */
   protected final Host<M> host;
 
-  /** The services of the local peer. */
+  /** Gives access to the local peer's identity, swarm, peerstore, clock and counters. */
   protected final ProtocolContext context;
 
   private final long timeoutMs;

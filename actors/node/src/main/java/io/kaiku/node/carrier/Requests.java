@@ -158,7 +158,7 @@ public final class Requests<M> implements Carrier<M> {
    */
   public record Frames(int maxFrames, int maxFrameBytes, int maxBytes, boolean untilEnd) {
 
-    /** The limits of a message without any frame. */
+    /** The size limits of a request or response that is empty, that is, has no frames. */
     public static final Frames NONE = new Frames(0, 1, 0, true);
 
     /** Returns the limits of a single frame, which is handled as soon as it has arrived. */
@@ -461,8 +461,8 @@ public final class Requests<M> implements Carrier<M> {
     }
 
     /**
-     * Writes a response. If the request expects a response but the response has no frames, this
-     * method closes the substream to signal that.
+     * Writes a response. If the requester expects frames but the response has none, closes the
+     * substream for writing, so that the requester does not keep waiting.
      */
     private void respond(M request, M response, int requestBytes) {
       List<Bytes> frames = protocol.encode(response);
@@ -541,7 +541,10 @@ public final class Requests<M> implements Carrier<M> {
       result.complete(List.copyOf(frames));
     }
 
-    /** Resets the substream, also if all frames have arrived but the peer has not closed it. */
+    /**
+     * Resets the substream on timeout, even if all frames have arrived and the remote peer has only
+     * failed to close it.
+     */
     void onTimeout() {
       String detail = "the exchange timed out after " + timeoutMs + " ms";
       onError(new SubstreamResetException(new End(End.By.US, ErrorCode.NO_ERROR, detail)));

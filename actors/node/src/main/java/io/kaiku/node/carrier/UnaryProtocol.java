@@ -62,7 +62,7 @@ public final class UnaryProtocol<M> implements Requests.Protocol<M> {
    *
    * @param value the value that represents a missing response. Sending it writes nothing, and a
    *     stream that ends without a message yields it
-   * @param oneWay selects the requests to which no other response is valid
+   * @param oneWay selects the requests that the responder must answer only by closing the stream
    */
   public UnaryProtocol<M> emptyResponse(M value, Predicate<M> oneWay) {
     emptyResponse = value;

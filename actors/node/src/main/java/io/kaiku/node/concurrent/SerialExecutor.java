@@ -18,8 +18,8 @@ public final class SerialExecutor {
   private static final long PAUSE_NANOS = 200_000;
 
   /**
-   * The threshold for detecting contention: if a pause lasts at least this long, another busy
-   * thread is assumed to have run during the pause.
+   * The threshold for detecting contention: if parking a virtual thread takes at least this long,
+   * another busy thread is assumed to have used its carrier thread in the meantime.
    */
   private static final long CONTENDED_NANOS = 1_000_000;
 

@@ -137,8 +137,9 @@ public final class DeprecatedSettings {
    * One deprecated setting.
    *
    * @param successors the keys that replace it; empty if it is ignored
-   * @param isAlias whether its only successor takes the same values
-   * @param values takes all settings and the key, and returns the replacing values by key
+   * @param isAlias whether it was only renamed, so that its single successor takes the same values
+   * @param values given the whole configuration and the deprecated key, returns the value for each
+   *     successor key
    */
   public record Entry(
       String key,
@@ -193,7 +194,10 @@ public final class DeprecatedSettings {
         : "timeout";
   }
 
-  /** Adds the defaults, resolves substitutions, and translates with warnings to the log. */
+  /**
+   * Returns the configuration with the defaults added, substitutions resolved, and deprecated
+   * settings replaced by their successors. Logs a warning for each deprecated setting in use.
+   */
   public static Config resolve(Config settings) {
     Config defaults = ConfigFactory.defaultReference(DeprecatedSettings.class.getClassLoader());
     return translate(
@@ -312,8 +316,8 @@ public final class DeprecatedSettings {
   }
 
   /**
-   * Translates a list of limits per IPv4 prefix. Its successor limits single addresses, so the rule
-   * with the longest prefix is the closest match.
+   * Translates a deprecated list of connection limits per IPv4 prefix. The replacing settings limit
+   * single addresses, so they take the values of the rule with the longest prefix.
    */
   private static Map<String, ConfigValue> narrowestRule(Config settings, String key) {
     return settings.getConfigList(key).stream()

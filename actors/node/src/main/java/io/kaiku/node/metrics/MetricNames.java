@@ -66,8 +66,9 @@ public final class MetricNames {
   public static final String MEMORY_HELD = "kaiku.memory.held";
 
   /**
-   * Gauge of the limit on {@link #MEMORY_HELD}, {@code kaiku.netty.substreams.max-buffered-bytes};
-   * same tag.
+   * Gauge of the maximum number of bytes that connections may buffer, {@code
+   * kaiku.netty.substreams.max-buffered-bytes}; tag {@code transports}, as for {@link
+   * #MEMORY_HELD}.
    */
   public static final String MEMORY_MAX = "kaiku.memory.max";
 
@@ -78,7 +79,10 @@ public final class MetricNames {
    */
   public static final String LIMITS_HELD = "kaiku.limits.held";
 
-  /** Gauge of the limits that {@link #LIMITS_HELD} refers to; same tags. */
+  /**
+   * Gauge of the maximum that each connection and substream limit allows; tags {@code peer} and
+   * {@code limit}, as for {@link #LIMITS_HELD}.
+   */
   public static final String LIMITS_MAX = "kaiku.limits.max";
 
   /** Counter of bytes on the wire, handshakes included; tags {@code peer}, {@code direction}. */

@@ -96,9 +96,9 @@ public final class Metrics {
   }
 
   /**
-   * Returns a set of gauges in seconds. Each call of the result sets one gauge per map entry, with
-   * the key as the value of {@code tag}, and removes the gauges of missing keys. Only the first 32
-   * distinct keys ever get a gauge.
+   * Returns a consumer that publishes a map of durations in seconds as gauges. Each call of the
+   * consumer sets one gauge per map entry, with the key as the value of {@code tag}, and removes
+   * the gauges of missing keys. Only the first 32 distinct keys ever get a gauge.
    */
   public static Consumer<Map<String, Double>> gaugesOfSeconds(
       String name, Map<String, String> tags, String tag) {

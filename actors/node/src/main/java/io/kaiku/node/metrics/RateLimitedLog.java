@@ -45,7 +45,10 @@ public final class RateLimitedLog {
   private static final class Totals {
     int linesInInterval;
 
-    /** The number of suppressed events that are not counted in the entry of any peer. */
+    /**
+     * The number of suppressed events for which there is no per-peer entry, for example because the
+     * entry was evicted.
+     */
     long suppressed;
 
     long suppressedSinceMs;

@@ -194,7 +194,10 @@ public interface Carrier<M> {
      */
     void stepLater(long delayMs, Runnable task);
 
-    /** Returns the services of the local peer. */
+    /**
+     * Returns the context that gives access to the local peer's identity, swarm, peerstore, clock
+     * and counters.
+     */
     ProtocolContext context();
   }
 }

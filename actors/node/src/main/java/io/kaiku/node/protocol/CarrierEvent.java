@@ -1,8 +1,8 @@
 package io.kaiku.node.protocol;
 
 /**
- * The delivery outcome of a message that was sent with a key. A protocol handler reports it at most
- * once.
+ * The delivery outcome of a message to which the codec has assigned an identifying key. A protocol
+ * handler reports it at most once.
  */
 public sealed interface CarrierEvent {
 
@@ -29,7 +29,7 @@ public sealed interface CarrierEvent {
     EXPIRED,
     /** The message was cancelled by its key. */
     CANCELLED,
-    /** The substream or the connection ended. */
+    /** The message was dropped because the substream or the connection ended. */
     DISCONNECTED
   }
 }

@@ -289,7 +289,8 @@ public final class MachineActor<X, C, M, T, E>
       return;
     }
     if (sender.broken) {
-      // The message shows that the peer is alive, so replies can be queued for it again.
+      // The peer was reported as down because sending to it failed. Its message shows that it is
+      // alive, so report it as up again, which allows replies to be queued.
       mended(from);
       carrier.heard(from);
     }
@@ -304,8 +305,9 @@ public final class MachineActor<X, C, M, T, E>
   }
 
   /**
-   * Returns the sender of a message, or counts the message as dropped and returns null if the
-   * sender is down. A message can overtake the notification that its sender has connected.
+   * Returns the state that is kept for the sender of a message. If the sender is down, counts the
+   * message as dropped and returns null. A message can overtake the notification that its sender
+   * has connected, so pending peer changes are processed before giving up.
    */
   private @Nullable ActivePeer findSender(PeerId from) {
     ActivePeer sender = peers.get(from);
@@ -335,8 +337,9 @@ public final class MachineActor<X, C, M, T, E>
   }
 
   /**
-   * Suspends a peer whose connection was lost, if the protocol handler can resume. A reconnected
-   * peer stays suspended until its protocols are known again.
+   * Suspends a peer whose connection was lost, that is, redials it and delays its PeerDown, if the
+   * protocol handler can continue on a new connection. A reconnected peer stays suspended until its
+   * protocols are known again.
    *
    * @return whether the peer is suspended now
    */
@@ -345,7 +348,8 @@ public final class MachineActor<X, C, M, T, E>
     if (state.left().isPresent()) {
       boolean wasSuspended = active.suspended;
       End end = state.left().get();
-      // A peer that closes a connection as SUPPLANTED has another one, or expects to have one soon.
+      // A remote peer that closes a connection with the error code SUPPLANTED has another
+      // connection to this peer, or expects to have one soon.
       boolean temporary = end.by() == End.By.NETWORK || end.code().equals(ErrorCode.SUPPLANTED);
       active.suspended = temporary && carrier.resumes(peer);
       if (active.suspended && !wasSuspended) {
@@ -364,8 +368,8 @@ public final class MachineActor<X, C, M, T, E>
       return;
     }
     if (remainingMs > 0) {
-      // The side that dialed the lost connection redials first. Otherwise both sides would open a
-      // circuit on the relay.
+      // The side that dialed the lost connection redials first. If both sides redialed at once, a
+      // relayed connection would be replaced by two circuits on the relay.
       if (active.link.direction() == Direction.OUTBOUND
           || remainingMs <= RESUME_TIMEOUT_MS - 2 * REDIAL_INTERVAL_MS) {
         var unused = context.swarm().dial(peer);

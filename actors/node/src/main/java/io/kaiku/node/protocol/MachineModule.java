@@ -77,10 +77,10 @@ public abstract class MachineModule<C, M, T, E> implements ProtocolModule<C> {
    * The handles to one incarnation of the module's actor, that is, one run from its start or
    * restart until it fails or stops.
    *
-   * @param context the services of the local peer
-   * @param self accepts commands from any thread
-   * @param children the child actors of this incarnation, of which there can be 1,024
-   * @param shared the protocol handler through which child actors send
+   * @param context gives access to the local peer's identity, swarm, peerstore, clock and counters
+   * @param self the module's actor, which accepts commands from any thread
+   * @param children the child actors of this incarnation, at most 1,024
+   * @param shared the protocol handler through which child actors send messages to remote peers
    */
   public record Life<C, M>(
       ProtocolContext context, ActorRef<C> self, Children children, Carrier.Shared<M> shared) {}

@@ -105,8 +105,8 @@ public interface MachineShell<X, C, M, T, E> {
   }
 
   /**
-   * Returns an observer of the state machine's inputs and effects, in addition to metrics. Called
-   * once.
+   * Returns an observer that receives the state machine's inputs and effects, in addition to the
+   * built-in observer that counts them for metrics. Called once.
    */
   default Observer<C, M, T, E> observer() {
     return Observer.none();

@@ -25,7 +25,7 @@ public abstract class StateMachineAdapter<C, M, T, E> implements MachineShell<C,
 
   private static final int MAX_CHILDREN = 1_024;
 
-  /** The services of the local peer. */
+  /** Gives access to the local peer's identity, swarm, peerstore, clock and counters. */
   protected final ProtocolContext context;
 
   private final Incarnation<C, M> incarnation;
@@ -121,7 +121,7 @@ public abstract class StateMachineAdapter<C, M, T, E> implements MachineShell<C,
     return incarnation.host();
   }
 
-  /** Returns the set of this actor's children, which is limited to 1,024. */
+  /** Returns this actor's child actors, of which there can be at most 1,024. */
   protected final Children children() {
     return children;
   }

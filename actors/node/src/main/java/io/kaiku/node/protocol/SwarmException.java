@@ -66,7 +66,10 @@ public abstract sealed class SwarmException extends Exception {
       this.reason = reason;
     }
 
-    /** Returns the error code for the remote peer, and a description of the rule or limit. */
+    /**
+     * Returns the error code to send to the remote peer, and a description of the rule or limit
+     * that caused the rejection.
+     */
     public Reason reason() {
       return reason;
     }
@@ -74,7 +77,12 @@ public abstract sealed class SwarmException extends Exception {
 
   /** The peer is stopping, or its swarm actor was restarted during the operation. */
   public static final class Interrupted extends SwarmException {
-    /** Creates the exception for an operation such as {@code "a dial"}. */
+    /**
+     * Creates the exception for an operation that was interrupted because the local peer is
+     * stopping or its swarm actor was restarted.
+     *
+     * @param operation names the operation in the message, such as {@code "a dial"}
+     */
     public Interrupted(String operation) {
       super(
           operation

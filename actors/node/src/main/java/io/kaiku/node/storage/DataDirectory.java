@@ -87,7 +87,8 @@ public final class DataDirectory implements Notes.Book {
     try {
       DataFormat.record(directory);
     } catch (IOException e) {
-      // This failure is harmless while a directory without the file counts as the current version.
+      // Only log the failure: a directory without a version file is read as version 1, which is
+      // harmless as long as that is the current version.
       LOG.warn("Cannot write the format version of {}: {}", directory, TextReader.describe(e));
     }
     return opened;
@@ -280,8 +281,8 @@ public final class DataDirectory implements Notes.Book {
   }
 
   /**
-   * Logs a background failure. Corruption is left to the next operation, because the store cannot
-   * be closed from within.
+   * Logs a failure of MVStore's background thread, unless it is corruption. The next database
+   * operation handles that, because the store cannot be closed from its own exception handler.
    */
   private void logUnlessCorrupt(Throwable failure) {
     if (!isCorruption(failure)) {

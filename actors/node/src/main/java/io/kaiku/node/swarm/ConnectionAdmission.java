@@ -67,8 +67,8 @@ public final class ConnectionAdmission implements Inbound {
   private final AtomicBoolean warnedOfOwnIdentity = new AtomicBoolean();
 
   /**
-   * The policy with which the peer was started. Its membership files stay in use when the other
-   * rules are reloaded.
+   * The access policy with which the peer was started. Its pre-shared key file and member list stay
+   * in use when the limits and the allow and deny lists are reloaded.
    */
   private final AccessPolicy membership;
 
@@ -251,8 +251,8 @@ public final class ConnectionAdmission implements Inbound {
       throw new RefusedException("kaiku.node.self", OWN_IDENTITY);
     }
     checkNetwork(connection.facts().remoteNetwork());
-    // The rules may have changed during the handshake. Under the lock, either this check sees a
-    // change, or updateGater sees this connection.
+    // The access rules may have changed during the handshake, so check them again. The lock ensures
+    // that either this check sees the new rules, or updateGater sees this connection.
     synchronized (gater) {
       checkAllowed(connection.remoteAddress(), Optional.of(peer));
       scope.setPeer(peer, nowMs());
@@ -324,7 +324,8 @@ public final class ConnectionAdmission implements Inbound {
     closedBytesIn.add(connection.stats().bytesIn());
     closedBytesOut.add(connection.stats().bytesOut());
     tools.counters().count("connection.closed." + MetricNames.errorCodeTag(end.code()));
-    // When a peer rejects us after the handshake, the close code is the only evidence.
+    // If the remote peer rejects this peer after the handshake, only the error code with which it
+    // closes the connection shows that.
     if (end.byRemote() && REJECTION_CODES.contains(end.code())) {
       PeerId peer = connection.remotePeer();
       String text =

@@ -38,7 +38,7 @@ public final class ConnectionManager {
 
   private static final int MAX_RECORD_BYTES = 1_024;
 
-  /** The tag value that marks a peer as protected. */
+  /** The tag value that exempts the connections to a peer from pruning. */
   private static final long PROTECTED = Long.MAX_VALUE;
 
   private record Entry(Connection connection, int merit, long openedAtMs) {}
@@ -332,8 +332,9 @@ public final class ConnectionManager {
     private final Runnable listener;
 
     /**
-     * The peers that have changed since the last drain. The value is the end of the peer's last
-     * connection if it disconnected, even if it has reconnected since.
+     * The peers that have changed since the subscriber last fetched changes. If a peer disconnected
+     * in that time, the value describes how its last connection closed, even if it has reconnected
+     * since.
      */
     private final Map<PeerId, Optional<End>> changed = new LinkedHashMap<>();
 
@@ -347,7 +348,10 @@ public final class ConnectionManager {
       this.listener = listener;
     }
 
-    /** Records the end of a peer's last connection, unless the subscriber never saw the peer. */
+    /**
+     * Records how a peer's last connection closed. If the subscriber never saw the peer as
+     * connected, discards the peer's pending change instead.
+     */
     void markDisconnected(PeerId peer, End end) {
       if (reported.contains(peer)) {
         changed.put(peer, Optional.of(end));

@@ -40,8 +40,8 @@ public final class InboundProtocols {
   private final Runnable onChanged;
 
   /**
-   * The number of inbound substreams that the application is serving, plus one until {@link #drain}
-   * is called.
+   * The number of inbound substreams that the application is serving. It includes one extra count
+   * until {@link #drain} is called, so that it cannot reach zero before the shutdown.
    */
   private final AtomicInteger served = new AtomicInteger(1);
 

@@ -78,7 +78,10 @@ public final class PeerstoreActor extends AbstractMatchingBehavior<Peerbook.Upda
     return this;
   }
 
-  /** Marks the peers that have disconnected while this actor was being restarted. */
+  /**
+   * Records in the peerstore that peers are disconnected if their last connection closed while this
+   * actor was restarting.
+   */
   private void markDisconnected(ConnectionManager connections, long nowMs) {
     for (PeerInfo known : peerstore.snapshot(nowMs)) {
       if (known.presence().connected() && connections.peer(known.peer()).isEmpty()) {

@@ -191,7 +191,8 @@ final class RemotePeerActor extends AbstractMatchingBehavior<RemotePeerActor.Com
                     swarm.connections().addNegotiatedProtocol(peer, substream.protocol());
                     substream.reset(ErrorCode.NO_ERROR);
                   }
-                  // After any failure other than a rejected protocol, more probes would fail too.
+                  // A rejected protocol id affects only this probe. After any other failure,
+                  // probing the remaining protocols would fail too.
                   boolean rejected = cause instanceof TransportException.NegotiationFailed;
                   self.tell(new ProbeCompleted(substream == null && !rejected));
                 });

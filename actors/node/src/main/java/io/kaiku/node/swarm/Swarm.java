@@ -162,7 +162,7 @@ public final class Swarm {
 
   /**
    * Dials addresses one after another, as {@link #dial(Multiaddr)} does, until one succeeds. If all
-   * fail, the result has the failure of the first.
+   * fail, the returned stage fails with the error of the first address.
    *
    * @param addresses must not be empty
    */
@@ -228,13 +228,16 @@ public final class Swarm {
 
   /**
    * Dials the direct addresses of a peer that is connected only through a relay. If they all fail,
-   * the result is the relayed connection.
+   * the returned stage completes with the existing relayed connection.
    */
   public CompletionStage<Connection> dialDirect(PeerId peer) {
     return dial(Optional.of(peer), Optional.empty(), true);
   }
 
-  /** Returns the success statistics of past dials and probes, and the decisions based on them. */
+  /**
+   * Returns the statistics from which this peer estimates how likely a dial or probe is to succeed,
+   * and the decisions based on those estimates.
+   */
   public Beliefs beliefs() {
     return state.beliefs;
   }

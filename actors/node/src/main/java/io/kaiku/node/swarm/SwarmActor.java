@@ -175,7 +175,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     return swarm.tools.clock().nowMs();
   }
 
-  // Handling of the changes of remote peers.
+  // Methods that handle changes to the connections and protocols of remote peers.
 
   private void drainPeerChanges() {
     feed.drain().forEach(this::onPeerChanged);
@@ -203,8 +203,9 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   }
 
   /**
-   * Replaces the child of a peer that is still connected: the child was killed, or the peer
-   * reconnected while it was stopping. The delay prevents a tight loop.
+   * Handles the termination of a remote peer's actor. If that peer is connected (the actor was
+   * killed, or the peer reconnected while it was stopping), a new actor is spawned after a delay,
+   * which prevents a tight restart loop.
    */
   private void onChildStopped(PeerId peer) {
     children.remove(peer);
@@ -214,7 +215,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     }
   }
 
-  // Inputs of the dialer.
+  // Methods that pass dial requests and the outcomes of attempts to the Dialer state machine.
 
   private void onDialRequest(DialRequest request) {
     // Another dial may have succeeded while this request was in the mailbox.
@@ -293,7 +294,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     out.drain(this::perform);
   }
 
-  // Effects of the dialer.
+  // Methods that perform the effects that the Dialer state machine produces.
 
   private void perform(Out<Void, DialTimer, DialEvent> effect) {
     switch (effect) {
@@ -398,7 +399,10 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
                 (connection, cause) -> execute(() -> onAttemptEnded(attempt, connection, cause)));
   }
 
-  /** Reports an attempt to the dialer. Its connection, if it has one, has already been admitted. */
+  /**
+   * Reports the outcome of a connection attempt to the dialer. If it succeeded, the connection has
+   * already passed the access rules and resource limits.
+   */
   private void onAttemptEnded(
       long attempt, @Nullable Connection connection, @Nullable Throwable cause) {
     attempts.remove(attempt);
@@ -412,8 +416,8 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   }
 
   /**
-   * Records the address of a successful dial. The peerstore actor does that too, but misses a peer
-   * that rejects us and disconnects at once.
+   * Adds the address of a successful direct dial to the peerstore. The peerstore actor also records
+   * such addresses, but misses a remote peer that rejects the connection and disconnects at once.
    */
   private static void addDialedAddress(Peerstore store, Connection connection, long nowMs) {
     if (!connection.relayed()) {

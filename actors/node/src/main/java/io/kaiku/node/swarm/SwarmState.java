@@ -39,7 +39,10 @@ import org.slf4j.LoggerFactory;
  */
 public final class SwarmState {
 
-  /** How long after the dial timeout a request fails if the swarm actor has not completed it. */
+  /**
+   * The time that is added to the dial timeout before a dial request that the swarm actor has not
+   * completed is failed.
+   */
   private static final long DIAL_GRACE_MS = 1_000;
 
   private static final String ANY_IP4 = "/ip4/0.0.0.0/";
@@ -192,7 +195,10 @@ public final class SwarmState {
         });
   }
 
-  /** Returns whether an address is the IPv6 half of a pair of wildcard listen addresses. */
+  /**
+   * Returns whether an address is an IPv6 wildcard whose IPv4 counterpart is also a listen address,
+   * so that failing to bind it is tolerated.
+   */
   private boolean isOptional(Multiaddr address) {
     String text = address.toString();
     return text.startsWith(ANY_IP6)
@@ -233,7 +239,10 @@ public final class SwarmState {
     return allOf(connections.all(), SwarmState::pingTwice);
   }
 
-  /** Pings twice, because the first ping may join one that was sent before the last data. */
+  /**
+   * Pings twice in sequence, so that a pong proves that the peer has read all earlier data. The
+   * first call may share a ping in flight that was sent before the last data.
+   */
   private static CompletionStage<Duration> pingTwice(Connection connection) {
     return connection
         .ping()
@@ -243,7 +252,7 @@ public final class SwarmState {
 
   /**
    * Closes all connections and transports. Relayed connections are closed first, because they run
-   * over other connections. The result never fails.
+   * over other connections. The returned stage never completes exceptionally.
    */
   public CompletionStage<Void> closeAll() {
     List<Connection> relayed = connections.all().stream().filter(Connection::relayed).toList();

@@ -119,8 +119,8 @@ class LinkCarrierTest {
       actor.tell(new ChatModule.Send(ALICE.peerId(), "m" + i));
     }
 
-    // The window takes the hello and three messages, the queue holds ten; the oldest six that
-    // waited are lost.
+    // The flow-control window holds "hello" and three messages, and the send queue holds ten. The
+    // six oldest queued messages are dropped.
     for (int i = 0; i < 3; i++) {
       expect("written m" + i);
     }

@@ -82,7 +82,10 @@ class StreamRecoveryTest {
     assertThat(swarm.tools.count("link.given_up")).isEqualTo(1);
   }
 
-  /** The peer sends its state only once per substream, so a later PeerDown would erase it. */
+  /**
+   * The remote peer sends its protocol state only once per substream, so a PeerDown after that
+   * message would erase the state for good.
+   */
   @Test
   void stateSentOnANewSubstreamDuringTheBackoffIsKept() throws InterruptedException {
     StubConnection connection = connect(LOOPBACK);
@@ -130,7 +133,10 @@ class StreamRecoveryTest {
     new TextStream(accept(second).theirs()).skip("hello", "unacknowledged", "queued");
   }
 
-  /** The two sides may prefer different connections, so the one in use can look redundant. */
+  /**
+   * Two peers may prefer different connections between them, so the remote peer may close the
+   * connection that carries our messages as redundant.
+   */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void messagesSurviveWhenThePeerClosesAConnectionAsRedundant(boolean wasOnlyConnection)
@@ -156,7 +162,10 @@ class StreamRecoveryTest {
     assertThat(swarm.tools.count("link.broken")).isZero();
   }
 
-  /** Resuming has no back-off, so two processes with one key would displace each other nonstop. */
+  /**
+   * A substream is resumed without back-off, so two processes with the same PeerId would replace
+   * each other's substream endlessly.
+   */
   @Test
   void substreamThatIsSupplantedOnALiveConnectionIsNotResumed() throws InterruptedException {
     StubConnection connection = connect(PRIVATE);

@@ -14,10 +14,10 @@ import java.util.Set;
  * in the responses.
  */
 public final class Census implements Machine<Census.Count, Census.Exchange, Void, Census.Counted> {
-  /** The command to start a count. */
+  /** The command to start counting the peers of the network. */
   public record Count() {}
 
-  /** The result of a count, which includes the local peer. */
+  /** The number of peers that were found in the network, including the local peer. */
   public record Counted(int peers) {}
 
   /** The messages between peers. */

@@ -54,7 +54,7 @@ class RateLimitedLogTest {
         .isEqualTo(ALICE + ": again (and 9 more like this)");
   }
 
-  /** A flood that ends within a minute is reported too. */
+  /** Suppressed events are reported even if they stop before the next log line is due. */
   @Test
   void suppressedEventsAreSummarisedLater() {
     for (int i = 1; i <= 1_234; i++) {

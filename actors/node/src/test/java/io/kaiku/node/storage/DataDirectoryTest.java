@@ -96,8 +96,8 @@ class DataDirectoryTest {
   }
 
   /**
-   * The check of the data directory precedes the creation of the key, whose failure would hide this
-   * cause.
+   * The data directory is checked before the key file is created in it, because the error from
+   * creating the key would not show that the path is not a directory.
    */
   @Test
   void aFileIsRefusedAsTheDirectory() throws IOException {

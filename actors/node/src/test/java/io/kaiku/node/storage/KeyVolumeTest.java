@@ -45,7 +45,10 @@ class KeyVolumeTest {
         .isEqualTo(exposed);
   }
 
-  /** Only root can create a file of root, so the expected result depends on the user. */
+  /**
+   * A group-readable key is accepted only if root owns it, so the expected outcome depends on
+   * whether the test runs as root.
+   */
   @Test
   void mountedSecretIsCheckedAtTheTargetOfItsLink() throws IOException {
     Path file = directory.resolve("..data/key");

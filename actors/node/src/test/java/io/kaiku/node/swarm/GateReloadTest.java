@@ -15,7 +15,9 @@ import io.kaiku.node.testing.StubConnection;
 import io.kaiku.node.testing.TestSwarm;
 import org.junit.jupiter.api.Test;
 
-/** A network is denied while a connection to it is in its handshake. */
+/**
+ * Tests adding an IP range to the deny list while a connection in that range is in its handshake.
+ */
 class GateReloadTest {
   private final TestSwarm swarm = new TestSwarm();
 

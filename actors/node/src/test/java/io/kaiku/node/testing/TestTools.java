@@ -14,7 +14,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.helpers.NOPLogger;
 
-/** Runtime services with a manual clock and readable counters. */
+/**
+ * Provides {@link Tools} for tests, with a manually advanced clock and timers, and counters that
+ * the test can read.
+ */
 public final class TestTools {
 
   private record Timer(long atMs, Runnable task) {}
@@ -24,7 +27,7 @@ public final class TestTools {
   private final List<Timer> alarms = new CopyOnWriteArrayList<>();
   private final Tools tools;
 
-  /** Creates services whose clock starts at 0. */
+  /** Creates the test's {@link Tools}, with a manual clock that starts at 0. */
   public TestTools() {
     AnchoredClock clock = new AnchoredClock(0, nanos::get);
     this.tools =

@@ -56,11 +56,15 @@ public final class AckTracker<F> {
   private long lastRequestMs;
   private long silentSinceMs;
 
-  /** The number of expired requests, whose responses must be skipped. */
+  /**
+   * The number of acknowledgement requests that have expired unanswered. Responses arrive in order,
+   * so this many late responses must be skipped.
+   */
   private long expired;
 
   /**
-   * The round-trip time of a request on an otherwise idle substream, or -1 before the first sample.
+   * The estimated round-trip time of an acknowledgement request on an otherwise idle substream, or
+   * -1 before the first sample.
    */
   private long roundTripMs = -1;
 
@@ -73,13 +77,18 @@ public final class AckTracker<F> {
     this.windowBytes = windowBytes;
   }
 
-  /** Records a sent message whose acknowledgement is reported under a key. */
+  /**
+   * Records a sent message whose key {@link #onResponses} returns once the message is acknowledged.
+   */
   public void onSent(Object key) {
     newKeys.add(key);
     newMessages++;
   }
 
-  /** Records a sent message whose acknowledgement is not reported. */
+  /**
+   * Records a sent message that has no key, so that {@link #onResponses} does not report its
+   * acknowledgement.
+   */
   public void onSent() {
     newMessages++;
   }
@@ -182,7 +191,10 @@ public final class AckTracker<F> {
     return requests.isEmpty() ? 0 : nowMs - requests.element().sentAtMs();
   }
 
-  /** Returns for how long a request has been outstanding without any response from the peer. */
+  /**
+   * Returns how long the peer has been silent while an acknowledgement request was outstanding, or
+   * 0 if none is outstanding.
+   */
   public long silenceMs(long nowMs) {
     return requests.isEmpty() ? 0 : nowMs - silentSinceMs;
   }

@@ -42,26 +42,45 @@ public final class StreamRecovery<F> {
     START_WRITING,
     /** Call {@code onRetryTimer} after {@code retryDelayMs}. */
     SCHEDULE_RETRY,
-    /** Ping the connection of the ended substream, and report the result to {@code onProbed}. */
+    /**
+     * Ping the connection of the ended substream, and report to {@code onProbed} whether it is
+     * still alive.
+     */
     PROBE,
-    /** Close the substream after the frames already written, and start the migration timer. */
+    /**
+     * Start moving from a relayed to a direct connection: close the substream after the frames
+     * already written, and start the timer that calls {@code onMigrationTimer}.
+     */
     MIGRATE,
     /** Reset the substream. */
     RESET,
-    /** Put the result of {@code framesToResend} at the head of the queue. */
+    /**
+     * Put the unacknowledged frames that {@code framesToResend} selects at the head of the send
+     * queue.
+     */
     RETRANSMIT,
-    /** Renew the time to live of queued frames, and notify the protocol of the new substream. */
+    /**
+     * Restart the time to live of queued frames, and notify the protocol that sending continues on
+     * a new substream.
+     */
     REPORT_RESUMED,
     /**
-     * Stop waiting for acknowledgements. Also mark, for {@link #RESET_INBOUND}, the inbound
-     * substreams that the peer had open when the outbound substream ended.
+     * Stop waiting for acknowledgements. Also remember which inbound substreams the remote peer had
+     * open when the outbound substream ended, so that a later {@link #RESET_INBOUND} resets only
+     * those.
      */
     BREAK,
     /** Record that so many attempts have failed that the peer counts as unreachable. */
     REPORT_UNREACHABLE,
-    /** Mark the inbound substreams that the peer has open now, for {@link #RESET_INBOUND}. */
+    /**
+     * Remember which inbound substreams the remote peer has open now, so that a later {@link
+     * #RESET_INBOUND} resets only those.
+     */
     MARK_INBOUND,
-    /** Reset the marked inbound substreams, so that the peer sends its protocol state again. */
+    /**
+     * Reset the inbound substreams that {@link #BREAK} or {@link #MARK_INBOUND} has remembered, so
+     * that the remote peer opens a new one and sends its protocol state again.
+     */
     RESET_INBOUND,
     /** Drop queued frames, and report PeerDown unless the peer is already down. */
     REPORT_DOWN,
@@ -78,7 +97,10 @@ public final class StreamRecovery<F> {
   private static final long MIN_BACKOFF_MS = 100;
   private static final long MAX_BACKOFF_MS = 5_000;
 
-  /** How long a substream must have been open for its end to reset the back-off. */
+  /**
+   * The minimum lifetime of a substream that counts as stable. When a stable substream ends, the
+   * retry back-off starts again from its minimum.
+   */
   private static final long STABLE_MS = 10_000;
 
   /**
@@ -104,7 +126,10 @@ public final class StreamRecovery<F> {
   private boolean downPending;
   private boolean resetInboundOnOpen;
 
-  /** A frame that exceeds the window and was unacknowledged when the previous substream ended. */
+  /**
+   * A frame that is larger than the retransmission window and was unacknowledged when the previous
+   * substream ended.
+   */
   private @Nullable F oversized;
 
   /**
@@ -156,10 +181,11 @@ public final class StreamRecovery<F> {
   }
 
   /**
-   * Handles a substream that could not be opened.
+   * Handles a failure to open the outbound substream.
    *
    * @param connected whether there is any connection to the peer
-   * @return no action if frames wait for retransmission and only a connection is missing
+   * @return the actions that schedule a retry, or none if frames await retransmission and the peer
+   *     must first reconnect
    */
   public List<Action> onOpenFailed(boolean connected) {
     if (resuming && !connected) {
@@ -186,25 +212,31 @@ public final class StreamRecovery<F> {
         || (end.by() != End.By.NETWORK && !end.code().equals(ErrorCode.SUPPLANTED))) {
       return breakLink();
     }
-    // A peer sends SUPPLANTED both when it closes a redundant connection and when it resets only
-    // the substream, in favour of another process with our key. A ping tells the two apart;
-    // connectionClosed does not, because the socket closes later than the substream.
+    // A remote peer sends the error code SUPPLANTED both when it closes a redundant connection and
+    // when it resets only the substream, in favour of another process with our PeerId. A ping
+    // distinguishes these cases; connectionClosed does not, because the socket closes later than
+    // the substream.
     return end.by() == End.By.PEER ? List.of(Action.PROBE) : resume();
   }
 
-  /** Handles the result of {@link Action#PROBE}. */
+  /**
+   * Handles the outcome of pinging the connection of the ended substream. If the connection is
+   * dead, unacknowledged frames are retransmitted on a new substream at once. If it is alive, the
+   * remote peer has reset only the substream, which is reopened with back-off.
+   */
   public List<Action> onProbed(boolean connectionAlive) {
     return connectionAlive ? breakLink() : resume();
   }
 
-  /** Handles the timer of {@link Action#SCHEDULE_RETRY}. */
+  /** Starts the next attempt to open a substream, after the back-off delay has elapsed. */
   public List<Action> onRetryTimer() {
     return open(reportPendingDown(new ArrayList<>()));
   }
 
   /**
-   * Handles the timer of {@link Action#MIGRATE}. The timer is needed because js-libp2p does not
-   * close a stream after reading it to its end.
+   * Resets the relayed substream if it has not ended in time during a migration to a direct
+   * connection. The timeout is needed because js-libp2p does not close a stream after reading it to
+   * its end.
    */
   public List<Action> onMigrationTimer() {
     return migrating ? List.of(Action.RESET) : List.of();
@@ -216,14 +248,18 @@ public final class StreamRecovery<F> {
   }
 
   /**
-   * Handles a new substream from the peer, before its first message. A pending PeerDown must
-   * precede that message, because the peer sends its state only once per substream.
+   * Handles a new substream from the remote peer, before its first message. A pending PeerDown must
+   * precede that message: the peer sends its protocol state only once per substream, and a later
+   * PeerDown would erase it.
    */
   public List<Action> onInboundOpened() {
     return openIfIdle(reportPendingDown(new ArrayList<>()));
   }
 
-  /** Handles activity of the peer, which suggests that it accepts a substream again. */
+  /**
+   * Handles activity of the remote peer, which suggests that it accepts substreams again. If it
+   * counted as disconnected or unreachable, a new substream is opened at once.
+   */
   public List<Action> onPeerActive() {
     return openIfIdle(new ArrayList<>());
   }
@@ -244,17 +280,20 @@ public final class StreamRecovery<F> {
     return frames;
   }
 
-  /** Returns the number of the current attempt. */
+  /** Returns the sequence number of the current attempt to open a substream. */
   public int attempt() {
     return attempt;
   }
 
-  /** Returns whether the results and timers of an attempt still apply. */
+  /**
+   * Returns whether the given attempt to open a substream is still the current one. The results and
+   * timers of other attempts must be ignored.
+   */
   public boolean isCurrent(int number) {
     return number == attempt;
   }
 
-  /** Returns the delay of {@link Action#SCHEDULE_RETRY}. */
+  /** Returns the back-off delay before the next attempt to open a substream. */
   public long retryDelayMs() {
     return isUnreachable()
         ? MAX_BACKOFF_MS
@@ -262,8 +301,8 @@ public final class StreamRecovery<F> {
   }
 
   /**
-   * Returns whether the unacknowledged frames of the latest substream were retained for
-   * retransmission.
+   * Returns whether the latest substream retains unacknowledged frames, so that they can be
+   * retransmitted on a new one.
    */
   public boolean isResumable() {
     return windowBytes > 0;
@@ -327,7 +366,8 @@ public final class StreamRecovery<F> {
     if (isUnreachable() && downPending) {
       reportPendingDown(actions);
     } else if (isUnreachable()) {
-      // The peer refuses our substream, but may keep writing on its own until ours opens again.
+      // The remote peer refuses our outbound substream, but may keep writing on the substream that
+      // it opened. That one is reset once ours opens again, so that the peer resends its state.
       resetInboundOnOpen = true;
       actions.add(Action.MARK_INBOUND);
       actions.add(Action.REPORT_DOWN);
