@@ -4,7 +4,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigResolveOptions;
-import io.kaiku.node.NettyCheck;
+import io.kaiku.node.NettyVersionCheck;
 import io.kaiku.node.config.ApplicationLoader;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
@@ -43,7 +43,7 @@ final class ClassPathChecks {
 
   /** Rejects a Netty that cannot work, and warns once about one that is only outdated. */
   static void requireNetty() {
-    Optional<String> remedy = NettyCheck.run();
+    Optional<String> remedy = NettyVersionCheck.run();
     if (remedy.isPresent()) {
       throw new KaikuException.Misconfigured(
           "netty.version",

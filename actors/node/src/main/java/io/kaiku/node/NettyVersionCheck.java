@@ -6,10 +6,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.LoggerFactory;
 
 /** Checks Netty's version before any class that depends on it is loaded. */
-public final class NettyCheck {
+public final class NettyVersionCheck {
   private static final AtomicBoolean warned = new AtomicBoolean();
 
-  private NettyCheck() {}
+  private NettyVersionCheck() {}
 
   /**
    * Checks Netty's version. Returns a message that explains the fix if the version is unsupported,
@@ -20,7 +20,7 @@ public final class NettyCheck {
       return Optional.of(NettyVersion.REMEDY);
     }
     if (warned.compareAndSet(false, true)) {
-      NettyVersion.warning().ifPresent(LoggerFactory.getLogger(NettyCheck.class)::warn);
+      NettyVersion.warning().ifPresent(LoggerFactory.getLogger(NettyVersionCheck.class)::warn);
     }
     return Optional.empty();
   }
