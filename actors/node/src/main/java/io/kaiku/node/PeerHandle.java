@@ -184,7 +184,8 @@ public final class PeerHandle {
   public <X> Slot<X> protocol(ProtocolModule<X> module) {
     Slot<?> slot = modules.get(module);
     if (slot == null) {
-      throw new IllegalArgumentException("the peer was started without " + module.name());
+      throw new IllegalArgumentException(
+          "the peer was started without the module " + module.name());
     }
     return (Slot<X>) slot;
   }

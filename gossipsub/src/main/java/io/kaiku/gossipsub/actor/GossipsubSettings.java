@@ -64,8 +64,8 @@ public record GossipsubSettings(
         maxDataBytes <= rpcCeilingBytes - ENVELOPE_BYTES,
         "topic.max-data-bytes is "
             + maxDataBytes
-            + ": lower it, or raise kaiku.gossipsub.limits.max-rpc-bytes (at its default,"
-            + " max-pending-bytes), to leave "
+            + ": lower it, or raise kaiku.gossipsub.limits.max-rpc-bytes and max-pending-bytes,"
+            + " to leave "
             + ENVELOPE_BYTES
             + " bytes for other fields");
     require(

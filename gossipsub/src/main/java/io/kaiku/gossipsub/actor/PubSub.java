@@ -166,10 +166,12 @@ public final class PubSub {
   public void configure(String topic, TopicConfig config) {
     if (config.maxDataBytes() > settings.rpcCeilingBytes() - GossipsubSettings.ENVELOPE_BYTES) {
       throw new IllegalArgumentException(
-          "messages of "
+          "a payload of "
               + config.maxDataBytes()
-              + " bytes do not fit: lower maxDataBytes, or raise"
-              + " kaiku.gossipsub.limits.max-rpc-bytes (at its default, max-pending-bytes)");
+              + " bytes does not fit into an RPC of "
+              + settings.rpcCeilingBytes()
+              + " bytes: lower maxDataBytes, or raise max-rpc-bytes and max-pending-bytes in"
+              + " kaiku.gossipsub.limits");
     }
     GossipsubSettings.requireSafePolicy(config, settings.privateNetwork());
     if (config.policy() == SignaturePolicy.HOP_BY_HOP) {

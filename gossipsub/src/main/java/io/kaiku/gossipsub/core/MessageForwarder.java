@@ -204,7 +204,10 @@ final class MessageForwarder {
     return peer.dataCentre.equals(dataCentre) && !served.contains(peer.mark);
   }
 
-  /** Returns the entry peer of each remote data centre that is not on a {@link Served} list. */
+  /**
+   * For each remote data centre to which a message has not been sent yet, according to its {@link
+   * Served} list, returns the peer through which messages enter that data centre.
+   */
   private List<Neighbour> unservedBridges(LocalTopic topic, Served served) {
     List<Neighbour> targets = new ArrayList<>();
     for (Bridge bridge : bridges(topic)) {

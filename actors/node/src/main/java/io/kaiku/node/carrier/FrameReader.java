@@ -56,7 +56,8 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
      */
     public Credit {
       if (maxFrameBytes < 1 || maxFrames < 1 || maxBytes < 1) {
-        throw new IllegalArgumentException("flow-control limits must be positive");
+        throw new IllegalArgumentException(
+            "maxFrameBytes, maxFrames and maxBytes must be positive");
       }
     }
   }

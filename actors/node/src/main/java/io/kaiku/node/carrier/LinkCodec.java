@@ -67,7 +67,7 @@ public interface LinkCodec<M> {
             "priority must be 0 to " + (LinkCarrier.PRIORITIES - 1) + ", but is " + priority);
       }
       if (confirmed && key == null) {
-        throw new IllegalArgumentException("a confirmed frame needs a key");
+        throw new IllegalArgumentException("a frame that is to be acknowledged needs a key");
       }
     }
   }

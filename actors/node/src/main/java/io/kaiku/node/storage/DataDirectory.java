@@ -109,7 +109,8 @@ public final class DataDirectory implements Notes.Book {
       for (String module : opened.getMapNames()) {
         MVMap<byte[], byte[]> map = map(opened, module);
         if (!module.equals(map.getName())) {
-          throw new IllegalStateException(module + " refers to the map of " + map.getName());
+          throw new IllegalStateException(
+              "the datastore of " + module + " resolves to the data of " + map.getName());
         }
         map.forEach((key, value) -> {});
         layout.remove(rootKey(map));
@@ -119,7 +120,8 @@ public final class DataDirectory implements Notes.Book {
       layout.removeAll(Set.of("meta.id", rootKey(opened.getMetaMap())));
       layout.removeIf(key -> key.matches("chunk\\.\\p{XDigit}+"));
       if (!layout.isEmpty()) {
-        throw new IllegalStateException("the layout has " + layout.size() + " invalid keys");
+        throw new IllegalStateException(
+            "the layout map of the database has " + layout.size() + " unexpected keys");
       }
       return opened;
     } catch (RuntimeException | AssertionError | OutOfMemoryError e) {

@@ -196,7 +196,8 @@ public final class ConnectionAdmission implements Inbound {
   @Override
   public void connected(Connection connection, Permit permit) {
     if (!(permit instanceof ScopePermit(Limits.ConnectionScope scope))) {
-      throw new IllegalArgumentException("the permit was not issued by this swarm");
+      throw new IllegalArgumentException(
+          "the transport passed a connection permit of another swarm");
     }
     try {
       register(connection, scope);

@@ -65,7 +65,12 @@ public final class InboundProtocols {
       Binding existing = bindings.putIfAbsent(protocol, binding);
       if (existing != null) {
         throw new IllegalStateException(
-            protocol + " of " + module + " is already handled by " + existing.owner);
+            "module "
+                + module
+                + " cannot register "
+                + protocol
+                + ": it is already handled by "
+                + existing.owner);
       }
     }
     onChanged.run();

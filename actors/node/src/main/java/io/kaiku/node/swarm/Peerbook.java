@@ -70,7 +70,8 @@ public final class Peerbook {
    */
   public <R> CompletionStage<R> ask(Query<R> query) {
     if (closed) {
-      return CompletableFuture.failedFuture(new IllegalStateException("the peer has stopped"));
+      return CompletableFuture.failedFuture(
+          new IllegalStateException("cannot query the peerstore: the local peer has stopped"));
     }
     CompletableFuture<R> future = new CompletableFuture<>();
     String message = "the peerstore did not respond within " + QUERY_TIMEOUT_MS + " ms; try again";

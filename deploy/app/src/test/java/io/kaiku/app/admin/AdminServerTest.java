@@ -159,7 +159,8 @@ class AdminServerTest {
   }
 
   /**
-   * Compares the documented metrics with those exported after a failed handshake and a Kamon tick.
+   * Compares the documented metrics with those exported after a failed handshake, a publish and a
+   * Kamon tick.
    */
   @Test
   void theDocumentedMetricsMatchTheExportedOnes() throws Exception {
@@ -171,6 +172,8 @@ class AdminServerTest {
       write(client, "GET / HTTP/1.1\r\n\r\n");
       client.getInputStream().readAllBytes();
     }
+    assertThat(send("/api/topics/orders%2Feu/events", "POST", "hello", TOKEN).statusCode())
+        .isEqualTo(200);
 
     var exported = names(get("/metrics").body(), "# TYPE (kaiku_\\w+) ");
     for (int i = 0; i < 150 && !exported.equals(documented); i++) {
