@@ -6,7 +6,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.node.config.ConfigValues;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.node.config.UnknownSettings;
-import io.kaiku.node.storage.DataFormat;
+import io.kaiku.node.storage.DataDirectoryFormat;
 import io.kaiku.swarm.peers.PeerLabels;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -142,7 +142,7 @@ public record PeerConfig(
     return Optional.of(node.getString("data-folder"))
         .filter(name -> !name.isEmpty())
         .map(Path::of)
-        .map(DataFormat::check);
+        .map(DataDirectoryFormat::check);
   }
 
   /** Returns a copy with other listen addresses. */

@@ -14,7 +14,7 @@ import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.node.storage.DataDirectory;
-import io.kaiku.node.storage.DataFormat;
+import io.kaiku.node.storage.DataDirectoryFormat;
 import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.node.swarm.Peerbook;
 import io.kaiku.node.swarm.Swarm;
@@ -300,7 +300,7 @@ public final class PeerHandle {
       return DataDirectory.open(directory);
     } catch (NoClassDefFoundError missing) {
       throw new UnusableFileException(
-          DataFormat.SETTING,
+          DataDirectoryFormat.SETTING,
           "a data directory needs an optional library that is not on the class path",
           "add the dependency com.h2database:h2-mvstore:2.5.252",
           missing);

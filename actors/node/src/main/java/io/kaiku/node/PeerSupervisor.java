@@ -97,7 +97,7 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
   // Whether the peer is shutting down. The field is volatile, because the supervisors of module
   // groups read it too.
   private volatile boolean stopping;
-  private boolean awaitingReceipt;
+  private boolean awaitingDrain;
   private boolean closing;
   private boolean finished;
   private Throwable startFailure =
@@ -262,7 +262,7 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
     }
     stopping = true;
     schedule(config.shutdown().deadline(), this::onShutdownTimeout);
-    schedule(config.shutdown().flush(), this::awaitReceipt);
+    schedule(config.shutdown().flush(), this::awaitDrain);
     unflushed.add(INBOUND_SUBSTREAMS);
     onComplete(peer.swarmState.stopAccepting(), failure -> onFlushed(INBOUND_SUBSTREAMS));
     peer.settings.modules().forEach(this::flush);
@@ -279,18 +279,18 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
 
   private void onFlushed(String module) {
     if (unflushed.remove(module) && unflushed.isEmpty()) {
-      awaitReceipt();
+      awaitDrain();
     }
   }
 
-  private void awaitReceipt() {
-    if (!awaitingReceipt) {
-      awaitingReceipt = true;
+  private void awaitDrain() {
+    if (!awaitingDrain) {
+      awaitingDrain = true;
       if (!unflushed.isEmpty()) {
         log().info("peer {} is stopping without waiting any longer for {}", peer.id(), unflushed);
       }
       schedule(config.shutdown().receipt(), this::closeConnections);
-      onComplete(peer.swarmState.awaitReceipt(), failure -> closeConnections());
+      onComplete(peer.swarmState.awaitDrain(), failure -> closeConnections());
     }
   }
 

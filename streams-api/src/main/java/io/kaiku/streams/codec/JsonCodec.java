@@ -18,7 +18,7 @@ import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import com.fasterxml.jackson.module.paramnames.ParameterNamesModule;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.node.config.ApplicationLoader;
+import io.kaiku.node.config.ApplicationClassLoader;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -39,7 +39,7 @@ final class JsonCodec<T> implements Codec<T> {
           .annotationIntrospector(
               new SealedTypes()) // Must precede the modules, which extend the introspector.
           .addModules(new JavaTimeModule(), new Jdk8Module(), new ParameterNamesModule())
-          .addModules(ObjectMapper.findModules(ApplicationLoader.get()))
+          .addModules(ObjectMapper.findModules(ApplicationClassLoader.get()))
           .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
           .disable(SerializationFeature.WRITE_DURATIONS_AS_TIMESTAMPS)
           .disable(DeserializationFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)

@@ -3,7 +3,7 @@ package io.kaiku.streams.internal;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigObject;
-import io.kaiku.node.config.ApplicationLoader;
+import io.kaiku.node.config.ApplicationClassLoader;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -50,7 +50,7 @@ public final class BuilderConfig {
     Set<String> sections =
         config.root().containsKey(ROOT)
             ? Set.of()
-            : ConfigFactory.defaultReference(ApplicationLoader.get()).getObject(ROOT).keySet();
+            : ConfigFactory.defaultReference(ApplicationClassLoader.get()).getObject(ROOT).keySet();
     Config result = config;
     Set<String> ignored = new TreeSet<>();
     for (var entry : config.root().withoutKey(ROOT).entrySet()) {

@@ -37,7 +37,7 @@ public final class PekkoSettings {
    * system properties, {@code application.conf}, {@code kaiku-pekko.conf} and Pekko's defaults.
    */
   public static Config config() {
-    ClassLoader loader = ApplicationLoader.get();
+    ClassLoader loader = ApplicationClassLoader.get();
     return ConfigFactory.parseString(FIXED)
         .withFallback(ConfigFactory.defaultOverrides(loader))
         .withFallback(ConfigFactory.defaultApplication(loader))

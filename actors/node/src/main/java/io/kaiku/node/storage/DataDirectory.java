@@ -79,13 +79,13 @@ public final class DataDirectory implements Notes.Book {
   public static DataDirectory open(Path directory) {
     DataDirectory opened;
     try {
-      Files.createDirectories(DataFormat.check(directory));
+      Files.createDirectories(DataDirectoryFormat.check(directory));
       opened = new DataDirectory(directory.resolve(FILE).toAbsolutePath());
     } catch (IOException | MVStoreException e) {
       throw unusable(directory, e);
     }
     try {
-      DataFormat.record(directory);
+      DataDirectoryFormat.record(directory);
     } catch (IOException e) {
       // Only log the failure: a directory without a version file is read as version 1, which is
       // harmless as long as that is the current version.
@@ -207,7 +207,7 @@ public final class DataDirectory implements Notes.Book {
   private static UnusableFileException unusable(
       Path directory, String problem, String remedy, Throwable cause) {
     return new UnusableFileException(
-        DataFormat.SETTING,
+        DataDirectoryFormat.SETTING,
         "the data directory " + directory + " cannot be used: " + problem,
         remedy,
         cause);

@@ -235,7 +235,7 @@ public final class SwarmState {
    * everything written so far or has disconnected. Without this wait, closing our socket while a
    * peer is still sending would discard the data in that peer's kernel buffer.
    */
-  public CompletionStage<Void> awaitReceipt() {
+  public CompletionStage<Void> awaitDrain() {
     return allOf(connections.all(), SwarmState::pingTwice);
   }
 

@@ -103,7 +103,8 @@ class DataDirectoryTest {
   void aFileIsRefusedAsTheDirectory() throws IOException {
     Path file = Files.createFile(directory.resolve("file"));
 
-    assertThatThrownBy(() -> DataFormat.check(file)).hasMessageContaining("not a directory");
+    assertThatThrownBy(() -> DataDirectoryFormat.check(file))
+        .hasMessageContaining("not a directory");
   }
 
   @Test

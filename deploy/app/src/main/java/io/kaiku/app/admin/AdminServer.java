@@ -23,7 +23,7 @@ import org.eclipse.jetty.util.thread.QueuedThreadPool;
 
 /**
  * A Jetty server for the admin routes and the static files of the web console. It enforces an
- * {@link AccessPolicy}.
+ * {@link AdminAccess}.
  */
 final class AdminServer implements AutoCloseable {
   static final String CONSOLE_RESOURCES = "io/kaiku/app/page/";
@@ -47,7 +47,7 @@ final class AdminServer implements AutoCloseable {
   }
 
   /** Serves the routes and the web console. */
-  static AdminServer start(AdminAddress address, AccessPolicy policy, List<HttpRoute> routes) {
+  static AdminServer start(AdminAddress address, AdminAccess policy, List<HttpRoute> routes) {
     return start(
         address,
         new Handler.Sequence(new Dispatcher(address.host(), policy, routes), consoleFiles()),
@@ -60,7 +60,7 @@ final class AdminServer implements AutoCloseable {
     return start(
         address,
         new Dispatcher(
-            address.host(), AccessPolicy.openReads(new TokenFile(null), "*"), List.of(metrics)),
+            address.host(), AdminAccess.openReads(new TokenFile(null), "*"), List.of(metrics)),
         "this port serves only " + metrics.path(),
         "choose another --metrics-port, 0 for a free one, or another --metrics-host");
   }
@@ -161,10 +161,10 @@ final class AdminServer implements AutoCloseable {
    */
   private static final class Dispatcher extends Handler.Abstract.NonBlocking {
     private final String boundHost;
-    private final AccessPolicy policy;
+    private final AdminAccess policy;
     private final List<HttpRoute> routes;
 
-    Dispatcher(String boundHost, AccessPolicy policy, List<HttpRoute> routes) {
+    Dispatcher(String boundHost, AdminAccess policy, List<HttpRoute> routes) {
       this.boundHost = boundHost;
       this.policy = policy;
       this.routes = routes;

@@ -88,9 +88,9 @@ public final class AdminService implements AutoCloseable {
     }
   }
 
-  private AccessPolicy policy() {
-    return new AccessPolicy(
-        AccessPolicy.Mode.parse(auth),
+  private AdminAccess policy() {
+    return new AdminAccess(
+        AdminAccess.Mode.parse(auth),
         new TokenFile(tokenFile),
         new TokenFile(readTokenFile, "--admin-read-token-file"),
         hosts);

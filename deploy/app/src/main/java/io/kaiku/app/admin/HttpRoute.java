@@ -13,7 +13,7 @@ import java.util.function.Consumer;
  */
 record HttpRoute(String method, String path, Scope scope, Consumer<HttpCall> endpoint) {
 
-  /** What a route exposes, from which {@link AccessPolicy} derives the token that it needs. */
+  /** What a route exposes, from which {@link AdminAccess} derives the token that it needs. */
   enum Scope {
     /** Routes that reveal nothing about the network: health probes and the API description. */
     PUBLIC,

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kaiku.app.admin.AccessPolicy.Mode;
+import io.kaiku.app.admin.AdminAccess.Mode;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.streams.Peer;
 import java.io.IOException;
@@ -54,7 +54,7 @@ class AdminAccessTest {
   @ParameterizedTest
   @EnumSource(Mode.class)
   void eachRouteRequiresTheTokenOfItsMode(Mode mode) throws IOException {
-    try (var server = serve(new AccessPolicy(mode, admin, read, List.of()))) {
+    try (var server = serve(new AdminAccess(mode, admin, read, List.of()))) {
       for (var route : routes) {
         var path = route.path();
         boolean adminOnly = !route.method().equals("GET") || path.equals("/api/diagnosis");
@@ -85,7 +85,7 @@ class AdminAccessTest {
 
   @Test
   void acceptsClusterNamesAndConfiguredNamesOnly() throws IOException {
-    try (var server = serve(AccessPolicy.openReads(NONE, "Admin.example.org", "*.kaiku"))) {
+    try (var server = serve(AdminAccess.openReads(NONE, "Admin.example.org", "*.kaiku"))) {
       for (var host :
           List.of(
               "kaiku.default.svc",
@@ -103,7 +103,7 @@ class AdminAccessTest {
 
   @Test
   void acceptsAnyNameWhenAllReadsNeedAToken() throws IOException {
-    try (var server = serve(new AccessPolicy(Mode.ALL, NONE, read, List.of()))) {
+    try (var server = serve(new AdminAccess(Mode.ALL, NONE, read, List.of()))) {
       assertThat(status(server, "GET /readyz", "kaiku-0.kaiku", "")).isEqualTo(200);
       assertThat(status(server, "GET /metrics", "kaiku-0.kaiku", READ)).isEqualTo(200);
       assertThat(status(server, "GET /metrics", "kaiku-0.kaiku", "")).isEqualTo(401);
@@ -112,18 +112,18 @@ class AdminAccessTest {
 
   @Test
   void rejectsOptionsThatCannotWork() {
-    assertThatThrownBy(new AccessPolicy(Mode.ALL, NONE, NONE, List.of())::validate)
+    assertThatThrownBy(new AdminAccess(Mode.ALL, NONE, NONE, List.of())::validate)
         .hasMessageContaining("--admin-auth all needs a token");
-    assertThatThrownBy(new AccessPolicy(Mode.WRITES, admin, read, List.of())::validate)
+    assertThatThrownBy(new AdminAccess(Mode.WRITES, admin, read, List.of())::validate)
         .hasMessageContaining("add --admin-auth");
-    assertThatThrownBy(AccessPolicy.openReads(NONE, "example.org:443")::validate)
+    assertThatThrownBy(AdminAccess.openReads(NONE, "example.org:443")::validate)
         .hasMessageContaining("without scheme or port");
     assertThatThrownBy(() -> Mode.parse("yes")).hasMessageContaining("writes, api or all");
   }
 
   @Test
   void clientsSendTheirTokenWhenTheNodeDemandsOne() {
-    try (var server = serve(new AccessPolicy(Mode.API, admin, read, List.of()))) {
+    try (var server = serve(new AdminAccess(Mode.API, admin, read, List.of()))) {
       var node = AdminClient.at(server.url());
       assertThatThrownBy(() -> node.get("/api/peers")).hasMessageContaining("requires a token");
 
@@ -135,7 +135,7 @@ class AdminAccessTest {
     }
   }
 
-  private static AdminServer serve(AccessPolicy policy) {
+  private static AdminServer serve(AdminAccess policy) {
     return AdminServer.start(AdminAddress.parse("0"), policy, routes);
   }
 

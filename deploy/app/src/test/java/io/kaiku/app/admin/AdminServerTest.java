@@ -73,7 +73,7 @@ class AdminServerTest {
   }
 
   private static AdminServer start(TokenFile token, List<HttpRoute> routes) {
-    return AdminServer.start(AdminAddress.parse("0"), AccessPolicy.openReads(token), routes);
+    return AdminServer.start(AdminAddress.parse("0"), AdminAccess.openReads(token), routes);
   }
 
   @AfterAll

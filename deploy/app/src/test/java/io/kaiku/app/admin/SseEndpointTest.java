@@ -71,7 +71,7 @@ class SseEndpointTest {
     var live = new SseEndpoint("state", document);
     return AdminServer.start(
         AdminAddress.parse("0"),
-        AccessPolicy.openReads(new TokenFile(null)),
+        AdminAccess.openReads(new TokenFile(null)),
         List.of(new HttpRoute("GET", "/live", live::serve)));
   }
 

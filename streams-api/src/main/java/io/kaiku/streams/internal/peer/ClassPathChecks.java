@@ -5,7 +5,7 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigResolveOptions;
 import io.kaiku.node.NettyVersionCheck;
-import io.kaiku.node.config.ApplicationLoader;
+import io.kaiku.node.config.ApplicationClassLoader;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
 import java.util.List;
@@ -110,7 +110,7 @@ final class ClassPathChecks {
   private static List<String> missingDefaults() {
     try {
       Config reference =
-          ConfigFactory.parseResources(ApplicationLoader.get(), "reference.conf")
+          ConfigFactory.parseResources(ApplicationClassLoader.get(), "reference.conf")
               .resolve(ConfigResolveOptions.defaults().setAllowUnresolved(true));
       return DEFAULTS.stream().filter(path -> !hasDefaults(reference, path)).toList();
     } catch (ConfigException malformed) {

@@ -3,7 +3,7 @@ package io.kaiku.streams.internal.peer;
 import com.typesafe.config.ConfigException;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.node.config.ApplicationLoader;
+import io.kaiku.node.config.ApplicationClassLoader;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import java.util.concurrent.CompletableFuture;
@@ -31,7 +31,7 @@ public final class Startup {
    */
   private static void runOnNewThread(Runnable task) {
     Thread thread = Thread.ofPlatform().name("kaiku-start").unstarted(task);
-    thread.setContextClassLoader(ApplicationLoader.get());
+    thread.setContextClassLoader(ApplicationClassLoader.get());
     thread.start();
   }
 

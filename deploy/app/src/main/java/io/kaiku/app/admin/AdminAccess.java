@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param readToken grants access to the routes that only read
  * @param hosts further accepted host names; {@code *.suffix} matches subdomains, {@code *} any name
  */
-record AccessPolicy(Mode mode, TokenFile adminToken, TokenFile readToken, List<String> hosts) {
+record AdminAccess(Mode mode, TokenFile adminToken, TokenFile readToken, List<String> hosts) {
   /** Suffixes that cannot be registered in the public DNS. */
   private static final List<String> PRIVATE_HOSTS =
       List.of("*.localhost", "*.internal", "*.svc", "*.cluster.local");
@@ -41,8 +41,8 @@ record AccessPolicy(Mode mode, TokenFile adminToken, TokenFile readToken, List<S
   record Rejection(int status, String message) {}
 
   /** Returns a policy under which reads need no token. */
-  static AccessPolicy openReads(TokenFile adminToken, String... hosts) {
-    return new AccessPolicy(Mode.WRITES, adminToken, new TokenFile(null), List.of(hosts));
+  static AdminAccess openReads(TokenFile adminToken, String... hosts) {
+    return new AdminAccess(Mode.WRITES, adminToken, new TokenFile(null), List.of(hosts));
   }
 
   /** Throws a usage error if the options cannot work together or a token file is unusable. */
@@ -87,7 +87,7 @@ record AccessPolicy(Mode mode, TokenFile adminToken, TokenFile readToken, List<S
     var name = canonical(host);
     return Stream.of(PRIVATE_HOSTS, hosts, List.of(boundHost))
         .flatMap(List::stream)
-        .map(AccessPolicy::canonical)
+        .map(AdminAccess::canonical)
         .anyMatch(
             pattern ->
                 pattern.startsWith("*")

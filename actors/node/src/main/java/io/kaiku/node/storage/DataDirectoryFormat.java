@@ -19,7 +19,7 @@ import java.nio.file.Path;
  *
  * <p>The version is not stored in the database, because opening the database modifies it.
  */
-public final class DataFormat {
+public final class DataDirectoryFormat {
   /** The setting that names the data directory. */
   public static final String SETTING = "kaiku.node.data-folder";
 
@@ -27,7 +27,7 @@ public final class DataFormat {
   private static final String FILE = "format-version";
   private static final int MAX_BYTES = 4 << 10;
 
-  private DataFormat() {}
+  private DataDirectoryFormat() {}
 
   /**
    * Checks that this release can use a directory, which need not exist. Writes nothing.

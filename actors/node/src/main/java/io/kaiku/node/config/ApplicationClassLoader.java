@@ -1,9 +1,9 @@
 package io.kaiku.node.config;
 
 /** Chooses the class loader through which Kaiku finds configuration files and plug-ins. */
-public final class ApplicationLoader {
+public final class ApplicationClassLoader {
 
-  private ApplicationLoader() {}
+  private ApplicationClassLoader() {}
 
   /**
    * Returns the thread's context class loader if it sees this copy of Kaiku, and Kaiku's own loader
@@ -11,7 +11,7 @@ public final class ApplicationLoader {
    * latter is needed on threads that belong to a container or to the JDK.
    */
   public static ClassLoader get() {
-    Class<?> own = ApplicationLoader.class;
+    Class<?> own = ApplicationClassLoader.class;
     ClassLoader context = Thread.currentThread().getContextClassLoader();
     try {
       return context != null && Class.forName(own.getName(), false, context) == own
