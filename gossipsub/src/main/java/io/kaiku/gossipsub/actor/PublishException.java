@@ -22,19 +22,20 @@ public abstract sealed class PublishException extends Exception {
   public static final class QueueFull extends PublishException {
     QueueFull(int maxWaiting, long maxWaitingBytes, long blockedMs) {
       super(
-          "there was no room for "
-              + blockedMs
-              + " ms: "
+          "the publish queue ("
               + maxWaiting
-              + " messages, or "
+              + " messages or "
               + maxWaitingBytes
-              + " bytes, are on their way");
+              + " bytes) stayed full for "
+              + blockedMs
+              + " ms");
     }
   }
 
   /** The message was dropped from the send queue of every peer that it was queued for. */
   public static final class Lost extends PublishException {
-    Lost(boolean expired) {
+    /** Creates the failure of a message that expired in a queue, or else overflowed one. */
+    public Lost(boolean expired) {
       super(
           "no remote peer received it, because "
               + (expired ? "it expired in a send queue" : "a send queue overflowed"));

@@ -150,7 +150,7 @@ public final class Topic {
           if (failure == null) {
             result.complete(convert.apply(value));
           } else {
-            result.fail(publishFailure(ApiFutures.cause(failure)), this::complain);
+            result.fail(publishFailure(name, ApiFutures.cause(failure)), this::complain);
           }
         });
     return result;
@@ -368,7 +368,8 @@ public final class Topic {
     }
   }
 
-  private KaikuException publishFailure(Throwable cause) {
+  /** Translates the failure of a publish to the topic {@code name} into an API exception. */
+  static KaikuException publishFailure(String name, Throwable cause) {
     String reason = String.valueOf(cause.getMessage());
     return switch (cause) {
       case KaikuException known -> known;

@@ -167,7 +167,10 @@ public final class DeprecatedSettings {
     return stripped;
   }
 
-  /** Returns whether a resolved configuration sets a deprecated key, beyond its default. */
+  /**
+   * Returns whether a resolved configuration sets a deprecated key to a value other than its
+   * default.
+   */
   public static boolean isSet(Config settings, String key) {
     if (!settings.hasPath(key)) {
       return false;

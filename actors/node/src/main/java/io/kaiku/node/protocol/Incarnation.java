@@ -20,7 +20,8 @@ public record Incarnation<C, M>(
     ActorContext<?> actor, Carrier.Host<M> host, MachineActor.Driver<C> driver) {
 
   /**
-   * Returns the behavior of an actor that creates a new actor adapter for each incarnation.
+   * Returns the behavior of a protocol's actor. Each time the actor starts or restarts, it creates
+   * a new {@link MachineShell}, which connects the state machine to the actor.
    *
    * @param messageType the type of the messages that local callers send to the actor
    */

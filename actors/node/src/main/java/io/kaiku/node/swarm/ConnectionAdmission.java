@@ -110,7 +110,10 @@ public final class ConnectionAdmission implements Inbound {
     updateGauges();
   }
 
-  /** Publishes the highest usage of each limit, or removes the gauges if the peer is stopping. */
+  /**
+   * Sets the gauge of each limit to the current count of the peer, protocol or connection that uses
+   * most of it. Removes the gauges if the local peer is stopping.
+   */
   synchronized void updateGauges() {
     Map<String, Double> usage = new HashMap<>();
     Map<String, Double> maximum = new HashMap<>();

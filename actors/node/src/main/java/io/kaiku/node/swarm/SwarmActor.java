@@ -305,7 +305,9 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
       case Out.Emit<Void, DialTimer, DialEvent>(DialEvent event) -> onEvent(event);
       case Out.Drop<Void, DialTimer, DialEvent>(PeerId peer, Reason reason) ->
           swarm.swarmFor("swarm").disconnect(peer, reason);
-      default -> throw new AssertionError("unexpected effect of the dialer: " + effect);
+      default ->
+          throw new AssertionError(
+              "the dialer produced an effect that SwarmActor does not handle: " + effect);
     }
   }
 
