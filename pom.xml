@@ -50,9 +50,6 @@
     <!-- The JPMS name of a jar. Each library module sets its own, and never changes it; programs share this one. -->
     <module.name>io.kaiku.deploy</module.name>
     <house>${maven.multiModuleProjectDirectory}</house>
-
-    <!-- google-java-format: "check" fails the build, "apply" mends (.ci/format). -->
-    <format>check</format>
     <googlejavaformat.version>1.36.1</googlejavaformat.version>
   </properties>
 
@@ -458,6 +455,26 @@
                   <outputFile>${project.build.directory}/test-classpath</outputFile>
                 </configuration>
               </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+
+    <!-- Runs google-java-format with -Dformat=check or -Dformat=apply; see .ci/format. -->
+    <profile>
+      <id>format</id>
+      <activation>
+        <property>
+          <name>format</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-dependency-plugin</artifactId>
+            <executions>
               <execution>
                 <id>formatter</id>
                 <inherited>false</inherited>
@@ -553,6 +570,8 @@
         <maven.main.skip>true</maven.main.skip>
         <enforcer.skip>true</enforcer.skip>
         <forbiddenapis.skip>true</forbiddenapis.skip>
+        <!-- .ci/lint-java may be reading the class path files. -->
+        <mdep.skip>true</mdep.skip>
       </properties>
       <build>
         <pluginManagement>

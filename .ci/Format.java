@@ -44,7 +44,7 @@ final class Format {
     List<String> wrong =
         new Format(args[0].equals("apply"), Path.of(args[1]).toRealPath()).unformatted();
     if (!wrong.isEmpty()) {
-      System.err.println("Not formatted; run .ci/format to mend:\n" + String.join("\n", wrong));
+      System.err.println("Not formatted; run .ci/format to fix:\n" + String.join("\n", wrong));
       System.exit(1);
     }
   }

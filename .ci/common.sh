@@ -40,6 +40,21 @@ in_background() {
   nice -n 19 "$@" > /dev/null 2>&1 &
 }
 
+# start_idle COMMAND…: starts a check at the lowest priority. `await_idle` waits for it, prints its output and returns its status.
+start_idle() {
+  idle_log=$(mktemp)
+  nice -n 19 "$@" > "$idle_log" 2>&1 &
+  idle_pid=$!
+}
+
+await_idle() {
+  local status=0
+  wait "$idle_pid" || status=$?
+  cat "$idle_log"
+  rm "$idle_log"
+  return "$status"
+}
+
 # maven ARGUMENT…: runs Maven, and then prints the test classes that took longest.
 maven() {
   local log status=0
