@@ -56,7 +56,7 @@ final class MessageStreamSender {
   private final Carrier.Host<?> host;
   private final Tools tools;
   private final StreamRecovery<Frame> recovery = new StreamRecovery<>();
-  private final DuplicateKeyDetector duplicates = new DuplicateKeyDetector();
+  private final DuplicatePeerIdDetector duplicates = new DuplicatePeerIdDetector();
   private @Nullable Substream substream;
   private @Nullable Ending lastEnding;
   private Runnable resetStaleInbound = () -> {};

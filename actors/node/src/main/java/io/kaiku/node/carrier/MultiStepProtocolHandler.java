@@ -167,7 +167,8 @@ public abstract class MultiStepProtocolHandler<M> implements Carrier<M> {
   }
 
   /**
-   * Takes over the stream of a pending request, or a held stream, and clears its deadline.
+   * Takes over the stream of a pending request, or a stream that {@link #hold} has kept for a later
+   * step, and clears its deadline.
    *
    * @return the stream, or empty if it has ended or was already taken
    */

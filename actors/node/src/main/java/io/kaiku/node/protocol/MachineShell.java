@@ -90,7 +90,10 @@ public interface MachineShell<X, C, M, T, E> {
    */
   default void connectedAgain(PeerId peer) {}
 
-  /** Reports the delivery outcome of a message for which the codec requested one. */
+  /**
+   * Reports whether a sent message was acknowledged, only written, or dropped. Called only for
+   * messages whose {@code LinkCodec.Frame} is marked as confirmed.
+   */
   default void carried(PeerId peer, CarrierEvent event) {}
 
   /**

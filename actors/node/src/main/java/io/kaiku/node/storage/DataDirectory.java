@@ -121,7 +121,9 @@ public final class DataDirectory implements Notes.Book {
       layout.removeIf(key -> key.matches("chunk\\.\\p{XDigit}+"));
       if (!layout.isEmpty()) {
         throw new IllegalStateException(
-            "the layout map of the database has " + layout.size() + " unexpected keys");
+            "the database is corrupt: its table of contents has "
+                + layout.size()
+                + " unexpected keys");
       }
       return opened;
     } catch (RuntimeException | AssertionError | OutOfMemoryError e) {

@@ -8,8 +8,8 @@ import io.kaiku.node.testing.Keys;
 import io.kaiku.node.testing.StubConnection;
 import org.junit.jupiter.api.Test;
 
-class DuplicateKeyDetectorTest {
-  private final DuplicateKeyDetector detector = new DuplicateKeyDetector();
+class DuplicatePeerIdDetectorTest {
+  private final DuplicatePeerIdDetector detector = new DuplicatePeerIdDetector();
   private final StubConnection older = StubConnection.from(Keys.of(1));
   private final StubConnection newer = StubConnection.from(Keys.of(1));
 

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * peer reads one substream per PeerId, so such processes keep displacing each other. A failover
  * between connections can cause the same displacement once, so only a repetition is reported.
  */
-final class DuplicateKeyDetector {
+final class DuplicatePeerIdDetector {
   private static final long REPEAT_WITHIN_MS = 30_000;
 
   private @Nullable Connection latest;
