@@ -7,13 +7,10 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 
 /** Runs the {@code kaiku} command line as a child process that writes its output to files. */
 public final class LabProcess implements AutoCloseable {
-  private static final Duration TIMEOUT = Duration.ofMinutes(2);
-
   private final Path stdout;
   private final Path stderr;
   private final Process process;
@@ -33,10 +30,16 @@ public final class LabProcess implements AutoCloseable {
     }
   }
 
-  /** Waits for the process, asserts that it succeeded, and returns its stdout. */
+  /**
+   * Waits for the process until the test times out, asserts that it succeeded, and returns its
+   * stdout.
+   */
   public String output() throws IOException {
-    assertThat(process.onExit()).succeedsWithin(TIMEOUT);
-    assertThat(process.exitValue()).as(Files.readString(stderr)).isZero();
+    try {
+      assertThat(process.waitFor()).as(Files.readString(stderr)).isZero();
+    } catch (InterruptedException e) {
+      throw new AssertionError("the process did not exit: " + Files.readString(stderr), e);
+    }
     return Files.readString(stdout).stripTrailing();
   }
 
