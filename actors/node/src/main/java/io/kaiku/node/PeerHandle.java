@@ -185,7 +185,7 @@ public final class PeerHandle {
     Slot<?> slot = modules.get(module);
     if (slot == null) {
       throw new IllegalArgumentException(
-          "the peer was started without the module " + module.name());
+          "the peer was not started with this instance of the module " + module.name());
     }
     return (Slot<X>) slot;
   }

@@ -61,6 +61,15 @@ class MembershipFilesTest {
     assertThat(read(file.toString(), "").keys().getFirst().encoded()).contains("ff".repeat(32));
   }
 
+  @Test
+  void aPeerKeyIsNotMistakenForAMisencodedNetworkKey() throws IOException {
+    Path file = Files.write(directory.resolve("peer.key"), Keys.of(1).encoded().toArray());
+
+    assertThatThrownBy(() -> read(file.toString(), ""))
+        .isInstanceOf(UnusableFileException.class)
+        .hasMessageContaining("it contains the private key of a peer");
+  }
+
   private Membership members(String text, Charset charset) throws IOException {
     String content = text.replace("MEMBER", MEMBER.toString()).replace("RELAY", RELAY.toString());
     return read("", Files.writeString(directory.resolve("members"), content, charset).toString());

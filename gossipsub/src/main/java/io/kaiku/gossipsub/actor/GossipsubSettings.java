@@ -210,7 +210,10 @@ public record GossipsubSettings(
     for (var setting : overrides.entrySet()) {
       require(
           topic.hasPath(setting.getKey()),
-          "topic has no " + setting.getKey() + ": see reference.conf");
+          "topic has no setting "
+              + setting.getKey()
+              + ". A topic in kaiku.streams.topics takes publishers, subscribers and the settings"
+              + " of kaiku.gossipsub.topic");
     }
     TopicConfig result = applyOverrides(topicConfig, overrides, topic);
     requireSafePolicy(result, privateNetwork);

@@ -370,7 +370,9 @@ public final class PubSub {
   private TimeoutException notReady(String topic, int peers) {
     TopicState state = state(topic);
     String mesh =
-        state.joined() ? state.meshPeers().size() + " are in its mesh" : "it is not joined";
+        state.joined()
+            ? state.meshPeers().size() + " are in its mesh"
+            : "this peer has not joined it";
     String subscribers = state.peers().size() + " connected peers subscribe to " + topic;
     return new TimeoutException(subscribers + ", of " + peers + " wanted, and " + mesh);
   }

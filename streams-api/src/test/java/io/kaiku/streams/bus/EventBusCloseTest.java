@@ -106,7 +106,7 @@ class EventBusCloseTest {
     var subscription = topic.subscribe(event -> never.await());
     FIVE.forEach(event -> Poll.done(topic.publish(event)));
     Poll.until("the handler has the first event", () -> subscription.counts().delivered() == 1);
-    KamonCounters counters = new KamonCounters(bus.id());
+    KamonCounters counters = new KamonCounters(bus.peer().id());
 
     try (CapturedLog logged = new CapturedLog()) {
       Poll.done(CompletableFuture.runAsync(bus::close));

@@ -19,8 +19,9 @@ final class DuplicatePeerIdDetector {
   private OptionalLong lastSymptomMs = OptionalLong.empty();
 
   /**
-   * Records an inbound substream. Two processes are suspected if the substream arrives on an older
-   * connection than the previous substream did, while the newer connection is still open.
+   * Records an inbound substream. Two processes are suspected of sharing the PeerId if the
+   * substream arrives on an older connection than the previous substream did, while the newer
+   * connection is still open.
    *
    * @return the connection of the other process, if the remote PeerId is duplicated
    */
@@ -32,8 +33,8 @@ final class DuplicatePeerIdDetector {
   }
 
   /**
-   * Records the end of the outbound substream. Two processes are suspected if the remote peer has
-   * reset the substream with {@code SUPPLANTED}.
+   * Records the end of the outbound substream. Two processes are suspected of sharing the PeerId if
+   * the remote peer has reset the substream with {@code SUPPLANTED}.
    *
    * @return whether the local PeerId is duplicated
    */

@@ -39,6 +39,8 @@ public final class KeyFile {
   /** The maximum size of a key file, which is larger than an encrypted RSA key of 8,192 bits. */
   private static final int MAX_BYTES = 64 << 10;
 
+  private static final Bytes NETWORK_KEY_PREFIX = Bytes.utf8("/key/swarm/psk/");
+
   private static final Set<PosixFilePermission> OWNER_ONLY =
       EnumSet.of(PosixFilePermission.OWNER_READ, PosixFilePermission.OWNER_WRITE);
 
@@ -75,6 +77,9 @@ public final class KeyFile {
     }
     rejectIfExposed();
     Bytes content = read();
+    if (content.startsWith(NETWORK_KEY_PREFIX)) {
+      throw new IOException(path + " is a network key, not the private key of a peer");
+    }
     try {
       return KeyFiles.decode(content, password.orElse(null));
     } catch (MalformedException malformed) {

@@ -94,6 +94,9 @@ class KeyFileTest {
         .isInstanceOf(IOException.class)
         .hasMessageContaining("holds no valid key");
 
+    Files.writeString(path, "/key/swarm/psk/1.0.0/\n/base16/\n" + "ff".repeat(32));
+    assertThatThrownBy(() -> KeyFile.plain(path).load()).hasMessageContaining("is a network key");
+
     Files.write(path, new byte[1 << 17]);
     assertThatThrownBy(() -> KeyFile.plain(path).load()).hasMessageContaining("is not a key file");
   }

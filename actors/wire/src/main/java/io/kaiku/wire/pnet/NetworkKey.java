@@ -65,6 +65,9 @@ public final class NetworkKey {
    *     #MAX_KEYS}
    */
   public static List<NetworkKey> parse(Bytes file) throws MalformedException {
+    if (isPeerKey(file)) {
+      throw malformed("it contains the private key of a peer");
+    }
     List<NetworkKey> keys = new ArrayList<>();
     try (TextReader reader = TextReader.of(file)) {
       for (var header = reader.nextEntry(); header != null; header = reader.nextEntry()) {
@@ -118,6 +121,11 @@ public final class NetworkKey {
       throw malformed("the file ends inside a key");
     }
     return line;
+  }
+
+  /** Recognizes the field tags of libp2p's protobuf encoding of a key: its type, then its data. */
+  private static boolean isPeerKey(Bytes file) {
+    return file.size() > 2 && file.at(0) == 0x08 && file.at(2) == 0x12;
   }
 
   private static MalformedException malformed(String problem) {

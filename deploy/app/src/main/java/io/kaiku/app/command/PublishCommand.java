@@ -229,9 +229,11 @@ public final class PublishCommand implements Callable<Integer> {
         () ->
             String.format(
                 Locale.ROOT,
-                "published %d events to %d peers%s",
+                "published %d %s to %d %s%s",
                 accepted,
+                accepted == 1 ? "event" : "events",
                 recipients.size(),
+                recipients.size() == 1 ? "peer" : "peers",
                 dataCentres.isEmpty() ? "" : " in " + String.join(", ", dataCentres)));
   }
 
