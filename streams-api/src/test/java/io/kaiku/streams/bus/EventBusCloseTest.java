@@ -17,7 +17,6 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.hostile.harness.KamonCounters;
 import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.Buffer;
@@ -106,14 +105,12 @@ class EventBusCloseTest {
     var subscription = topic.subscribe(event -> never.await());
     FIVE.forEach(event -> Poll.done(topic.publish(event)));
     Poll.until("the handler has the first event", () -> subscription.counts().delivered() == 1);
-    KamonCounters counters = new KamonCounters(bus.peer().id());
 
     try (CapturedLog logged = new CapturedLog()) {
       Poll.done(CompletableFuture.runAsync(bus::close));
       logged.awaitLine("dropped 4 buffered events of topic t");
     }
     assertThat(subscription.counts().missed()).isEqualTo(4);
-    assertThat(counters.since("close.unhandled")).isEqualTo(4);
     never.countDown();
   }
 

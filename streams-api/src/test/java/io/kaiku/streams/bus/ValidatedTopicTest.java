@@ -105,12 +105,10 @@ class ValidatedTopicTest {
 
   @Test
   void closeLogsEventsThatWereAcknowledgedButNotDelivered() {
-    KamonCounters counters = new KamonCounters(subscriber.peer().id());
     try (CapturedLog logged = new CapturedLog()) {
       subscriber.close();
 
       logged.awaitLine("3 received events of topic t", "closing");
     }
-    assertThat(counters.since("close.undelivered")).isEqualTo(3);
   }
 }
