@@ -67,6 +67,9 @@ final class GossipVersionCases {
         Peer one = startKaiku("", first.address(), second.address());
         Peer other = startKaiku("", first.address(), second.address(), addressOf(one))) {
       List<PeerProcess> foreign = List.of(first, second);
+      // Stay in the mesh after the last event. Outside it, a peer that delivered no event first has
+      // a score of zero, which the router does not list.
+      var unused = List.of(one.topic(TOPIC).join(), other.topic(TOPIC).join());
       var received =
           Stream.of(one, other)
               .map(
