@@ -391,7 +391,7 @@ public final class Peer implements AutoCloseable {
    * Returns the reference through which you send commands to a module that was added with {@link
    * PeerBuilder#protocol}. It stays valid when the module's actor is restarted.
    *
-   * @throws IllegalArgumentException if this peer was started without the module
+   * @throws IllegalArgumentException if this peer was not started with this module instance
    */
   public <X> Slot<X> protocol(ProtocolModule<X> module) {
     return handle.protocol(module);
