@@ -4,6 +4,8 @@ import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.gossipsub.core.GossipsubEvent.Validate;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.ordering.OrderingEvent;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
@@ -22,6 +24,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -38,8 +41,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>{@link #validate} verifies the signature on the actor's dispatcher, then calls the topic's
  *       validator through a {@link ValidatorActor}, and returns the result to the router.
  *   <li>{@link #deliver} dispatches each message that the router has accepted to local subscribers,
- *       and {@link #missed} each gap. Nothing else reaches subscribers, so a stage that unpacks or
- *       reorders messages belongs at the start of these two methods.
+ *       and {@link #missed} each gap. The events of ordered streams go through the {@link
+ *       EventDispatcher}, which runs the validator on each.
  * </ol>
  *
  * <p>The router's validation queue bounds the messages that wait here. Unless noted otherwise,
@@ -179,8 +182,7 @@ final class DeliveryPipeline {
     var task = new Task(request, credit, request.runValidator() ? validatorOf(request) : null);
     if (request.verifySignature()) {
       credit.retain();
-      int author = Objects.hashCode(request.message().from());
-      verificationQueues.get(Math.floorMod(author, verificationQueues.size())).add(task);
+      queueOf(request.message()).add(verifier -> verify(verifier, task));
     } else {
       runValidator(task);
     }
@@ -197,12 +199,28 @@ final class DeliveryPipeline {
       missed += sink.deliver(delivered, local, nowMs);
     }
     boolean isPublic = entry.isPublic();
-    metrics.onDelivered(topic, local, isPublic);
-    metrics.onMissed(topic, missed);
+    metrics.onDelivered(topic, 1, local, isPublic);
+    pubSub.recordMissed(topic, missed);
     PubSub.Tracer tracer = pubSub.tracer;
     if (tracer != null && isPublic && delivered.message().isTraced()) {
       tracer.onDelivered(delivered);
     }
+  }
+
+  /** Dispatches the next events of an ordered stream. */
+  void deliver(OrderingEvent.Deliver events, boolean local) {
+    String topic = events.batch().stream().topic();
+    metrics.onDelivered(topic, events.count(), local, pubSub.topics.get(topic).isPublic());
+    pubSub.events.deliver(events, local);
+  }
+
+  /**
+   * Checks repaired batches behind the other messages of their author; the result is passed on any
+   * thread.
+   */
+  void verify(List<Batch> batches, Consumer<Boolean> result) {
+    queueOf(batches.getFirst().message())
+        .add(verifier -> result.accept(Batch.areAuthentic(batches, verifier::verify)));
   }
 
   /** Reports messages that were dropped without a validation result. */
@@ -210,7 +228,7 @@ final class DeliveryPipeline {
     if (droppedAtShutdown == null) {
       for (PubSub.Sink sink : pubSub.topics.get(topic).sinks) {
         sink.missed(count);
-        metrics.onMissed(topic, count);
+        pubSub.recordMissed(topic, count);
       }
     } else if (droppedAtShutdown.computeIfPresent(topic, (same, sum) -> sum + count) != null) {
       tools.counters().count("close.undelivered", count);
@@ -238,6 +256,23 @@ final class DeliveryPipeline {
     closed = true;
     if (droppedAtShutdown != null) {
       droppedAtShutdown.forEach(RouterMetrics::logDroppedAtClose);
+    }
+  }
+
+  private VerificationQueue queueOf(GossipMessage message) {
+    return verificationQueues.get(
+        Math.floorMod(Objects.hashCode(message.from()), verificationQueues.size()));
+  }
+
+  private void verify(MessageVerifier verifier, Task task) {
+    try {
+      if (verifier.verify(task.request().message())) {
+        runValidator(task);
+      } else {
+        results.accept(ValidationResult.FORGED, task.request().ticket());
+      }
+    } finally {
+      task.credit().release();
     }
   }
 
@@ -287,10 +322,10 @@ final class DeliveryPipeline {
    */
   private final class VerificationQueue {
     private final MessageVerifier verifier = new MessageVerifier();
-    private final Queue<Task> tasks = new ConcurrentLinkedQueue<>();
+    private final Queue<Consumer<MessageVerifier>> tasks = new ConcurrentLinkedQueue<>();
     private final DrainLoop loop = new DrainLoop(this::verifyBatch);
 
-    void add(Task task) {
+    void add(Consumer<MessageVerifier> task) {
       tasks.add(task);
       loop.signalYielding(dispatcher);
     }
@@ -298,7 +333,7 @@ final class DeliveryPipeline {
     private void verifyBatch() {
       try {
         for (int i = 0; i < VERIFY_BATCH && !closed && !tasks.isEmpty(); i++) {
-          verify(tasks.remove());
+          tasks.remove().accept(verifier);
         }
       } finally {
         if (closed) {
@@ -306,18 +341,6 @@ final class DeliveryPipeline {
         } else if (!tasks.isEmpty()) {
           loop.signalYielding(dispatcher);
         }
-      }
-    }
-
-    private void verify(Task task) {
-      try {
-        if (verifier.verify(task.request().message())) {
-          runValidator(task);
-        } else {
-          results.accept(ValidationResult.FORGED, task.request().ticket());
-        }
-      } finally {
-        task.credit().release();
       }
     }
   }

@@ -12,6 +12,7 @@ import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.GossipsubTimer;
 import io.kaiku.gossipsub.core.NetworkStatus;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.bytes.Bytes;
@@ -68,6 +69,7 @@ final class GossipsubActorAdapter
 
   private final LinkCarrier<Rpc> carrier;
   private final RouterMetrics metrics;
+  private final OrderingMetrics orderingMetrics;
   private final DeliveryPipeline pipeline;
   private final TopicReconciler topics;
   private final PeerExchangeDialer peerExchange;
@@ -102,6 +104,7 @@ final class GossipsubActorAdapter
     this.maxRpcBytes = settings.maxRpcBytes();
     this.metrics =
         new RouterMetrics(context.localPeer(), tools, pubSub.counters(), pubSub.duplicates);
+    this.orderingMetrics = new OrderingMetrics(context.localPeer(), tools, pubSub.counters());
     this.pipeline =
         new DeliveryPipeline(
             pubSub,
@@ -181,6 +184,7 @@ final class GossipsubActorAdapter
       case GossipsubEvent.Validate request -> pipeline.validate(request, credit);
       case GossipsubEvent.Delivered delivered ->
           pipeline.deliver(delivered, delivered.from().equals(context.localPeer()));
+      case GossipsubEvent.Ordering(OrderingEvent output) -> emitted(output);
       case GossipsubEvent.Missed(String topic, int count) -> pipeline.missed(topic, count);
       case GossipsubEvent.Published result -> pubSub.completePublish(result);
       case GossipsubEvent.PublishRejected result -> pubSub.completePublish(result);
@@ -190,7 +194,7 @@ final class GossipsubActorAdapter
           leaveAllTopics();
         }
       }
-      case GossipsubEvent.Unclaimed(String topic) -> metrics.onUnclaimed(topic);
+      case GossipsubEvent.Unclaimed(String topic, int events) -> metrics.onUnclaimed(topic, events);
       case GossipsubEvent.IDontWantReceived(PeerId from, Bytes id) -> carrier.cancel(from, id);
       case GossipsubEvent.Backpressure(PeerId busyPeer) -> withholdCredit(busyPeer);
       case GossipsubEvent.PartialReceived(PeerId from, var part) -> pubSub.onPartial(from, part);
@@ -202,6 +206,22 @@ final class GossipsubActorAdapter
       case GossipsubEvent.PeersExchanged(PeerId from, var topic, var peers) ->
           peerExchange.dial(from, peers);
       case GossipsubEvent.Dropped dropped -> metrics.onDropped(dropped);
+    }
+  }
+
+  private void emitted(OrderingEvent event) {
+    switch (event) {
+      case OrderingEvent.Deliver events ->
+          pipeline.deliver(events, events.from().equals(context.localPeer()));
+      case OrderingEvent.Missed(var stream, long count) -> pubSub.events.missed(stream, count);
+      case OrderingEvent.Verify(long ticket, var batches) ->
+          pipeline.verify(
+              batches,
+              authentic -> commandLater(new GossipsubCommand.CompleteRepair(ticket, authentic)));
+      case OrderingEvent.SendCopies(var batch) -> pubSub.batches.sendCopies(batch);
+      case OrderingEvent.CopiesStarted started -> orderingMetrics.onCopiesStarted(started);
+      case OrderingEvent.Unconfirmed unconfirmed -> orderingMetrics.onUnconfirmed(unconfirmed);
+      case OrderingEvent.Counted counted -> orderingMetrics.count(counted);
     }
   }
 
@@ -273,6 +293,7 @@ final class GossipsubActorAdapter
   public void stopped() {
     pipeline.close();
     metrics.close();
+    orderingMetrics.close();
     meshTagger.close();
     pubSub.detach(this);
     if (shuttingDown) {
@@ -352,12 +373,17 @@ final class GossipsubActorAdapter
   }
 
   private void completeValidation(ValidationResult result, long ticket) {
-    // This task is discarded after a restart, when the router reuses the same ticket numbers.
-    host.step(() -> driver.command(new GossipsubCommand.CompleteValidation(ticket, result)));
+    commandLater(new GossipsubCommand.CompleteValidation(ticket, result));
+  }
+
+  /** Passes a command from any thread. It is discarded after a restart, when tickets are reused. */
+  private void commandLater(GossipsubCommand command) {
+    host.step(() -> driver.command(command));
   }
 
   private void afterHeartbeat(long nowMs) {
     pipeline.heartbeat();
+    orderingMetrics.onHeartbeat(router.orderingUsage());
     pubSub.scores = Collections.unmodifiableMap(router.scores());
     metrics.onScores(pubSub.scores, pubSub.settings().router().score().thresholds());
     if (nowMs - marksSavedMs >= SAVE_MARKS_INTERVAL_MS) {
@@ -392,7 +418,11 @@ final class GossipsubActorAdapter
     if (!topics.hasLeftAll()) {
       pipeline.beginShutdown(topics.topics());
       topics.leaveAll();
-      pubSub.completeSubscribers();
+      // The router delivers what waits behind gaps in a later step than the current one.
+      host.step(
+          () -> {
+            var unused = pubSub.events.drain().thenRun(pubSub::completeSubscribers);
+          });
     }
   }
 
@@ -401,6 +431,7 @@ final class GossipsubActorAdapter
    */
   private void shutDown(Runnable flushed) {
     shuttingDown = true;
+    pubSub.batches.close();
     pubSub.publishQueue.close();
     start();
     wake();
@@ -433,6 +464,11 @@ final class GossipsubActorAdapter
     @Override
     public boolean isBusy(PeerId peer) {
       return carrier.isBusy(peer);
+    }
+
+    @Override
+    public long queuedBytes(PeerId peer, Bytes messageId) {
+      return carrier.queuedBytes(peer, messageId);
     }
 
     @Override

@@ -11,6 +11,7 @@ import io.kaiku.gossipsub.core.GossipsubConfig.RouterLimits;
 import io.kaiku.gossipsub.core.GossipsubConfig.Timing;
 import io.kaiku.gossipsub.core.ScoreParams;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.ordering.OrderingConfig;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.addr.IpPrefix;
@@ -55,6 +56,9 @@ public record GossipsubSettings(
 
   /** The approximate memory of one id in a seen cache. */
   private static final int BYTES_PER_SEEN_ID = 40;
+
+  /** The approximate memory of the position of one ordered stream. */
+  private static final int BYTES_PER_STREAM = 1_000;
 
   /** Rejects invalid values. */
   public GossipsubSettings {
@@ -175,7 +179,15 @@ public record GossipsubSettings(
             defaults,
             score(config.getConfig("score"), topic, privateNetwork),
             dataCentre,
-            direct.stream().flatMap(address -> address.peerId().stream()).toList()),
+            direct.stream().flatMap(address -> address.peerId().stream()).toList(),
+            new OrderingConfig(
+                config.getDuration("ordering.retention").toMillis(),
+                Math.min(
+                    config.getBytes("ordering.cache-bytes"), Runtime.getRuntime().maxMemory() / 4),
+                (int)
+                    Math.min(
+                        config.getInt("ordering.max-streams"),
+                        capToHeap(Long.MAX_VALUE) / BYTES_PER_STREAM))),
         maxRpcBytes,
         // A larger message would never fit into the validation queue.
         rpcGrows
@@ -248,6 +260,9 @@ public record GossipsubSettings(
     if (overrides.hasPath("max-data-bytes")) {
       topicConfig =
           topicConfig.withMaxDataBytes(bytes(overrides.atKey("topic"), "topic.max-data-bytes"));
+    }
+    if (overrides.hasPath("ordered")) {
+      topicConfig = topicConfig.withOrdered(overrides.getBoolean("ordered"));
     }
     if (overrides.hasPath("max-pending")) {
       topicConfig = topicConfig.withMaxPending(overrides.getInt("max-pending"));

@@ -10,9 +10,12 @@ import io.kaiku.gossipsub.core.GossipsubEvent.Validate;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.Score;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.ordering.OrderingEvent;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
@@ -62,6 +65,8 @@ public final class PubSub {
   final TopicTable topics;
   final TopicWatchers watchers;
   final PublishQueue publishQueue;
+  final BatchPublisher batches;
+  final EventDispatcher events;
   final LongAdder duplicates = new LongAdder();
   final Map<PeerId, Double> appScores = new ConcurrentHashMap<>();
   volatile Map<PeerId, Score> scores = Map.of();
@@ -73,11 +78,13 @@ public final class PubSub {
 
   private final GossipsubSettings settings;
   private final Tools tools;
+  private final PeerId self;
   private final MessageAuthor author;
   private final TopicCounters counters = new TopicCounters();
   private final Map<String, BiConsumer<PeerId, Extension.Partial>> partialHandlers =
       new ConcurrentHashMap<>();
 
+  private final CompletableFuture<Void> subscribersCompleted = new CompletableFuture<>();
   private final AtomicBoolean wakePending = new AtomicBoolean();
   private final AtomicBoolean terminated = new AtomicBoolean();
   private final AtomicReference<@Nullable GossipsubActorAdapter> router = new AtomicReference<>();
@@ -96,7 +103,29 @@ public final class PubSub {
      */
     long deliver(Delivered message, boolean local, long nowMs);
 
-    /** Reports that messages were dropped at this position before they could be validated. */
+    /**
+     * Receives the next events of an ordered stream. It may be called on a validator's thread
+     * instead of the actor. By default, each event is received as a message of its own.
+     *
+     * @return the number of events that the sink dropped because it was full
+     */
+    default long deliver(OrderingEvent.Deliver events, boolean local, long nowMs) {
+      long dropped = 0;
+      for (int i = events.next(0); i >= 0; i = events.next(i + 1)) {
+        GossipMessage message = events.batch().unpack(i);
+        dropped +=
+            deliver(
+                new Delivered(message.id(MessageIdFunction.ORIGIN), message, events.from()),
+                local,
+                nowMs);
+      }
+      return dropped;
+    }
+
+    /**
+     * Reports that messages are missing at this position: they could not be recovered, or were
+     * dropped before they could be validated.
+     */
     void missed(long count);
 
     /** Signals that no more messages follow. */
@@ -137,6 +166,7 @@ public final class PubSub {
   PubSub(GossipsubSettings settings, Identity identity, Tools tools, Executor executor) {
     this.settings = settings;
     this.tools = tools;
+    this.self = identity.peerId();
     this.executor = executor;
     this.author = MessageAuthor.of(identity, TimeUnit.MILLISECONDS.toNanos(tools.clock().nowMs()));
     this.topics = new TopicTable(settings, this::wakeRouter);
@@ -144,6 +174,8 @@ public final class PubSub {
     this.publishQueue =
         new PublishQueue(
             settings.maxWaiting(), settings.maxWaitingBytes(), executor, this::wakeRouter);
+    this.batches = new BatchPublisher(this, author, tools);
+    this.events = new EventDispatcher(this, tools);
   }
 
   public GossipsubSettings settings() {
@@ -197,7 +229,8 @@ public final class PubSub {
    * @throws IllegalStateException if the topic already has one
    */
   public Registration registerValidator(String topic, TopicValidator validator) {
-    return topics.registerValidator(checkName(topic), validator);
+    return topics.registerValidator(
+        checkName(topic), validator, events.newValidation(topic, validator));
   }
 
   /**
@@ -223,6 +256,31 @@ public final class PubSub {
    */
   public CompletionStage<PublishResult> publish(String topic, Bytes data, long maxBlockMs) {
     return publishQueue.publish(createMessage(topic, data, false), maxBlockMs);
+  }
+
+  /**
+   * Publishes an event in this peer's ordered stream of a topic, or as a plain message if the
+   * topic's configuration does not allow that. Otherwise it behaves like {@link #publish}.
+   *
+   * @param trace whether to ask the {@link Tracer} to trace the event's batch
+   * @return the same instance for all events of a batch; callers must not complete it
+   */
+  public CompletionStage<PublishResult> publishOrdered(
+      String topic, Batch.Entry event, long maxBlockMs, boolean trace) {
+    TopicConfig config =
+        Objects.requireNonNullElse(topics.get(checkName(topic)).config, defaults());
+    String refusal = config.refusalOf(self, event.size());
+    if (refusal == null && !config.publishesBatches() && !event.attributes().isEmpty()) {
+      refusal =
+          "the topic is not ordered, so its events cannot have a key, a subject or headers: publish"
+              + " without them, or use the default signature policy, message id and ordered = on";
+    }
+    if (refusal != null) {
+      return CompletableFuture.failedFuture(new PublishException.Rejected(topic, refusal));
+    }
+    return config.publishesBatches()
+        ? batches.publish(topic, config, event, maxBlockMs, trace)
+        : publishQueue.publish(createMessage(topic, event.payload(), trace), maxBlockMs);
   }
 
   /** Publishes messages consecutively, without blocking. */
@@ -251,14 +309,17 @@ public final class PubSub {
   }
 
   /**
-   * Sends the queued publishes, then leaves every topic. Publishing remains possible.
+   * Sends the queued publishes, gives ordered streams up to 5 s to close their gaps, and then
+   * leaves every topic. Publishing remains possible.
    *
    * @return completes when no publish is in progress; never fails
    */
   public CompletionStage<Void> drain() {
     draining = true;
     wakeRouter();
-    return publishQueue.whenIdle();
+    return subscribersCompleted
+        .thenCompose(left -> batches.whenIdle())
+        .thenCompose(idle -> publishQueue.whenIdle());
   }
 
   /**
@@ -309,6 +370,14 @@ public final class PubSub {
 
   public TopicCounters counters() {
     return counters;
+  }
+
+  /** Records events that local subscribers have lost. */
+  public void recordMissed(String topic, long count) {
+    if (count > 0) {
+      counters.of(topic).addMissed(count);
+      tools.counters().count("subscriber.missed", count);
+    }
   }
 
   /** Replaces the tracer; null turns tracing off. */
@@ -422,9 +491,8 @@ public final class PubSub {
   void completePublish(GossipsubEvent result) {
     switch (result) {
       case GossipsubEvent.Published(long token, PublishResult published) -> {
-        if (publishQueue.complete(token, published)) {
-          counters.of(published.topic()).succeeded.increment();
-        }
+        TopicCounters.Counts counts = counters.of(published.topic());
+        publishQueue.complete(token, published, counts.succeeded::add);
       }
       case GossipsubEvent.PublishRejected(long token, String reason) ->
           publishQueue.fail(token, topic -> new PublishException.Rejected(topic, reason));
@@ -453,6 +521,7 @@ public final class PubSub {
   void completeSubscribers() {
     topics.completeSinks();
     watchers.cancelWaits();
+    subscribersCompleted.complete(null);
   }
 
   /** Ends everything that is still in progress after the last router has stopped. Idempotent. */
@@ -460,6 +529,8 @@ public final class PubSub {
     if (terminated.getAndSet(true)) {
       return;
     }
+    batches.close();
+    events.abandon();
     RetainedState state = retained;
     if (state != null) {
       state.publishes().abort().forEach(this::completePublish);
@@ -473,16 +544,18 @@ public final class PubSub {
   }
 
   private GossipMessage createMessage(String topic, Bytes data, boolean traceRequested) {
-    TopicTable.Entry entry = topics.get(checkName(topic));
+    TopicConfig config =
+        Objects.requireNonNullElse(topics.get(checkName(topic)).config, defaults());
+    return author.create(topic, data, config.policy(), shouldTrace(topic, traceRequested));
+  }
+
+  boolean shouldTrace(String topic, boolean requested) {
     Tracer current = tracer;
-    boolean traced =
-        current != null && entry.isPublic() && current.shouldTrace(topic, traceRequested);
-    return author.create(
-        topic, data, Objects.requireNonNullElse(entry.config, defaults()).policy(), traced);
+    return current != null && topics.get(topic).isPublic() && current.shouldTrace(topic, requested);
   }
 
   /** Sends a command to the router. If none is running, calls {@code onDequeued} and fails. */
-  private boolean execute(GossipsubCommand command, Runnable onDequeued) {
+  boolean execute(GossipsubCommand command, Runnable onDequeued) {
     GossipsubActorAdapter current = router.get();
     if (current == null) {
       onDequeued.run();

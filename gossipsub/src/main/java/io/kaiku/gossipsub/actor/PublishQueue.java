@@ -16,6 +16,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -119,10 +120,15 @@ final class PublishQueue {
     return !unsubmitted.isEmpty();
   }
 
-  /** Completes a publish. Returns false if it already has a result. */
-  synchronized boolean complete(long token, PublishResult result) {
+  /**
+   * Completes a publish. Returns false if it already has a result.
+   *
+   * @param onEvents receives the number of events that it has published
+   */
+  synchronized boolean complete(long token, PublishResult result, IntConsumer onEvents) {
     Request request = remove(token);
     if (request != null) {
+      onEvents.accept(request.message.publishedEvents());
       executor.execute(() -> request.result.complete(result));
     }
     return request != null;
@@ -154,13 +160,14 @@ final class PublishQueue {
     blocked.clear();
   }
 
-  /** Closes the queue, fails the admitted publishes, and returns their number. */
+  /** Closes the queue, fails the admitted publishes, and returns the number of their events. */
   synchronized int abort() {
     close();
     unsubmitted.clear();
-    List<Long> tokens = List.copyOf(admitted.keySet());
-    tokens.forEach(token -> fail(token, PublishException.Stopping::new));
-    return tokens.size();
+    int events =
+        admitted.values().stream().mapToInt(request -> request.message.publishedEvents()).sum();
+    List.copyOf(admitted.keySet()).forEach(token -> fail(token, PublishException.Stopping::new));
+    return events;
   }
 
   private void admit() {

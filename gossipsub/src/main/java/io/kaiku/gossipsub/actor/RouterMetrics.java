@@ -110,26 +110,18 @@ final class RouterMetrics
     }
   }
 
-  void onDelivered(String topic, boolean local, boolean isPublic) {
+  void onDelivered(String topic, int events, boolean local, boolean isPublic) {
     TopicCounters.Counts counts = topicCounters.of(topic);
     if (counts.isPublic != isPublic) {
       counts.isPublic = isPublic;
     }
     if (local) {
-      counts.published.increment();
-      published.count(topic);
+      counts.published.add(events);
+      published.count(topic, events);
     } else {
-      counts.received.increment();
-      received.count(topic);
-      delivered.count(topic);
-    }
-  }
-
-  /** Records messages that local subscribers have lost. */
-  void onMissed(String topic, long count) {
-    if (count > 0) {
-      topicCounters.of(topic).addMissed(count);
-      tools.counters().count("subscriber.missed", count);
+      counts.received.add(events);
+      received.count(topic, events);
+      delivered.count(topic, events);
     }
   }
 
@@ -141,12 +133,12 @@ final class RouterMetrics
   }
 
   /** Records a local message that was dropped because no remote peer subscribed to its topic. */
-  void onUnclaimed(String topic) {
-    if (topic.equals(PubSub.OVERLAY_TOPIC)) {
+  void onUnclaimed(String topic, int events) {
+    if (events == 0 || topic.equals(PubSub.OVERLAY_TOPIC)) {
       return;
     }
-    tools.counters().count("publish.unclaimed");
-    long count = unclaimedLog.record(1, tools.clock().nowMs());
+    tools.counters().count("publish.unclaimed", events);
+    long count = unclaimedLog.record(events, tools.clock().nowMs());
     if (count > 0) {
       LOG.info(
           "{} published events reached no remote peer because none subscribed in time; latest"
@@ -178,7 +170,7 @@ final class RouterMetrics
         received.count(topic);
         rejected.count(topic);
       }
-      case FORGED, REJECTED -> {
+      case FORGED, REJECTED, MALFORMED_BATCH -> {
         received.count(topic);
         rejected.count(topic);
         penalties.count("invalid_message");

@@ -1,8 +1,10 @@
 package io.kaiku.gossipsub.actor;
 
+import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.Collectors;
 
@@ -22,6 +24,8 @@ public final class TopicCounters {
     final LongAdder received = new LongAdder();
     private final LongAdder delivered = new LongAdder();
     private final LongAdder missed = new LongAdder();
+    private final AtomicLongArray ordering =
+        new AtomicLongArray(OrderingEvent.Counter.values().length);
 
     /** Whether the topic had no subscriber allow-list at its last message. */
     volatile boolean isPublic;
@@ -58,6 +62,17 @@ public final class TopicCounters {
     /** Returns the number of messages that local subscribers lost, summed over subscribers. */
     public long missed() {
       return missed.sum();
+    }
+
+    /** Returns a count of the topic's ordered streams. */
+    @SuppressWarnings("EnumOrdinal") // an index that is never stored
+    public long ordering(OrderingEvent.Counter counter) {
+      return ordering.get(counter.ordinal());
+    }
+
+    @SuppressWarnings("EnumOrdinal") // an index that is never stored
+    void add(OrderingEvent.Counter counter, long count) {
+      ordering.addAndGet(counter.ordinal(), count);
     }
 
     /** Records messages that a subscriber has taken from its buffer. */

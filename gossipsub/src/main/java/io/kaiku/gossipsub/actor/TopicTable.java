@@ -37,6 +37,10 @@ final class TopicTable {
     final List<Sink> sinks = new CopyOnWriteArrayList<>();
     volatile @Nullable TopicConfig config;
     volatile @Nullable TopicValidator validator;
+
+    /** Runs the validator on the events of ordered streams. */
+    volatile @Nullable EventValidation eventValidation;
+
     private int joins;
 
     /** Returns whether the topic has no subscriber allow-list, so it may be traced and listed. */
@@ -117,14 +121,21 @@ final class TopicTable {
     }
   }
 
-  synchronized Registration registerValidator(String topic, TopicValidator validator) {
+  synchronized Registration registerValidator(
+      String topic, TopicValidator validator, EventValidation eventValidation) {
     Entry entry = getOrCreate(topic);
     if (entry.validator != null) {
       throw new IllegalStateException(
           topic + " already has a validator: close its registration before setting another");
     }
     entry.validator = validator;
-    return register(topic, () -> entry.validator = null);
+    entry.eventValidation = eventValidation;
+    return register(
+        topic,
+        () -> {
+          entry.validator = null;
+          entry.eventValidation = null;
+        });
   }
 
   /** Joins a topic. The sink is in place before the router can see that the topic is joined. */

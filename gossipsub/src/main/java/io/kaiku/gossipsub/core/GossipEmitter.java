@@ -59,6 +59,7 @@ final class GossipEmitter {
     for (Bytes id : wanted.subList(0, allowed)) {
       for (Entry entry = context.cache.get(id); entry != null; entry = entry.nextWithSameId) {
         if (context.topics.configOf(entry.message.topic()).access().maySubscribe(from.id)
+            && from.understands(entry.message)
             && entry.increment(from.id) <= limits.maxRetransmissions()) {
           if (from.kaiku) {
             context.out.send(

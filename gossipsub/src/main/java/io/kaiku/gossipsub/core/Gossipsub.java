@@ -4,18 +4,19 @@ import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.Mesh.Member;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
+import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.Extension.PushMode;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
+import io.kaiku.gossipsub.core.rpc.StreamControl;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.machine.PeerLink;
-import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +31,8 @@ import org.jspecify.annotations.Nullable;
  * <p>{@link SubscriptionHandler} tracks the subscribers of each topic. {@link Mesh} and {@link
  * ChokeManager} select among them, using the scores of {@link PeerScorer}. Messages enter through
  * {@link MessageHandler} or {@link Publisher}, and leave through {@link MessageForwarder}. {@link
- * GossipEmitter} and {@link IWantScheduler} recover the messages that were not pushed.
+ * GossipEmitter} and {@link IWantScheduler} recover the messages that were not pushed. {@link
+ * OrderedDelivery} puts the batches of ordered streams in order, and repairs their gaps.
  */
 public final class Gossipsub
     implements Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
@@ -55,6 +57,8 @@ public final class Gossipsub
   private final ChokeManager choker;
   private final MessageForwarder forwarder;
   private final SubscriptionHandler subscriptions;
+  private final OrderingAdapter streams;
+  private final OrderedDelivery ordering;
   private final Publisher publisher;
   private final MessageHandler messages;
   private boolean heartbeatStarted;
@@ -63,10 +67,12 @@ public final class Gossipsub
   /** The state that a router passes to its successor after a crash. */
   public static final class RetainedState {
     final DataCentreAcks dataCentreAcks;
+    final OrderedDelivery.State ordering;
     private final SeenMessages seen;
     private final PublishTracker publishes = new PublishTracker();
 
-    RetainedState(GossipsubConfig config, long salt) {
+    RetainedState(PeerId self, GossipsubConfig config, long salt) {
+      this.ordering = new OrderedDelivery.State(self, config.ordering());
       this.seen = new SeenMessages(config, salt);
       this.dataCentreAcks = new DataCentreAcks(config.timing().minAckTimeoutMs());
     }
@@ -105,15 +111,18 @@ public final class Gossipsub
     this.mesh = new Mesh(context, gossip);
     this.choker = new ChokeManager(context, mesh);
     this.forwarder = new MessageForwarder(context, gossip, partials);
-    this.subscriptions = new SubscriptionHandler(context, mesh, partials);
-    this.publisher = new Publisher(context, forwarder, inherited != null);
-    this.messages = new MessageHandler(context, iwants, forwarder, choker);
+    this.streams = new OrderingAdapter(context);
+    this.ordering =
+        new OrderedDelivery(self, config.ordering(), context.retained.ordering, streams);
+    this.subscriptions = new SubscriptionHandler(context, mesh, partials, ordering);
+    this.publisher = new Publisher(context, forwarder, ordering, inherited != null);
+    this.messages = new MessageHandler(context, iwants, forwarder, choker, ordering);
   }
 
   /** Returns the RPC that announces extensions, which must open every v1.3 substream. */
   public static Optional<Rpc> hello(String protocol, String dataCentre) {
     boolean kaiku = protocol.equals(PROTOCOLS.getFirst());
-    var hello = new Extension.Hello(true, !kaiku, kaiku ? dataCentre : null);
+    var hello = new Extension.Hello(true, !kaiku, kaiku ? dataCentre : null, kaiku);
     return minorVersionOf(protocol) < 3
         ? Optional.empty()
         : Optional.of(Rpc.ofExtensions(Priority.CONTROL, List.of(hello)));
@@ -139,10 +148,12 @@ public final class Gossipsub
       case In.Fired(var timer) -> handleTimer(timer);
       case In.PeerUp(var peer, var link) -> addPeer(peer, link);
       case In.PeerDown(var peer) -> removePeer(peer);
+      case In.Unreachable(var publisher, var reason) -> {} // a repair has dialed it
       default -> throw in.unexpected();
     }
     if (!context.topics.changed().isEmpty()) {
       for (LocalTopic topic : context.topics.changed()) {
+        ordering.onSubscribersChanged(topic.name, publisher.heldMs(topic));
         publisher.sendHeld(topic);
         choker.updateFeeds(topic);
       }
@@ -151,6 +162,7 @@ public final class Gossipsub
     }
     context.out.flush();
     publisher.endStep();
+    streams.flush();
   }
 
   /** Returns whether the router has joined a topic. */
@@ -166,13 +178,7 @@ public final class Gossipsub
 
   /** Returns the connected peers that subscribe to a topic. */
   public List<PeerId> peersOf(String topic) {
-    LocalTopic local = context.topics.get(topic);
-    BitSet indices =
-        local == null
-            ? context.remoteTopics.subscribers(
-                topic, context.peers.all(context.topics.configOf(topic).access()::maySubscribe))
-            : local.peers;
-    return NeighbourTable.ids(context.peers.select(indices, peer -> true));
+    return NeighbourTable.ids(context.peers.select(context.subscribersOf(topic), peer -> true));
   }
 
   /** Returns the subscribers of a topic that exchange partial messages with this peer. */
@@ -195,6 +201,11 @@ public final class Gossipsub
     return scores;
   }
 
+  /** Returns the size of the state of ordered streams. */
+  public OrderedDelivery.Usage orderingUsage() {
+    return ordering.usage();
+  }
+
   /** Returns the state to pass to the router that replaces this one after a crash. */
   public RetainedState retained() {
     return context.retained;
@@ -204,6 +215,10 @@ public final class Gossipsub
     switch (command) {
       case GossipsubCommand.CompleteValidation(var ticket, var result) ->
           messages.completeValidation(ticket, result);
+      case GossipsubCommand.CompleteRepair(long ticket, boolean authentic) ->
+          ordering.onVerified(ticket, authentic);
+      case GossipsubCommand.RejectEvent(var topic, var author) ->
+          messages.onEventRejected(topic, author);
       case GossipsubCommand.Publish publish -> publisher.publish(publish);
       case GossipsubCommand.SendCompleted send -> publisher.onSendCompleted(send);
       case GossipsubCommand.ExpectPeers(boolean expected) -> publisher.expectPeers(expected);
@@ -243,8 +258,12 @@ public final class Gossipsub
       return;
     }
     for (Extension extension : rpc.extensions()) {
-      if (extension instanceof Extension.Hello hello && from.hello == null) {
-        handleHello(from, hello);
+      if (extension instanceof Extension.Hello hello) {
+        // A link that was resumed may lead to a process of another release.
+        from.streams = hello.streams() && hello.dataCentre() != null;
+        if (from.hello == null) {
+          handleHello(from, hello);
+        }
       }
     }
     Rpc.Control control = rpc.control();
@@ -291,6 +310,11 @@ public final class Gossipsub
       case Served served -> {}
       case Extension.Hello hello -> {}
       case Extension.TestExtension test -> {}
+      case StreamControl control -> {
+        if (from.streams && from.meetsThreshold(context.thresholds.gossip())) {
+          ordering.onControl(from.id, control);
+        }
+      }
       case Extension.Partial part -> partials.handlePartial(from, part);
       case Extension.Reached reached -> forwarder.handleReached(from, reached);
       case Extension.Feed(String name, PushMode push) -> {
@@ -316,6 +340,7 @@ public final class Gossipsub
     if (removed != null) {
       subscriptions.removePeer(removed);
       iwants.removePeer(removed);
+      ordering.removePeer(peer);
       context.scorer.removePeer(removed);
     }
   }
@@ -327,6 +352,10 @@ public final class Gossipsub
       case FLUSH -> publisher.onFlushTimer();
       case FLUSH_RETRY -> publisher.onRetryTimer();
       case ACK_TIMEOUT -> publisher.onAckTimer();
+      case ORDERING -> {
+        streams.onTick();
+        ordering.tick();
+      }
       case REPAIR -> {
         context.repairScheduled = false;
         gossip.flush();
@@ -356,6 +385,10 @@ public final class Gossipsub
     }
     publisher.heartbeat();
     gossip.heartbeat();
+    if (!publisher.isPaused()) {
+      ordering.retainTopics(this::hasJoined);
+    }
+    ordering.heartbeat();
     context.topics.expire(nowMs);
     context.out.after(timing.heartbeatMs(), GossipsubTimer.HEARTBEAT);
   }

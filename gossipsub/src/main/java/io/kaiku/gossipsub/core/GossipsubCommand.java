@@ -69,7 +69,8 @@ public sealed interface GossipsubCommand {
 
   /**
    * Requests one {@link GossipsubEvent.Flushed} as soon as no publish waits for room in a send
-   * queue.
+   * queue, and the ordered streams are {@linkplain
+   * io.kaiku.gossipsub.core.ordering.OrderedDelivery#isReadyToClose ready to close}.
    */
   record AwaitFlush() implements GossipsubCommand {}
 
@@ -90,6 +91,15 @@ public sealed interface GossipsubCommand {
    *     pending
    */
   record CompleteValidation(long ticket, ValidationResult result) implements GossipsubCommand {}
+
+  /** Answers an {@link io.kaiku.gossipsub.core.ordering.OrderingEvent.Verify}. */
+  record CompleteRepair(long ticket, boolean authentic) implements GossipsubCommand {}
+
+  /**
+   * Reports that the validator has rejected an event of an ordered stream. Its author is penalised
+   * if it is a neighbour. Other peers are not, because they cannot remove an event from its batch.
+   */
+  record RejectEvent(String topic, PeerId author) implements GossipsubCommand {}
 
   /** The result of validating a message (gossipsub v1.1, "Extended Validators"). */
   enum ValidationResult {

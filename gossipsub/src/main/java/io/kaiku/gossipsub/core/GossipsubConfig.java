@@ -1,5 +1,6 @@
 package io.kaiku.gossipsub.core;
 
+import io.kaiku.gossipsub.core.ordering.OrderingConfig;
 import io.kaiku.kernel.id.PeerId;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -13,6 +14,7 @@ import java.util.List;
  * @param dataCentre the local data centre label, or empty
  * @param direct peers that receive every message regardless of mesh and score (v1.1, "Explicit
  *     Peering Agreements")
+ * @param ordering the limits of ordered streams
  */
 public record GossipsubConfig(
     MeshParams mesh,
@@ -22,11 +24,46 @@ public record GossipsubConfig(
     TopicConfig topicDefaults,
     ScoreParams score,
     String dataCentre,
-    List<PeerId> direct) {
+    List<PeerId> direct,
+    OrderingConfig ordering) {
+
+  /** Creates a configuration with the default limits for ordered streams. */
+  public GossipsubConfig(
+      MeshParams mesh,
+      GossipParams gossip,
+      Timing timing,
+      RouterLimits limits,
+      TopicConfig topicDefaults,
+      ScoreParams score,
+      String dataCentre,
+      List<PeerId> direct) {
+    this(
+        mesh,
+        gossip,
+        timing,
+        limits,
+        topicDefaults,
+        score,
+        dataCentre,
+        direct,
+        OrderingConfig.DEFAULTS);
+  }
+
+  /** Returns a copy with other limits for ordered streams. */
+  public GossipsubConfig withOrdering(OrderingConfig changed) {
+    return new GossipsubConfig(
+        mesh, gossip, timing, limits, topicDefaults, score, dataCentre, direct, changed);
+  }
+
+  /** Returns the most bytes of events that the peers of a topic accept in one message. */
+  public int maxMessageBytes(TopicConfig topic) {
+    return Math.max(topic.maxDataBytes(), topicDefaults.maxDataBytes());
+  }
 
   /** Returns a copy with another data centre label. */
   public GossipsubConfig withDataCentre(String label) {
-    return new GossipsubConfig(mesh, gossip, timing, limits, topicDefaults, score, label, direct);
+    return new GossipsubConfig(
+        mesh, gossip, timing, limits, topicDefaults, score, label, direct, ordering);
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.SendOutcome;
+import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
@@ -36,6 +37,9 @@ public sealed interface GossipsubEvent {
    */
   record Delivered(Bytes id, GossipMessage message, PeerId from) implements GossipsubEvent {}
 
+  /** An output of ordered delivery, such as the next batch of a stream. */
+  record Ordering(OrderingEvent event) implements GossipsubEvent {}
+
   /**
    * Received messages were dropped without a validation result: the validation queue was full, the
    * validator timed out, or the peer is stopping. They are not authenticated, and a copy from
@@ -55,13 +59,11 @@ public sealed interface GossipsubEvent {
   /** A message was dropped from every send queue; {@code cause} is that of the last drop. */
   record PublishLost(long token, SendOutcome cause) implements GossipsubEvent {}
 
-  /**
-   * No publish is waiting for room in a send queue; answers {@link GossipsubCommand.AwaitFlush}.
-   */
+  /** The peer may leave its topics; answers {@link GossipsubCommand.AwaitFlush}. */
   record Flushed() implements GossipsubEvent {}
 
   /** A published message was discarded because no remote peer subscribed to its topic in time. */
-  record Unclaimed(String topic) implements GossipsubEvent {}
+  record Unclaimed(String topic, int events) implements GossipsubEvent {}
 
   /**
    * The subscribers or the mesh of a topic that this peer uses have changed.
@@ -141,6 +143,8 @@ public sealed interface GossipsubEvent {
     /** The score of the peer is below the graylist threshold, so its RPC was not processed. */
     GRAYLISTED,
     /** The RPC came from a peer that is no longer connected. */
-    UNKNOWN_PEER
+    UNKNOWN_PEER,
+    /** The payload of a batch message is not a valid batch. */
+    MALFORMED_BATCH
   }
 }

@@ -12,6 +12,8 @@ public enum GossipsubTimer {
   FLUSH,
   /** Checks whether full send queues have room again. */
   FLUSH_RETRY,
+  /** Repairs the gaps of ordered streams. */
+  ORDERING,
   /** Completes the publishes whose acknowledgements are overdue. */
   ACK_TIMEOUT
 }

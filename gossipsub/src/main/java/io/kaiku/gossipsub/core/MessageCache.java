@@ -127,12 +127,14 @@ final class MessageCache {
     }
   }
 
-  /** Returns the ids in the newest windows, by topic. */
+  /**
+   * Returns the ids in the newest windows, by topic. Batches are announced by their heads instead.
+   */
   Map<String, Recent> recent(int newestWindows) {
     Map<String, Recent> byTopic = new LinkedHashMap<>();
     for (Entry entry : oldestFirst) {
       int age = window - entry.window;
-      if (age < newestWindows) {
+      if (age < newestWindows && !entry.message.isBatch()) {
         Recent recent =
             byTopic.computeIfAbsent(entry.message.topic(), first -> new Recent(newestWindows));
         recent.ids.add(entry.id);

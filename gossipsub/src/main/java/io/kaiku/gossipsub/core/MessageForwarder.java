@@ -91,8 +91,13 @@ final class MessageForwarder {
         });
   }
 
-  /** Sends a locally published message to the peers that {@link #firstHop} has selected. */
-  void publish(LocalTopic topic, Entry entry, List<Neighbour> targets) {
+  /**
+   * Sends a locally published message to the peers that {@link #firstHop} has selected, and returns
+   * those that can read it.
+   */
+  List<Neighbour> publish(LocalTopic topic, Entry entry, List<Neighbour> firstHop) {
+    List<Neighbour> targets =
+        firstHop.stream().filter(peer -> peer.understands(entry.message)).toList();
     entry.served = servedList(Served.EMPTY, targets);
     if (topic.delegates == null) {
       push(entry, entry.served, targets, Priority.PUBLISH);
@@ -108,7 +113,36 @@ final class MessageForwarder {
         entry.id,
         context.peers.select(
             topic.peers,
-            peer -> peer.remote && isEligible(topic, peer) && !targets.contains(peer)));
+            peer ->
+                peer.remote
+                    && peer.understands(entry.message)
+                    && isEligible(topic, peer)
+                    && !targets.contains(peer)));
+    return targets;
+  }
+
+  /**
+   * Returns whether the publisher has sent a batch to every neighbour that supports streams, or
+   * into its data centre, so that this peer need not forward it.
+   */
+  boolean isLastHop(LocalTopic topic, Served served, Neighbour publisher) {
+    Predicate<Neighbour> needsBatch =
+        peer -> {
+          Member member = topic.member(peer);
+          PushMode mode =
+              peer.direct
+                  ? PushMode.ALL
+                  : member == null || member.outboundPush == PushMode.NONE
+                      ? PushMode.USUAL
+                      : member.outboundPush;
+          return isPushed(
+              mode, served, peer.mark, peer.remote && served.contains(peer.dataCentreMark));
+        };
+    return served.startsWith(publisher.mark)
+        && context
+            .peers
+            .select(topic.peers, peer -> peer.streams && peer != publisher && needsBatch.test(peer))
+            .isEmpty();
   }
 
   /** Forwards an accepted message, except to its author and to the peers that sent it. */
@@ -118,6 +152,7 @@ final class MessageForwarder {
         peer ->
             !sources.contains(peer.id)
                 && !peer.id.bytes().equals(entry.message.from())
+                && peer.understands(entry.message)
                 && isEligible(topic, peer);
     List<Neighbour> pushed = new ArrayList<>();
     List<Neighbour> announced = new ArrayList<>();
@@ -228,6 +263,7 @@ final class MessageForwarder {
       Neighbour peer = member.peer;
       if (peer != from
           && peer.minorVersion >= 2
+          && peer.understands(entry.message)
           && (!peer.kaiku
               || isPushed(
                   member.inboundPush,
@@ -443,7 +479,9 @@ final class MessageForwarder {
     }
     long roundTripMs = context.network.roundTripMs(peer.id);
     long known = roundTripMs == 0 ? Integer.MAX_VALUE : roundTripMs;
-    return current != null && current.primary == peer ? roundTripMs * 2 / 3 - 10 : known;
+    long cost = current != null && current.primary == peer ? roundTripMs * 2 / 3 - 10 : known;
+    // A peer without ordered streams cannot pass batches into its data centre.
+    return peer.streams ? cost : cost + 2L * Integer.MAX_VALUE;
   }
 
   private static @Nullable Bridge bridgeTo(Neighbour peer, List<Bridge> bridges) {

@@ -6,10 +6,12 @@ import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.MessageCache.Entry;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.gossipsub.core.ValidationQueue.Pending;
+import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 import java.util.Objects;
@@ -38,6 +40,7 @@ final class MessageHandler {
   private final IWantScheduler iwants;
   private final MessageForwarder forwarder;
   private final ChokeManager choker;
+  private final OrderedDelivery ordering;
   private final PeerGater gater;
   private final ValidationReorderBuffer reorderBuffer;
   private boolean stopping;
@@ -46,7 +49,9 @@ final class MessageHandler {
       RouterContext context,
       IWantScheduler iwants,
       MessageForwarder forwarder,
-      ChokeManager choker) {
+      ChokeManager choker,
+      OrderedDelivery ordering) {
+    this.ordering = ordering;
     this.context = context;
     this.seen = context.retained.seen();
     this.iwants = iwants;
@@ -65,7 +70,7 @@ final class MessageHandler {
       }
       return;
     }
-    DropReason reason = checkMessage(topic.config, message);
+    DropReason reason = context.checkMessage(topic.config, message);
     if (reason == null) {
       reason = admit(from, topic, message, served);
     }
@@ -80,25 +85,27 @@ final class MessageHandler {
   private void dropAfterShutdown(Neighbour from, GossipMessage message) {
     LocalTopic topic = context.topics.get(message.topic());
     Bytes id =
-        topic == null || checkMessage(topic.config, message) != null
+        topic == null || context.checkMessage(topic.config, message) != null
             ? null
             : topic.config.idOf(message);
-    if (topic != null && id != null && !topic.seen.contains(id)) {
+    if (topic == null || id == null || topic.seen.contains(id)) {
+      return;
+    }
+    if (!message.isBatch()) {
       reorderBuffer.drop(id, message, from.id, context.nowMs);
+    } else if (isWellFormed(message)) {
+      topic.seen.add(id, context.nowMs);
+      context.out.emit(new GossipsubEvent.Missed(topic.name, message.validBatch().count()));
     }
   }
 
-  private @Nullable DropReason checkMessage(TopicConfig config, GossipMessage message) {
-    if (!config.policy().allows(message)) {
-      return DropReason.POLICY;
+  private static boolean isWellFormed(GossipMessage batch) {
+    try {
+      var unused = batch.batch();
+      return true;
+    } catch (MalformedException e) {
+      return false;
     }
-    if (context.self.bytes().equals(message.from())) {
-      return DropReason.OUR_OWN;
-    }
-    if (!config.access().mayPublish(message.from())) {
-      return DropReason.NO_PUBLISHER;
-    }
-    return message.data().size() > config.maxDataBytes() ? DropReason.TOO_LARGE : null;
   }
 
   /**
@@ -120,12 +127,31 @@ final class MessageHandler {
     if (seen.isReplay(message, context.nowMs)) {
       return DropReason.REPLAYED;
     }
-    boolean needsValidation = topic.config.needsValidation();
+    boolean signed = topic.config.policy() == SignaturePolicy.STRICT_SIGN;
+    // The validator runs on the events of a batch after they have been put in order.
+    boolean validated = topic.config.validated() && !message.isBatch();
+    boolean batchOfSender = message.isBatch() && from.id.bytes().equals(message.from());
+    // The connection authenticates a batch that comes from its author. The signature matters only
+    // to the peers that the batch is forwarded to, and to those that fetch it, which check it.
+    boolean lastHop = batchOfSender && forwarder.isLastHop(topic, served, from);
+    boolean needsValidation = validated || (signed && !lastHop);
     if (needsValidation && !gater.accepts(from)) {
       return shed(from, id, message, DropReason.THROTTLED);
     }
     var entry = new Entry(id, message.detached(), from.id, served, context.nowMs);
+    if (message.isBatch() && !isWellFormed(entry.message)) {
+      context.scorer.markInvalidDelivery(from, topic, FORGERY_WEIGHT);
+      return DropReason.MALFORMED_BATCH;
+    }
+    if (batchOfSender) {
+      ordering.onPublisher(topic.name, from.id);
+    }
     boolean pulled = iwants.onMessage(id, from);
+    if (lastHop) {
+      topic.seen.add(id, context.nowMs);
+      deliver(topic, entry, List.of(from.id), pulled);
+      return null;
+    }
     if (!needsValidation) {
       topic.seen.add(id, context.nowMs);
       forwarder.sendIDontWant(topic, entry, from);
@@ -141,13 +167,12 @@ final class MessageHandler {
       return shed(from, id, message, DropReason.QUEUE_FULL);
     }
     reorderBuffer.onAdmitted(topic.name, id);
-    if (topic.config.validated()) { // signature checks alone already finish in order
+    if (validated) { // signature checks alone already finish in order
       reorderBuffer.add(pending);
     }
-    boolean signed = topic.config.policy() == SignaturePolicy.STRICT_SIGN;
     context.out.emit(
         new GossipsubEvent.Validate(
-            pending.ticket(), id, entry.message, from.id, signed, topic.config.validated()));
+            pending.ticket(), id, entry.message, from.id, signed, validated));
     forwarder.sendIDontWant(topic, entry, from);
     return null;
   }
@@ -169,10 +194,10 @@ final class MessageHandler {
 
   /**
    * Reports a message that is dropped under load as missed, unless another message with the same id
-   * awaits validation.
+   * awaits validation, or an ordered stream will repair or report its events.
    */
   private DropReason shed(Neighbour from, Bytes id, GossipMessage message, DropReason reason) {
-    if (!context.validationQueue.contains(id)) {
+    if (!context.validationQueue.contains(id) && !message.isBatch() && !ordering.isCopy(message)) {
       reorderBuffer.drop(id, message, from.id, context.nowMs);
     }
     return reason;
@@ -245,10 +270,23 @@ final class MessageHandler {
    */
   private boolean abandon(Pending pending) {
     boolean waiting = context.validationQueue.remove(pending.ticket()) != null;
-    if (waiting) {
+    GossipMessage message = pending.message();
+    if (waiting && !message.isBatch()) {
       reorderBuffer.abandon(pending, context.nowMs);
+    } else if (waiting && stopping) {
+      context.out.emit(new GossipsubEvent.Missed(message.topic(), message.validBatch().count()));
     }
     return waiting;
+  }
+
+  /** Penalises the author of an event that the validator has rejected, if it is a neighbour. */
+  void onEventRejected(String name, PeerId author) {
+    LocalTopic topic = context.topics.joined(name);
+    Neighbour peer = context.peers.get(author);
+    context.reportDrop(author, DropReason.REJECTED, 1, topic == null ? "" : name);
+    if (topic != null && peer != null) {
+      context.scorer.markInvalidDelivery(peer, topic, 1);
+    }
   }
 
   private void penalise(LocalTopic topic, Pending pending, DropReason reason, int weight) {
@@ -262,11 +300,22 @@ final class MessageHandler {
   }
 
   private void accept(LocalTopic topic, Entry entry, List<PeerId> sources, boolean pulled) {
-    Neighbour first = context.peers.get(entry.from);
-    context.out.emit(new GossipsubEvent.Delivered(entry.id, entry.message, entry.from));
     context.cache.put(entry);
+    deliver(topic, entry, sources, pulled);
+    forwarder.forward(topic, entry, context.peers.get(entry.from), sources);
+  }
+
+  /** Passes a message on towards the local subscribers, and credits the peers that sent it. */
+  private void deliver(LocalTopic topic, Entry entry, List<PeerId> sources, boolean pulled) {
+    if (entry.message.isBatch()) {
+      ordering.onBatch(entry.message.validBatch(), entry.from);
+    } else if (topic.config.allowsBatches()) {
+      ordering.onPlainMessage(entry.id, entry.message, entry.from);
+    } else {
+      context.out.emit(new GossipsubEvent.Delivered(entry.id, entry.message, entry.from));
+    }
     seen.recordSeqno(topic.name, entry.message, topic.seen.newest());
-    forwarder.forward(topic, entry, first, sources);
+    Neighbour first = context.peers.get(entry.from);
     if (first != null) {
       context.scorer.markFirstDelivery(first, topic);
       choker.onFirstDelivery(topic, first, entry.message.data().size(), pulled);

@@ -1,6 +1,7 @@
 package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.core.rpc.Extension;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.PeerLink;
@@ -49,6 +50,9 @@ final class NeighbourTable {
 
     /** Whether the peer supports the Kaiku extension. */
     boolean kaiku;
+
+    /** Whether the peer supports ordered streams. */
+    boolean streams;
 
     /** The peer's data centre label, or empty. */
     String dataCentre = "";
@@ -107,6 +111,11 @@ final class NeighbourTable {
       this.direct = direct;
       this.mark = Extension.Served.markOf(id);
       this.stats = stats;
+    }
+
+    /** Returns whether the peer can read a message. */
+    boolean understands(GossipMessage message) {
+      return streams || !message.isBatch();
     }
 
     double score() {

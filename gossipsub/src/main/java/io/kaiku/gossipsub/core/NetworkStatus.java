@@ -26,6 +26,11 @@ public interface NetworkStatus {
     return false;
   }
 
+  /** Returns the size of the RPCs with this {@code messageId} in the send queue of a peer. */
+  default long queuedBytes(PeerId peer, Bytes messageId) {
+    return 0;
+  }
+
   /** Returns whether a batch of messages may be queued for these peers now. */
   default boolean hasRoom(List<PeerId> peers) {
     return true;

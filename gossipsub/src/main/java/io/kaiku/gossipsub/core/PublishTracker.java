@@ -198,7 +198,15 @@ public final class PublishTracker {
     switch (outcome) {
       case ACKNOWLEDGED -> publication.acknowledged.add(peer);
       case WRITTEN -> publication.written.add(peer);
-      case DISCONNECTED, OVERFLOW, EXPIRED -> publication.lastLoss = outcome;
+      case DISCONNECTED -> publication.lastLoss = outcome;
+      case OVERFLOW, EXPIRED -> {
+        if (publication.message.isBatch()) {
+          // The peer can still fetch the batch. A failure would make the caller publish it twice.
+          publication.written.add(peer);
+        } else {
+          publication.lastLoss = outcome;
+        }
+      }
     }
     publication.awaited.remove(peer);
     SendOutcome loss = publication.totalLoss();

@@ -6,6 +6,7 @@ import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.MessageCache.Entry;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.gossipsub.core.PublishTracker.Publication;
+import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
@@ -49,6 +50,7 @@ final class Publisher {
   private final RouterContext context;
   private final MessageForwarder forwarder;
   private final PublishTracker tracker;
+  private final OrderedDelivery ordering;
 
   /** The due times of the {@link GossipsubTimer#ACK_TIMEOUT} timers that have not fired. */
   private final Queue<Long> ackTimersMs = new PriorityQueue<>(1);
@@ -84,7 +86,9 @@ final class Publisher {
    *
    * @param paused whether nothing is sent before {@link #resume}
    */
-  Publisher(RouterContext context, MessageForwarder forwarder, boolean paused) {
+  Publisher(
+      RouterContext context, MessageForwarder forwarder, OrderedDelivery ordering, boolean paused) {
+    this.ordering = ordering;
     this.context = context;
     this.forwarder = forwarder;
     this.tracker = context.retained.publishes();
@@ -120,6 +124,10 @@ final class Publisher {
       tracker.recover();
       flush();
     }
+  }
+
+  boolean isPaused() {
+    return paused;
   }
 
   void finish() {
@@ -174,7 +182,7 @@ final class Publisher {
       ackTimersMs.add(deadlineMs);
       context.out.after(Math.max(1, deadlineMs - context.nowMs), GossipsubTimer.ACK_TIMEOUT);
     }
-    if (flushAwaited && !tracker.hasQueued()) {
+    if (flushAwaited && !tracker.hasQueued() && ordering.isReadyToClose()) {
       flushAwaited = false;
       context.out.emit(new GossipsubEvent.Flushed());
     }
@@ -248,8 +256,7 @@ final class Publisher {
     if (targets.isEmpty()) {
       hold(topic, new HeldMessage(publication, entry, context.nowMs));
     } else {
-      forwarder.publish(topic, entry, targets);
-      track(publication, entry, targets);
+      track(publication, entry, forwarder.publish(topic, entry, targets));
     }
   }
 
@@ -275,24 +282,22 @@ final class Publisher {
     }
     if (!publication.deliveredLocally) {
       publication.deliveredLocally = true;
-      context.out.emit(new GossipsubEvent.Delivered(id, message, context.self));
+      if (message.isBatch()) {
+        ordering.onLocalBatch(message.validBatch());
+      } else if (!message.mayBeCopy()) {
+        context.out.emit(new GossipsubEvent.Delivered(id, message, context.self));
+      }
     }
     return cache(id, message);
   }
 
   /** Returns why a topic does not allow a local message, with the remedy, or null if it does. */
   private @Nullable String violationOf(TopicConfig config, GossipMessage message) {
-    if (message.data().size() > config.maxDataBytes()) {
-      return "the payload has "
-          + message.data().size()
-          + " bytes, but the topic allows "
-          + config.maxDataBytes()
-          + ": split it or raise max-data-bytes";
-    }
-    if (!config.access().mayPublish(context.self.bytes())) {
-      return "this peer is not among the publishers of the topic: add "
-          + context.self
-          + " at all peers";
+    int bytes =
+        message.isBatch() ? message.validBatch().largestEventBytes() : message.data().size();
+    String refusal = config.refusalOf(context.self, bytes);
+    if (refusal != null) {
+      return refusal;
     }
     return config.policy().allows(message)
         ? null
@@ -326,13 +331,17 @@ final class Publisher {
         context.nowMs);
   }
 
+  /** Returns how long the oldest held message of a topic has waited; 0 if there is none. */
+  long heldMs(LocalTopic topic) {
+    return topic.held.isEmpty() ? 0 : context.nowMs - topic.held.element().heldSinceMs;
+  }
+
   /** Sends the held messages of a topic if it has a remote subscriber now. */
   void sendHeld(LocalTopic topic) {
     List<Neighbour> targets = topic.held.isEmpty() ? List.of() : forwarder.firstHop(topic);
     while (!targets.isEmpty() && !topic.held.isEmpty()) {
       HeldMessage held = removeOldest(topic);
-      forwarder.publish(topic, held.entry, targets);
-      trackHeld(held, targets);
+      trackHeld(held, forwarder.publish(topic, held.entry, targets));
     }
   }
 
@@ -341,8 +350,9 @@ final class Publisher {
     for (LocalTopic topic : List.copyOf(topicsWithHeld)) {
       sendHeld(topic);
       while (!topic.held.isEmpty() && context.nowMs - topic.held.element().heldSinceMs > HOLD_MS) {
-        trackHeld(removeOldest(topic), List.of());
-        context.out.emit(new GossipsubEvent.Unclaimed(topic.name));
+        HeldMessage expired = removeOldest(topic);
+        trackHeld(expired, List.of());
+        reportUnclaimed(expired);
       }
       completeHeld(topic);
     }
@@ -384,15 +394,21 @@ final class Publisher {
 
   /** Discards a held message early. Its publish fails if it has not been completed. */
   private void evictOldest(LocalTopic topic) {
-    Publication incomplete = removeOldest(topic).publication;
+    HeldMessage evicted = removeOldest(topic);
+    Publication incomplete = evicted.publication;
     if (incomplete == null) {
-      context.out.emit(new GossipsubEvent.Unclaimed(topic.name));
+      reportUnclaimed(evicted);
     } else {
       tracker.reject(
           incomplete,
           "the buffer for messages that wait for a first subscriber is full: wait until the"
               + " topic is ready, or raise kaiku.gossipsub.limits.max-pending-bytes");
     }
+  }
+
+  private void reportUnclaimed(HeldMessage held) {
+    GossipMessage message = held.entry.message;
+    context.out.emit(new GossipsubEvent.Unclaimed(message.topic(), message.publishedEvents()));
   }
 
   private HeldMessage removeOldest(LocalTopic topic) {

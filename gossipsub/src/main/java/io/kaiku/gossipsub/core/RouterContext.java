@@ -4,7 +4,10 @@ import io.kaiku.gossipsub.core.Gossipsub.RetainedState;
 import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.id.PeerId;
+import java.util.BitSet;
 import java.util.Collections;
 import java.util.List;
 import java.util.function.Predicate;
@@ -53,10 +56,29 @@ final class RouterContext {
     this.scorer = new PeerScorer(config.score());
     this.remoteTopics =
         new RemoteTopics(limits.peer().maxTopics(), limits.maxRemoteTopicsBytes(), salt);
-    this.retained = inherited != null ? inherited : new RetainedState(config, salt);
+    this.retained = inherited != null ? inherited : new RetainedState(self, config, salt);
     this.topics = new LocalTopics(config, peers, remoteTopics, retained.seen());
     this.cache = new MessageCache(config.gossip().historyLength(), limits.maxCacheBytes());
     this.validationQueue = new ValidationQueue(limits.maxPending(), limits.maxPendingBytes());
+  }
+
+  /** Returns why the rules of its topic do not allow a received message, or null if they do. */
+  @Nullable DropReason checkMessage(TopicConfig topic, GossipMessage message) {
+    if (!topic.policy().allows(message) || (message.isBatch() && !topic.allowsBatches())) {
+      return DropReason.POLICY;
+    }
+    if (self.bytes().equals(message.from())) {
+      return DropReason.OUR_OWN;
+    }
+    if (!topic.access().mayPublish(message.from())) {
+      return DropReason.NO_PUBLISHER;
+    }
+    // The events of a batch are checked one by one when it is delivered.
+    int maxBytes =
+        message.isBatch()
+            ? Math.max(topic.maxDataBytes(), Batch.MAX_BYTES) + Batch.OVERHEAD_BYTES
+            : topic.maxDataBytes();
+    return message.data().size() > maxBytes ? DropReason.TOO_LARGE : null;
   }
 
   /** Emits {@link GossipsubEvent.Dropped} if the count is positive. */
@@ -76,6 +98,14 @@ final class RouterContext {
       repairScheduled = true;
       out.after(repairIntervalMs(), GossipsubTimer.REPAIR);
     }
+  }
+
+  /** Returns the indices of the subscribers of a topic, whether or not this peer uses it. */
+  BitSet subscribersOf(String topic) {
+    LocalTopic local = topics.get(topic);
+    return local != null
+        ? local.peers
+        : remoteTopics.subscribers(topic, peers.all(topics.configOf(topic).access()::maySubscribe));
   }
 
   /** Returns up to {@code count} matching subscribers of a topic, in random order. */

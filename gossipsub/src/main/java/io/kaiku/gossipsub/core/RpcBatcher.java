@@ -61,6 +61,10 @@ final class RpcBatcher {
     out.send(to, rpc);
   }
 
+  void dial(PeerId peer) {
+    out.dial(peer);
+  }
+
   void after(long delayMs, GossipsubTimer timer) {
     out.after(delayMs, timer);
   }

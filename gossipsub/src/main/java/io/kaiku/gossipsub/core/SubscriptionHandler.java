@@ -3,6 +3,7 @@ package io.kaiku.gossipsub.core;
 import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
+import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.id.PeerId;
@@ -29,11 +30,14 @@ final class SubscriptionHandler {
   private final RouterContext context;
   private final Mesh mesh;
   private final PartialMessages partials;
+  private final OrderedDelivery ordering;
 
   /** The cached RPCs with the public subscriptions; null after a topic was joined or left. */
   private @Nullable List<Rpc> initialRpcs;
 
-  SubscriptionHandler(RouterContext context, Mesh mesh, PartialMessages partials) {
+  SubscriptionHandler(
+      RouterContext context, Mesh mesh, PartialMessages partials, OrderedDelivery ordering) {
+    this.ordering = ordering;
     this.context = context;
     this.mesh = mesh;
     this.partials = partials;
@@ -74,6 +78,8 @@ final class SubscriptionHandler {
       if (!topic.joined) {
         topic.joined = true;
         mesh.join(topic);
+        ordering.join(name);
+        context.topics.markChanged(topic);
         joined.add(topic);
       }
     }
@@ -85,6 +91,7 @@ final class SubscriptionHandler {
     for (String name : names) {
       LocalTopic topic = context.topics.joined(name);
       if (topic != null) {
+        ordering.leave(name);
         mesh.leave(topic);
         topic.joined = false;
         topic.lastUsedMs = context.nowMs;
@@ -97,6 +104,7 @@ final class SubscriptionHandler {
   void unsubscribeAll() {
     List<LocalTopic> joined = context.topics.all().stream().filter(topic -> topic.joined).toList();
     for (LocalTopic topic : joined) {
+      ordering.leave(topic.name);
       List.copyOf(topic.mesh).forEach(member -> mesh.removePeer(topic, member.peer));
       topic.joined = false;
       topic.lastUsedMs = context.nowMs;
@@ -152,6 +160,9 @@ final class SubscriptionHandler {
     for (SubOpts subscription : rpc.subscriptions()) {
       partials.handleSubscription(from, subscription);
       String name = subscription.topic();
+      if (subscription.subscribe() && from.streams) {
+        ordering.onSubscribed(name, from.id);
+      }
       LocalTopic topic = context.topics.get(name);
       if (topic != null) {
         if (++from.subscriptionChanges <= maxChanges) {

@@ -4,6 +4,8 @@ import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  * @param maxPending the most messages of the topic that may await validation
  * @param score the score parameters; null for the defaults
  * @param partial whether partial messages are enabled
+ * @param ordered whether this peer publishes the topic's events in an ordered stream, if the other
+ *     options allow it
  */
 public record TopicConfig(
     SignaturePolicy policy,
@@ -27,7 +31,9 @@ public record TopicConfig(
     TopicAccess access,
     int maxPending,
     ScoreParams.@Nullable TopicScoreParams score,
-    boolean partial) {
+    boolean partial,
+    boolean ordered) {
+
   /**
    * The default payload limit. It leaves room for the other fields in an RPC of 1 MiB, the limit of
    * go-libp2p and jvm-libp2p.
@@ -59,7 +65,8 @@ public record TopicConfig(
         TopicAccess.OPEN,
         Integer.MAX_VALUE,
         null,
-        false);
+        false,
+        true);
   }
 
   /** Returns a configuration for unsigned messages, identified by the SHA-256 of their payload. */
@@ -72,47 +79,80 @@ public record TopicConfig(
         TopicAccess.OPEN,
         Integer.MAX_VALUE,
         null,
-        false);
+        false,
+        true);
   }
 
   public TopicConfig withMessageId(MessageIdFunction messageId) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
   }
 
   public TopicConfig withValidation(boolean validated) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
   }
 
   public TopicConfig withMaxDataBytes(int maxDataBytes) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
   }
 
   public TopicConfig withAccess(TopicAccess access) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
   }
 
   public TopicConfig withPolicy(SignaturePolicy policy) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
   }
 
   public TopicConfig withMaxPending(int maxPending) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
   }
 
   public TopicConfig withScore(ScoreParams.TopicScoreParams score) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
   }
 
   public TopicConfig withPartial(boolean partial) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial);
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
+  }
+
+  public TopicConfig withOrdered(boolean ordered) {
+    return new TopicConfig(
+        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
+  }
+
+  /** Returns whether the topic can carry batches, which need an author and the standard id. */
+  boolean allowsBatches() {
+    return policy != SignaturePolicy.STRICT_NO_SIGN && messageId.equals(MessageIdFunction.ORIGIN);
+  }
+
+  /** Returns whether this peer publishes the topic's events in batches. */
+  public boolean publishesBatches() {
+    return ordered && !partial && allowsBatches();
+  }
+
+  /**
+   * Returns why a peer may not publish an event of this size, with the remedy, or null if it may.
+   */
+  public @Nullable String refusalOf(PeerId publisher, int eventBytes) {
+    if (eventBytes > maxDataBytes) {
+      return "the payload has "
+          + eventBytes
+          + " bytes, but the topic allows "
+          + maxDataBytes
+          + ": split it or raise max-data-bytes";
+    }
+    Set<PeerId> publishers = access.publishers();
+    return publishers == null || publishers.contains(publisher)
+        ? null
+        : "this peer is not among the publishers of the topic: add " + publisher + " at all peers";
   }
 
   /** Returns the id of a message, or null if the id function fails or returns an invalid id. */

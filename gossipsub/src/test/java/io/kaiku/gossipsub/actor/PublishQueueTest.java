@@ -46,7 +46,7 @@ class PublishQueueTest {
     assertFailed(fourth, PublishException.QueueFull.class);
     assertThat(fourth.exceptionNow()).hasMessageContaining("3 messages");
 
-    queue.complete(1, RESULT);
+    queue.complete(1, RESULT, events -> {});
     assertThat(publish("e", 0)).isNotDone();
     assertThat(queue.poll()).isEqualTo(new Publish(4, message("e")));
   }
@@ -59,11 +59,11 @@ class PublishQueueTest {
     assertThat(queue.poll()).isNull();
     wakes.set(0);
 
-    queue.complete(2, RESULT);
+    queue.complete(2, RESULT, events -> {});
     assertThat(wakes).hasValue(1);
     assertThat(queue.poll()).isEqualTo(new Publish(4, message("d")));
-    queue.complete(4, RESULT);
-    queue.complete(5, RESULT);
+    queue.complete(4, RESULT, events -> {});
+    queue.complete(5, RESULT, events -> {});
     assertThat(List.of(fourth.join(), fifth.join())).containsOnly(RESULT);
   }
 
@@ -75,8 +75,8 @@ class PublishQueueTest {
     while (caller.getState() != Thread.State.TIMED_WAITING) {
       Thread.onSpinWait();
     }
-    queue.complete(1, RESULT);
-    queue.complete(4, RESULT);
+    queue.complete(1, RESULT, events -> {});
+    queue.complete(4, RESULT, events -> {});
     assertThat(result.join()).isEqualTo(RESULT);
     caller.join();
   }
@@ -85,7 +85,7 @@ class PublishQueueTest {
   void limitsBytesButAdmitsOneMessageOfAnySize() {
     var large = publish("x".repeat(70_000), 0);
     assertFailed(publish("y", 0), PublishException.QueueFull.class);
-    queue.complete(1, RESULT);
+    queue.complete(1, RESULT, events -> {});
     assertThat(large).isCompleted();
     assertThat(publish("y", 0)).isNotDone();
   }
@@ -94,7 +94,7 @@ class PublishQueueTest {
   void keepsTheFirstResultOfAPublish() {
     var result = publish("a", 0);
     queue.fail(1, topic -> new PublishException.Rejected(topic, "split it"));
-    assertThat(queue.complete(1, RESULT)).isFalse();
+    assertThat(queue.complete(1, RESULT, events -> {})).isFalse();
     assertFailed(result, PublishException.Rejected.class);
     assertThat(result.exceptionNow()).hasMessageContaining("split it");
   }
@@ -102,7 +102,7 @@ class PublishQueueTest {
   @Test
   void givesARestartedRouterEveryUnfinishedPublish() {
     fill();
-    queue.complete(2, RESULT);
+    queue.complete(2, RESULT, events -> {});
     var unused = publish("d", 0);
     assertThat(queue.pollAll())
         .containsExactly(
@@ -118,7 +118,7 @@ class PublishQueueTest {
     var unused = publish("a", 0);
     var idle = queue.whenIdle().toCompletableFuture();
     assertThat(idle).isNotDone();
-    queue.complete(1, RESULT);
+    queue.complete(1, RESULT, events -> {});
     assertThat(idle).isCompleted();
   }
 

@@ -7,8 +7,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
-import io.kaiku.gossipsub.core.rpc.MessageAuthor;
-import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.machine.In;
 import java.util.HashSet;
@@ -28,10 +26,7 @@ class AtMostOnceTest {
   private TestRouter router = TestRouter.with("limits.max-seen = 100", "").up(1);
 
   private boolean delivers(int author, long seqno) {
-    boolean traced = (seqno & 0x3ff) == 0x3ff; // otherwise the author would skip this number
-    GossipMessage message =
-        new MessageAuthor(peer(author).bytes(), Bytes.EMPTY, signed -> Bytes.EMPTY, seqno)
-            .create("t", Bytes.EMPTY, SignaturePolicy.STRICT_SIGN, traced);
+    GossipMessage message = TestRouter.numbered(author, seqno);
     return !router
         .receiveAndValidate(1, rpcOf(message), ValidationResult.ACCEPT)
         .events(Delivered.class)

@@ -454,7 +454,7 @@ class GossipsubMessageTest {
   void reportsAMessageThatExpiresWithoutASubscriber() {
     router.publish(5, "t", DATA).heartbeats(11);
     assertThat(router.events(GossipsubEvent.Unclaimed.class))
-        .containsExactly(new GossipsubEvent.Unclaimed("t"));
+        .containsExactly(new GossipsubEvent.Unclaimed("t", 1));
   }
 
   @Test

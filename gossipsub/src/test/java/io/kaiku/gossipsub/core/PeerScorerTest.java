@@ -12,9 +12,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
-import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.Rpc;
-import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.machine.Direction;
@@ -276,8 +274,6 @@ class PeerScorerTest {
   }
 
   private static Rpc numbered(long seqno) {
-    return rpcOf(
-        new MessageAuthor(peer(9).bytes(), Bytes.EMPTY, signed -> Bytes.EMPTY, seqno)
-            .create("t", Bytes.EMPTY, SignaturePolicy.STRICT_SIGN, false));
+    return rpcOf(TestRouter.numbered(9, seqno));
   }
 }

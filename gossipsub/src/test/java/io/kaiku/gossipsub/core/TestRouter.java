@@ -265,6 +265,20 @@ final class TestRouter {
         .create(topic, Bytes.utf8(data), SignaturePolicy.STRICT_SIGN, false);
   }
 
+  /**
+   * Returns a message of topic {@code t} with any sequence number, as other implementations send.
+   */
+  static GossipMessage numbered(int peer, long seqno) {
+    Bytes author = peer(peer).bytes();
+    try {
+      return GossipMessage.decode(
+          Bytes.fromHex(
+              "0a%02x%s1a08%016x2201742a00".formatted(author.size(), author.hex(), seqno)));
+    } catch (MalformedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
   static List<Bytes> ids(int count) {
     return IntStream.range(0, count).mapToObj(i -> Bytes.utf8("id number " + i)).toList();
   }

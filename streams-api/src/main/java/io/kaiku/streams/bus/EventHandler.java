@@ -18,8 +18,9 @@ public interface EventHandler<T> {
   void on(Event<T> event) throws Exception;
 
   /**
-   * Reports that events were dropped at this position, because this handler or the validator was
-   * too slow. Does nothing by default.
+   * Reports that events are missing at this position and will never arrive: an outage was too long
+   * for them to be recovered, or this handler or the validator was too slow. Does nothing by
+   * default.
    */
   default void missed(long count) throws Exception {}
 

@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.Counters;
@@ -10,17 +11,16 @@ import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Handed;
+import io.kaiku.streams.topic.OrderedPublisher;
 import io.kaiku.streams.topic.Subscription;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicPeers;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Keep;
@@ -36,9 +36,14 @@ import org.apache.pekko.stream.javadsl.Source;
  * orders.publish(new Order("42", 1_999)).thenAccept(System.out::println);
  * }</pre>
  *
- * <p>Delivery is best effort, and events are not stored for services that subscribe later. The
- * events of one publisher are delivered in the order in which they arrived at this service. The
- * payload on the wire is exactly the codec's output, so peers in other languages can take part.
+ * <p>A subscriber receives each publisher's events in the order of publication, and once. Events
+ * that it misses during an outage are fetched from the memory of other services, which keep them
+ * for a minute. If that fails, it is notified of their number. There is no order between publishers
+ * or across a publisher's restart, and events are not stored for services that subscribe later.
+ *
+ * <p>Peers of other libp2p implementations and of earlier Kaiku releases can take part. They
+ * exchange plain gossipsub messages whose payload is exactly the codec's output, at best effort. So
+ * do topics that are unsigned or have their own message IDs.
  *
  * <p>This class is thread-safe, and only {@link #publish} blocks.
  *
@@ -46,7 +51,7 @@ import org.apache.pekko.stream.javadsl.Source;
  */
 public final class EventTopic<T> {
   /** The number of events that a source prefetches from its buffer. */
-  private static final int PREFETCH = 4;
+  static final int PREFETCH = 4;
 
   private static final int SINK_MAX_IN_FLIGHT = 1_024;
   private static final Duration DEFAULT_READY_TIMEOUT = Duration.ofMinutes(1);
@@ -55,12 +60,14 @@ public final class EventTopic<T> {
   private final Codec<T> codec;
   private final Peer peer;
   private final Counters counters;
+  private final OrderedPublisher<Published> publisher;
 
   EventTopic(Topic topic, Codec<T> codec, Peer peer, Counters counters) {
     this.topic = topic;
     this.codec = codec;
     this.peer = peer;
     this.counters = counters;
+    this.publisher = new OrderedPublisher<>(topic, this::toPublished);
   }
 
   /** Returns the name of the topic. */
@@ -74,9 +81,10 @@ public final class EventTopic<T> {
   }
 
   /**
-   * Publishes an event to the subscribers in this service and in others. The event is encoded and
-   * signed on the calling thread. If no other service subscribes, the stage succeeds and the event
-   * is kept for 10 seconds for the first that does.
+   * Publishes an event to the subscribers in this service and in others. The event is encoded on
+   * the calling thread. It is sent at once if the topic is idle, and otherwise within a
+   * millisecond, in one signed batch with the events that follow. If no other service subscribes,
+   * the stage succeeds and the event is kept for 10 seconds for the first that does.
    *
    * <p>While too many events are in flight, this method blocks for up to {@code
    * kaiku.streams.publish.max-block}, so a plain loop cannot overrun the network. A failure is
@@ -86,7 +94,24 @@ public final class EventTopic<T> {
    *     KaikuException.CodecFailed}, or as described at {@link Topic#publish}.
    */
   public CompletionStage<Published> publish(T event) {
-    return publish(event, topic::publish);
+    return publish(event, Meta.none(), true);
+  }
+
+  /**
+   * Publishes an event like {@link #publish(Object)}, with a key, a subject or headers. The stage
+   * fails with {@link KaikuException.PublishRefused} if the topic is not ordered, because only
+   * ordered streams can carry them.
+   */
+  public CompletionStage<Published> publish(T event, Meta meta) {
+    return publish(event, meta, true);
+  }
+
+  /**
+   * Publishes like {@link #publish(Object, Meta)}, but never blocks. The caller must limit the
+   * number of incomplete stages.
+   */
+  public CompletionStage<Published> publishInTurn(T event, Meta meta) {
+    return publish(event, meta, false);
   }
 
   /**
@@ -95,46 +120,33 @@ public final class EventTopic<T> {
    */
   public Sink<T, CompletionStage<Done>> sink() {
     return org.apache.pekko.stream.javadsl.Flow.<T>create()
-        .mapAsync(SINK_MAX_IN_FLIGHT, event -> publish(event, topic::publishInTurn))
+        .mapAsync(SINK_MAX_IN_FLIGHT, event -> publishInTurn(event, Meta.none()))
         .toMat(Sink.ignore(), Keep.right());
   }
 
-  private CompletionStage<Published> publish(
-      T event, Function<Bytes, CompletionStage<Handed>> publishPayload) {
-    long startNanos = System.nanoTime();
-    ObservedFuture<Published> result = new ObservedFuture<>();
+  private CompletionStage<Published> publish(T event, Meta meta, boolean blocking) {
+    Bytes attributes = meta.encoded();
+    Bytes payload;
     try {
-      var unused =
-          publishPayload
-              .apply(codec.encode(event))
-              .whenComplete(
-                  (handed, failure) -> {
-                    if (failure == null) {
-                      complete(result, handed, startNanos);
-                    } else {
-                      result.fail(failure, topic::complain);
-                    }
-                  });
+      payload = Objects.requireNonNull(codec.encode(event), "the codec returned null");
     } catch (RuntimeException e) {
-      result.fail(new KaikuException.CodecFailed(name(), "this peer", e), topic::complain);
+      ObservedFuture<Published> failed = new ObservedFuture<>();
+      failed.fail(new KaikuException.CodecFailed(name(), "this peer", e), topic::complain);
+      return failed;
     }
-    return result;
+    return publisher.publish(new Batch.Entry(attributes, payload), blocking, meta.isTraced());
   }
 
-  /**
-   * Completes a publish once the data centres of its recipients are resolved, which cannot fail.
-   */
-  private void complete(CompletableFuture<Published> result, Handed handed, long startNanos) {
-    var unused =
-        peer.dataCentres(handed)
-            .thenAccept(
-                dataCentres ->
-                    result.complete(
-                        new Published(
-                            toStrings(handed.received()),
-                            toStrings(handed.sent()),
-                            dataCentres,
-                            TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos))));
+  /** Creates the result of a batch once the data centres of its recipients are resolved. */
+  private CompletionStage<Published> toPublished(Handed handed, long startNanos) {
+    return peer.dataCentres(handed)
+        .thenApply(
+            dataCentres ->
+                new Published(
+                    toStrings(handed.received()),
+                    toStrings(handed.sent()),
+                    dataCentres,
+                    TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos)));
   }
 
   private static List<String> toStrings(List<PeerId> peers) {
@@ -157,7 +169,19 @@ public final class EventTopic<T> {
    * @throws KaikuException.TopicRefused if the service is at its limit of topics
    */
   public Subscription subscribe(Buffer buffer, EventHandler<T> handler) {
-    return subscribe(buffer, new EventSubscriber.HandlerAdapter<>(name(), handler, counters));
+    HandlerCalls calls = newHandlerCalls();
+    HandlerCalls.Callback<Delivery<T>> dispatch =
+        delivery -> {
+          switch (delivery) {
+            case Event<T> event -> handler.on(event);
+            case Delivery.Missed<T>(long count) -> handler.missed(count);
+            case Delivery.Unreadable<T> unreadable -> {
+              calls.logUnreadable(unreadable);
+              handler.unreadable(unreadable);
+            }
+          }
+        };
+    return subscribe(buffer, new HandlerSubscriber<>(calls, dispatch));
   }
 
   /**
@@ -168,8 +192,15 @@ public final class EventTopic<T> {
    */
   public Subscription subscribe(Buffer buffer, Flow.Subscriber<? super Delivery<T>> subscriber) {
     Objects.requireNonNull(subscriber, "subscriber");
-    return topic.subscribe(
-        buffer, new EventSubscriber<>(name(), codec, peer, counters, subscriber));
+    return topic.subscribe(buffer, new EventSubscriber<>(newDecoder(), subscriber));
+  }
+
+  /**
+   * Returns a builder for a subscription that receives keys, subjects and headers, and can filter
+   * by subject.
+   */
+  public ConsumerBuilder<T> consumer() {
+    return new ConsumerBuilder<>(this);
   }
 
   /** Returns a publisher that creates a new subscription for each subscriber. */
@@ -200,5 +231,13 @@ public final class EventTopic<T> {
    */
   public CompletionStage<TopicPeers> ready(int peers, Duration timeout) {
     return topic.ready(peers, timeout);
+  }
+
+  EventDecoder<T> newDecoder() {
+    return new EventDecoder<>(name(), codec, peer, counters);
+  }
+
+  HandlerCalls newHandlerCalls() {
+    return new HandlerCalls(name(), counters);
   }
 }

@@ -15,7 +15,8 @@ import java.util.TreeSet;
  * @param sent the IDs of the other direct recipients: slow peers, and other libp2p implementations,
  *     which send no acknowledgements
  * @param dataCentres the data centres that the event reached, directly or through other peers
- * @param millis the time from the call of {@code publish} to this result
+ * @param millis the time from the call of {@code publish} to this result. The events of a batch
+ *     share one result, which counts from the first of them.
  */
 public record Published(
     List<String> received, List<String> sent, SortedSet<String> dataCentres, long millis) {

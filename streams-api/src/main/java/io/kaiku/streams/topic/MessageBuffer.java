@@ -1,5 +1,8 @@
 package io.kaiku.streams.topic;
 
+import io.kaiku.gossipsub.core.ordering.OrderingEvent;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.streams.internal.OrderedEvent;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.atomic.AtomicLong;
@@ -7,28 +10,49 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The messages that await one subscriber's demand, and the gaps between them. Adjacent gaps are
- * merged, so there is at most one more gap than messages. Not thread-safe.
+ * merged, so there is at most one more gap than entries. Not thread-safe.
+ *
+ * <p>A spilling buffer keeps the batches of ordered streams whole. Beyond its capacity and its
+ * share of the spill area, it keeps only their references into the repair cache.
  */
 final class MessageBuffer {
+
+  /** The number of references into the cache that are added between two scans for evicted ones. */
+  private static final int MIN_SCAN_INTERVAL = 1_024;
+
   private final Buffer options;
   private final SpillBudget spillBudget;
   private final Deque<Entry> entries = new ArrayDeque<>();
+
   private int messages;
   private long bytes;
   private long spilledBytes;
   private long missedAtEnd;
   private long missed;
 
-  /** A message, and the size of the gap before it. */
+  /** The part of {@link #missed} that was evicted from the cache since {@link #takeEvicted}. */
+  private long evicted;
+
+  /** The number of entries that only refer to the cache; they are scanned when it has doubled. */
+  private int references;
+
+  private int scanAt = MIN_SCAN_INTERVAL;
+
+  /** One or more messages, and the size of the gap before them. */
   private static final class Entry {
-    final TopicMessage message;
-    final boolean spilled;
+
+    /** A {@link TopicMessage}, an {@link OrderedEvent} or a {@link BatchReader}. */
+    final Object content;
+
+    int messages;
+    long bytes;
+    long spilledBytes;
     long missedBefore;
 
-    Entry(TopicMessage message, boolean spilled, long missedBefore) {
-      this.message = message;
-      this.spilled = spilled;
-      this.missedBefore = missedBefore;
+    Entry(Object content, int messages, long bytes) {
+      this.content = content;
+      this.messages = messages;
+      this.bytes = bytes;
     }
   }
 
@@ -41,57 +65,128 @@ final class MessageBuffer {
    * Adds a message or records it as missed. Returns false if the policy is {@code FAIL} and the
    * buffer is full.
    */
-  @SuppressWarnings("deprecation") // BACKPRESSURE is the policy behind Buffer.spilling().
   boolean offer(TopicMessage message) {
-    long size = sizeOf(message);
-    if (fits(size)) {
-      add(message, size, false);
-      return true;
-    }
-    return switch (options.overflow()) {
-      case BACKPRESSURE -> {
-        if (spillBudget.reserve(size, spilledBytes)) {
-          spilledBytes += size;
-          add(message, size, true);
-        } else {
-          miss(1);
-        }
-        yield true;
-      }
-      case DROP_OLDEST -> {
-        while (!entries.isEmpty() && size <= options.bytes() && !fits(size)) {
-          dropOldest();
-        }
-        if (fits(size)) {
-          add(message, size, false);
-        } else {
-          miss(1);
-        }
-        yield true;
-      }
-      case DROP_NEWEST -> {
-        miss(1);
-        yield true;
-      }
-      case FAIL -> false;
-    };
+    return offer(new Entry(message, 1, (long) message.data().size() + Buffer.EVENT_BYTES));
   }
 
-  /** Removes and returns the next message or gap, or returns null if there is none. */
-  @Nullable Received poll() {
+  /**
+   * Adds the events of a batch or records them as missed. Returns their number, which is less than
+   * that of all only if the policy is {@code FAIL} and the buffer is full.
+   */
+  @SuppressWarnings("deprecation") // BACKPRESSURE is the policy behind Buffer.spilling().
+  int offer(OrderingEvent.Deliver events, long nowMs) {
+    Batch batch = events.batch();
+    var origin = OrderedEvent.Origin.of(batch, events.from(), nowMs);
+    if (options.overflow() == Overflow.BACKPRESSURE) {
+      return offerWhole(events, origin);
+    }
+    int count = 0;
+    for (int i = events.next(0); i >= 0; i = events.next(i + 1)) {
+      OrderedEvent event = OrderedEvent.of(origin, batch, i);
+      if (!offer(new Entry(event, 1, sizeOf(event)))) {
+        break;
+      }
+      count++;
+    }
+    return count;
+  }
+
+  private int offerWhole(OrderingEvent.Deliver events, OrderedEvent.Origin origin) {
+    var reader = new BatchReader(events, origin);
+    int count = events.count();
+    var entry = new Entry(reader, count, reader.eventBytes() + (long) count * Buffer.EVENT_BYTES);
+    if (!fits(entry) && !spill(entry)) {
+      reader.release();
+      references++;
+    }
+    add(entry);
+    if (references >= scanAt) {
+      removeEvicted();
+    }
+    return count;
+  }
+
+  @SuppressWarnings("deprecation") // BACKPRESSURE is the policy behind Buffer.spilling().
+  private boolean offer(Entry entry) {
+    Overflow policy = options.overflow();
+    while (policy == Overflow.DROP_OLDEST
+        && !entries.isEmpty()
+        && entry.bytes <= options.bytes()
+        && !fits(entry)) {
+      Entry oldest = entries.remove();
+      addGapAtFront(drop(oldest));
+    }
+    if (fits(entry) || (policy == Overflow.BACKPRESSURE && spill(entry))) {
+      add(entry);
+    } else if (policy == Overflow.FAIL) {
+      return false;
+    } else {
+      miss(1);
+    }
+    return true;
+  }
+
+  /**
+   * Removes and returns the next element: a {@link Received} or an {@link OrderedEvent}. Returns
+   * null if there is none.
+   */
+  @Nullable Object poll() {
     Entry head = entries.peek();
+    while (head != null && head.content instanceof BatchReader reader && reader.isReleased()) {
+      references--;
+      if (!reader.reload()) {
+        entries.remove();
+        evicted += head.messages;
+        addGapAtFront(drop(head));
+        head = entries.peek();
+      }
+    }
+    long gap = head == null ? missedAtEnd : head.missedBefore;
     if (head == null) {
-      long count = missedAtEnd;
       missedAtEnd = 0;
-      return count == 0 ? null : new Received.Missed(count);
+      return gap == 0 ? null : new Received.Missed(gap);
     }
-    if (head.missedBefore > 0) {
-      long count = head.missedBefore;
+    if (gap > 0) {
       head.missedBefore = 0;
-      return new Received.Missed(count);
+      return new Received.Missed(gap);
     }
-    remove();
-    return head.message;
+    Object next = head.content instanceof BatchReader reader ? reader.next() : head.content;
+    if (head.messages == 1) {
+      discount(entries.remove());
+    } else {
+      long size = sizeOf((OrderedEvent) next);
+      head.messages--;
+      head.bytes -= size;
+      messages--;
+      bytes -= size;
+    }
+    return next;
+  }
+
+  /** Turns the references to evicted batches into gaps. */
+  void removeEvicted() {
+    long gap = 0;
+    for (int remaining = references == 0 ? 0 : entries.size(); remaining > 0; remaining--) {
+      Entry entry = entries.remove();
+      if (entry.content instanceof BatchReader reader && reader.isEvicted()) {
+        references--;
+        evicted += entry.messages;
+        gap = sum(gap, drop(entry));
+      } else {
+        entry.missedBefore = sum(entry.missedBefore, gap);
+        gap = 0;
+        entries.add(entry);
+      }
+    }
+    missedAtEnd = sum(missedAtEnd, gap);
+    scanAt = 2 * references + MIN_SCAN_INTERVAL;
+  }
+
+  /** Returns the number of messages that were lost to eviction since the last call. */
+  long takeEvicted() {
+    long count = evicted;
+    evicted = 0;
+    return count;
   }
 
   boolean isEmpty() {
@@ -100,8 +195,9 @@ final class MessageBuffer {
 
   void clear() {
     while (!entries.isEmpty()) {
-      remove();
+      discount(entries.remove());
     }
+    references = 0;
     missedAtEnd = 0;
   }
 
@@ -118,47 +214,64 @@ final class MessageBuffer {
     return missed;
   }
 
-  private static long sizeOf(TopicMessage message) {
-    return (long) message.data().size() + Buffer.EVENT_BYTES;
-  }
-
-  private boolean fits(long size) {
-    return messages < options.events() && bytes + size <= options.bytes();
-  }
-
-  private void add(TopicMessage message, long size, boolean spilled) {
-    entries.add(new Entry(message, spilled, missedAtEnd));
-    missedAtEnd = 0;
-    messages++;
-    bytes += size;
-  }
-
   /** Records that messages are missing after those that are buffered. */
   void miss(long count) {
-    missedAtEnd += count;
-    missed += count;
+    missedAtEnd = sum(missedAtEnd, count);
+    missed = sum(missed, count);
   }
 
-  private void dropOldest() {
-    long before = entries.element().missedBefore + 1;
-    remove();
-    missed++;
-    Entry next = entries.peek();
-    if (next == null) {
-      missedAtEnd += before;
+  private static long sizeOf(OrderedEvent event) {
+    return (long) event.attributes().size() + event.payload().size() + Buffer.EVENT_BYTES;
+  }
+
+  /** Adds counts without overflow, because a publisher can claim huge gaps. */
+  private static long sum(long first, long second) {
+    return first + second < 0 ? Long.MAX_VALUE : first + second;
+  }
+
+  private boolean fits(Entry entry) {
+    return entry.messages <= options.events() - messages && bytes + entry.bytes <= options.bytes();
+  }
+
+  private boolean spill(Entry entry) {
+    if (!spillBudget.reserve(entry.bytes, spilledBytes)) {
+      return false;
+    }
+    entry.spilledBytes = entry.bytes;
+    spilledBytes += entry.bytes;
+    return true;
+  }
+
+  private void add(Entry entry) {
+    entry.missedBefore = missedAtEnd;
+    missedAtEnd = 0;
+    entries.add(entry);
+    messages += entry.messages;
+    bytes += entry.bytes;
+  }
+
+  /** Counts a removed entry as missed, and returns the gap that it leaves. */
+  private long drop(Entry entry) {
+    discount(entry);
+    missed = sum(missed, entry.messages);
+    return sum(entry.missedBefore, entry.messages);
+  }
+
+  private void addGapAtFront(long count) {
+    Entry first = entries.peek();
+    if (first == null) {
+      missedAtEnd = sum(missedAtEnd, count);
     } else {
-      next.missedBefore += before;
+      first.missedBefore = sum(first.missedBefore, count);
     }
   }
 
-  private void remove() {
-    Entry oldest = entries.remove();
-    long size = sizeOf(oldest.message);
-    messages--;
-    bytes -= size;
-    if (oldest.spilled) {
-      spilledBytes -= size;
-      spillBudget.release(size);
+  private void discount(Entry removed) {
+    messages -= removed.messages;
+    bytes -= removed.bytes;
+    if (removed.spilledBytes > 0) {
+      spilledBytes -= removed.spilledBytes;
+      spillBudget.release(removed.spilledBytes);
     }
   }
 

@@ -7,9 +7,10 @@ package io.kaiku.streams.topic;
 public sealed interface Received permits TopicMessage, Received.Missed {
 
   /**
-   * Messages are missing at this position: the subscriber's buffer overflowed, or they were dropped
-   * because validation could not keep up. In the second case the count is an upper bound: it may
-   * include invalid messages, and messages that another peer still delivers later.
+   * Messages are missing at this position: events of an ordered stream could not be recovered, the
+   * subscriber's buffer overflowed, or validation could not keep up. For plain messages in the last
+   * case, the count is an upper bound: it may include invalid messages, and messages that another
+   * peer still delivers later.
    *
    * @param count the number of missed messages, at least one
    */

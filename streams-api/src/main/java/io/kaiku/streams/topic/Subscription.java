@@ -3,15 +3,19 @@ package io.kaiku.streams.topic;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.TopicCounters;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
+import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.node.concurrent.SerialExecutor;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
+import io.kaiku.streams.internal.OrderedEvent;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Flow;
 import java.util.function.Function;
+import java.util.function.IntSupplier;
+import java.util.function.LongConsumer;
 import org.apache.pekko.Done;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -33,6 +37,8 @@ public final class Subscription implements AutoCloseable {
   private final SerialExecutor deliveryTask;
   private final MessageBuffer buffer;
   private final TopicCounters.@Nullable Counts topicCounts;
+  private final LongConsumer onEvicted;
+  private final OrderedEvent.Receiver eventReceiver;
   private final Object lock = new Object();
   private final CompletableFuture<Done> ended = new CompletableFuture<>();
   private final LogThrottle lossLog = new LogThrottle();
@@ -66,6 +72,8 @@ public final class Subscription implements AutoCloseable {
    *
    * @param options a buffer whose limits are both positive
    * @param topicCounts the topic's counters for metrics, or null if it has no metrics
+   * @param onEvicted receives the number of events that the repair cache has evicted before the
+   *     subscriber read them
    * @param executor runs the subscriber, on one thread at a time
    */
   Subscription(
@@ -73,8 +81,14 @@ public final class Subscription implements AutoCloseable {
       Buffer options,
       MessageBuffer.SpillBudget spillBudget,
       TopicCounters.@Nullable Counts topicCounts,
+      LongConsumer onEvicted,
       Flow.Subscriber<? super Received> subscriber,
       Executor executor) {
+    this.onEvicted = onEvicted;
+    this.eventReceiver =
+        subscriber instanceof OrderedEvent.Receiver receiver
+            ? receiver
+            : event -> subscriber.onNext(TopicMessage.of(event));
     this.topic = topic;
     this.options = options;
     this.topicCounts = topicCounts;
@@ -85,9 +99,15 @@ public final class Subscription implements AutoCloseable {
 
   /** Returns a consistent snapshot of the counters. */
   public Counts counts() {
+    Counts counts;
+    long evicted;
     synchronized (lock) {
-      return new Counts(offered, delivered, buffer.missed(), buffer.messages(), buffer.bytes());
+      buffer.removeEvicted();
+      evicted = buffer.takeEvicted();
+      counts = new Counts(offered, delivered, buffer.missed(), buffer.messages(), buffer.bytes());
     }
+    reportEvicted(evicted);
+    return counts;
   }
 
   /**
@@ -159,7 +179,27 @@ public final class Subscription implements AutoCloseable {
         if (own && !options.own()) {
           return 0;
         }
-        return peerClosing ? dropAtClose(nowMs) : offer(message, nowMs);
+        return peerClosing
+            ? dropAtClose(1, nowMs)
+            : offer(
+                () ->
+                    buffer.offer(
+                            TopicMessage.of(message.id(), message.message(), message.from(), nowMs))
+                        ? 1
+                        : 0,
+                1,
+                nowMs);
+      }
+
+      @Override
+      public long deliver(OrderingEvent.Deliver events, boolean own, long nowMs) {
+        if (own && !options.own()) {
+          return 0;
+        }
+        int count = events.count();
+        return peerClosing
+            ? dropAtClose(count, nowMs)
+            : offer(() -> buffer.offer(events, nowMs), count, nowMs);
       }
 
       @Override
@@ -184,7 +224,12 @@ public final class Subscription implements AutoCloseable {
     };
   }
 
-  private long offer(Delivered message, long nowMs) {
+  /**
+   * Adds events to the buffer, and returns how many were dropped.
+   *
+   * @param add returns how many of the {@code count} events the buffer has accepted
+   */
+  private long offer(IntSupplier add, int count, long nowMs) {
     long missed;
     boolean fits;
     synchronized (lock) {
@@ -192,9 +237,12 @@ public final class Subscription implements AutoCloseable {
         return 0;
       }
       long before = buffer.missed();
-      fits = buffer.offer(TopicMessage.of(message.id(), message.message(), message.from(), nowMs));
-      missed = buffer.missed() - before;
-      offered += fits ? 1 : 0;
+      long evictedBefore = buffer.takeEvicted();
+      int accepted = add.getAsInt();
+      fits = accepted == count;
+      var unused = buffer.takeEvicted(); // Those are part of the difference.
+      missed = buffer.missed() - before + evictedBefore;
+      offered += accepted;
     }
     if (!fits) {
       finish(new KaikuException.Overflowed(topic, options.events(), options.bytes()), false);
@@ -208,15 +256,22 @@ public final class Subscription implements AutoCloseable {
   }
 
   /** Logs an event that this peer published after the subscription was completed by a close. */
-  private long dropAtClose(long nowMs) {
-    if (closeLog.record(1, nowMs) > 0) {
+  private long dropAtClose(int count, long nowMs) {
+    if (closeLog.record(count, nowMs) > 0) {
       LOG.atWarn()
           .addKeyValue("topic", topic)
           .log(
               "events published to {} while the peer is closing do not reach its own subscribers",
               topic);
     }
-    return 1;
+    return count;
+  }
+
+  private void reportEvicted(long count) {
+    if (count > 0) {
+      onEvicted.accept(count);
+      warnMissed(count, System.currentTimeMillis());
+    }
   }
 
   /** Logs the first loss at once, and further losses at most once a minute. */
@@ -332,8 +387,12 @@ public final class Subscription implements AutoCloseable {
             }
           });
     }
-    for (Received next = next(); next != null; next = next()) {
-      subscriber.onNext(next);
+    for (Object next = next(); next != null; next = next()) {
+      if (next instanceof OrderedEvent event) {
+        eventReceiver.onEvent(event);
+      } else {
+        subscriber.onNext((Received) next);
+      }
       deliveryTask.afterCallback();
     }
     Throwable cause;
@@ -351,22 +410,26 @@ public final class Subscription implements AutoCloseable {
     }
   }
 
-  private @Nullable Received next() {
+  /** Returns the next element if there is demand for it; see {@link MessageBuffer#poll}. */
+  private @Nullable Object next() {
+    Object next;
+    long evicted = 0;
     synchronized (lock) {
-      if (terminated || demand == 0) {
+      next = terminated || demand == 0 ? null : buffer.poll();
+      if (next == null) {
         return null;
       }
-      Received next = buffer.poll();
-      if (next != null) {
-        demand = demand == Long.MAX_VALUE ? demand : demand - 1;
-      }
-      if (next instanceof TopicMessage) {
+      demand = demand == Long.MAX_VALUE ? demand : demand - 1;
+      if (next instanceof Received.Missed) {
+        evicted = buffer.takeEvicted();
+      } else {
         delivered++;
         if (topicCounts != null) {
           topicCounts.addDelivered(1);
         }
       }
-      return next;
     }
+    reportEvicted(evicted);
+    return next;
   }
 }

@@ -40,9 +40,10 @@ import org.slf4j.LoggerFactory;
  * topic.publish(Bytes.utf8("hello"));
  * }</pre>
  *
- * <p>Delivery is best effort. The messages of one author are delivered in the order in which they
- * arrived at this peer, which may differ from the order of publication if they took different
- * paths.
+ * <p>Messages that are published here are plain gossipsub messages, and their delivery is best
+ * effort. Those of one author are delivered in the order in which they arrived at this peer, which
+ * may differ from the order of publication if they took different paths. Subscribers also receive
+ * the events that an {@code EventTopic} publishes, with its guarantees.
  *
  * <p>This class is thread-safe, and only {@link #publish} blocks. Methods that join the topic throw
  * {@link KaikuException.TopicRefused} if the peer is at its limit of topics.
@@ -276,6 +277,10 @@ public final class Topic {
     return pubSub.topicConfig(name).policy().toString();
   }
 
+  TopicManager manager() {
+    return manager;
+  }
+
   @Nullable TopicRules rules() {
     return rules;
   }
@@ -385,7 +390,7 @@ public final class Topic {
     };
   }
 
-  private static Handed toHanded(PublishResult result) {
+  static Handed toHanded(PublishResult result) {
     return new Handed(
         result.id(), result.acknowledged(), result.sent(), result.remoteDataCentres());
   }

@@ -138,6 +138,7 @@ public final class TopicManager {
             buffer.withDefaults(config.bufferEvents(), config.bufferBytes()),
             spillBudget,
             exported == null ? null : exported.counts(),
+            count -> pubSub.recordMissed(topic.name(), count),
             subscriber,
             SUBSCRIBER_THREADS);
     subscription.start(topic::joinWith);

@@ -4,6 +4,7 @@ import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.internal.OrderedEvent;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -26,6 +27,18 @@ public record TopicMessage(
   static TopicMessage of(Bytes id, GossipMessage message, PeerId from, long nowMs) {
     return new TopicMessage(
         message.topic(), id, authorOf(message.from()), from, message.data(), nowMs);
+  }
+
+  /** Converts an event of an ordered stream. */
+  static TopicMessage of(OrderedEvent event) {
+    OrderedEvent.Origin origin = event.origin();
+    return new TopicMessage(
+        origin.stream().topic(),
+        event.id(),
+        Optional.of(origin.stream().author()),
+        origin.from(),
+        event.payload(),
+        origin.receivedAtMs());
   }
 
   private static Optional<PeerId> authorOf(@Nullable Bytes author) {

@@ -230,6 +230,12 @@ public final class LinkCarrier<M> implements Carrier<M> {
     }
   }
 
+  /** Returns the size of the messages with the given key that are still queued for a peer. */
+  public long queuedBytes(PeerId peer, Object key) {
+    MessageStreamSender link = links.get(peer);
+    return link == null ? 0 : link.queue.bytes(key);
+  }
+
   /**
    * Returns whether a peer has made no progress for a second, has lost messages to a full queue
    * within the last second, or is waiting to be reconnected.

@@ -205,6 +205,13 @@ final class PeerSendQueue {
     return bytes;
   }
 
+  /** Returns the size of the queued frames with the given key. */
+  synchronized long bytes(Object key) {
+    return byKey.getOrDefault(key, List.of()).stream()
+        .mapToLong(entry -> entry.frame == null ? 0 : entry.frame.framed().size())
+        .sum();
+  }
+
   synchronized int frames() {
     return frames;
   }

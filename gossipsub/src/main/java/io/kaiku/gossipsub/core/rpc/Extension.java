@@ -11,14 +11,28 @@ import org.jspecify.annotations.Nullable;
  * A part of an RPC that belongs to a protocol extension (gossipsub v1.3). {@link Feed}, {@link
  * Reached} and {@link Served} form the Kaiku extension.
  */
-public sealed interface Extension {
+public sealed interface Extension
+    permits Extension.Hello,
+        Extension.TestExtension,
+        Extension.Partial,
+        Extension.Feed,
+        Extension.Reached,
+        Extension.Served,
+        StreamControl {
   /**
    * Announces the sender's extensions, in the first RPC of a substream.
    *
    * @param dataCentre null if the sender lacks the Kaiku extension; empty if it has no label
+   * @param streams whether the sender supports ordered streams
    */
-  record Hello(boolean partialMessages, boolean test, @Nullable String dataCentre)
-      implements Extension {}
+  record Hello(boolean partialMessages, boolean test, @Nullable String dataCentre, boolean streams)
+      implements Extension {
+
+    /** Creates the announcement of a peer without ordered streams. */
+    public Hello(boolean partialMessages, boolean test, @Nullable String dataCentre) {
+      this(partialMessages, test, dataCentre, false);
+    }
+  }
 
   /**
    * The message of the spec's test extension, which is sent once between peers that both have the

@@ -7,6 +7,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Iterates over the fields of a protobuf message. Values are slices of it, not copies. */
 final class FieldReader {
@@ -56,6 +57,25 @@ final class FieldReader {
       }
     }
     return value;
+  }
+
+  /**
+   * Reads the last value of each length-delimited and varint field into two arrays of equal length,
+   * by field number. Fields with higher numbers are skipped.
+   */
+  static void readAll(Bytes message, @Nullable Bytes[] values, long[] numbers) throws IOException {
+    var reader = new FieldReader(message);
+    while (reader.next()) {
+      int field = reader.number();
+      if (field < values.length && reader.isBytes(field)) {
+        values[field] = reader.bytes();
+      } else if (field < numbers.length
+          && reader.tag == (field << 3 | WireFormat.WIRETYPE_VARINT)) {
+        numbers[field] = reader.in.readRawVarint64();
+      } else {
+        reader.skip();
+      }
+    }
   }
 
   /** Advances to the next field. Returns false at the end of the message. */

@@ -59,7 +59,11 @@ final class FieldWriter {
 
   /** Writes a nested message. */
   void message(int field, Consumer<FieldWriter> fields) {
-    int bytes = sizeOf(fields);
+    sized(field, sizeOf(fields), fields);
+  }
+
+  /** Writes a length-delimited field whose size is known. */
+  void sized(int field, int bytes, Consumer<FieldWriter> fields) {
     header(field, bytes);
     if (target == null) {
       size += bytes;

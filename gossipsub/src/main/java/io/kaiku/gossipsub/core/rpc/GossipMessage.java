@@ -2,10 +2,12 @@ package io.kaiku.gossipsub.core.rpc;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.crypto.Sha256;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class GossipMessage {
   private static final Bytes SIGNING_DOMAIN = Bytes.utf8("libp2p-pubsub:");
+  private static final Bytes BATCH_SIGNING_DOMAIN = Bytes.utf8("kaiku-batch:");
+
   private static final int FROM = 1;
   private static final int DATA = 2;
   private static final int SEQNO = 3;
@@ -28,13 +32,17 @@ public final class GossipMessage {
   private final String topic;
   private final @Nullable Bytes[] fields;
   private final Bytes unknown;
+  private final boolean isBatch;
   private @Nullable Bytes encoded;
   private boolean detached;
   private @Nullable CachedId cachedId;
+  private @Nullable Bytes digest;
+  private @Nullable Batch batch;
 
   private record CachedId(MessageIdFunction function, Bytes id) {}
 
-  private GossipMessage(String topic, @Nullable Bytes[] fields, Bytes unknown) {
+  private GossipMessage(String topic, @Nullable Bytes[] fields, Bytes unknown, boolean isBatch) {
+    this.isBatch = isBatch;
     this.topic = topic;
     this.fields = fields;
     this.unknown = unknown;
@@ -45,7 +53,7 @@ public final class GossipMessage {
     @Nullable Bytes[] fields = new @Nullable Bytes[KEY + 1];
     fields[DATA] = data;
     fields[TOPIC] = Bytes.utf8(topic);
-    return new GossipMessage(topic, fields, Bytes.EMPTY);
+    return new GossipMessage(topic, fields, Bytes.EMPTY, false);
   }
 
   /**
@@ -59,12 +67,22 @@ public final class GossipMessage {
     return message;
   }
 
+  /** Returns a batch message that is not yet {@linkplain #signed signed}. */
+  static GossipMessage batch(
+      Bytes from, Bytes seqno, String topic, Bytes data, @Nullable Bytes key) {
+    @Nullable Bytes[] fields = authored(from, seqno, topic, data).fields;
+    fields[KEY] = key;
+    return new GossipMessage(topic, fields, Bytes.EMPTY, true);
+  }
+
   /** Returns a copy with a signature of {@link #signedBytes} and the key that verifies it. */
-  GossipMessage signed(Bytes signature, Bytes key) {
+  GossipMessage signed(Bytes signature, @Nullable Bytes key) {
     @Nullable Bytes[] all = fields.clone();
     all[SIGNATURE] = signature;
     all[KEY] = key;
-    return new GossipMessage(topic, all, unknown);
+    var signed = new GossipMessage(topic, all, unknown, isBatch);
+    signed.digest = digest;
+    return signed;
   }
 
   /**
@@ -74,6 +92,15 @@ public final class GossipMessage {
    * @throws MalformedException if the body is not valid protobuf or the topic is not UTF-8
    */
   public static GossipMessage decode(Bytes body) throws MalformedException {
+    return decode(body, false);
+  }
+
+  /** Decodes a {@linkplain #isBatch batch message} like {@link #decode(Bytes)}. */
+  public static GossipMessage decodeBatch(Bytes body) throws MalformedException {
+    return decode(body, true);
+  }
+
+  private static GossipMessage decode(Bytes body, boolean isBatch) throws MalformedException {
     @Nullable Bytes[] fields = new @Nullable Bytes[KEY + 1];
     List<Bytes> unknown = new ArrayList<>(0);
     try {
@@ -93,7 +120,8 @@ public final class GossipMessage {
     return new GossipMessage(
         topic == null ? "" : topic.strictUtf8(),
         fields,
-        unknown.isEmpty() ? Bytes.EMPTY : Bytes.join(unknown.toArray(Bytes[]::new)));
+        unknown.isEmpty() ? Bytes.EMPTY : Bytes.join(unknown.toArray(Bytes[]::new)),
+        isBatch);
   }
 
   /**
@@ -106,7 +134,8 @@ public final class GossipMessage {
     }
     try {
       Bytes own = encoded();
-      GossipMessage copy = decode(own);
+      GossipMessage copy = decode(own, isBatch);
+      copy.digest = digest;
       copy.encoded = own;
       copy.detached = true;
       copy.cachedId = cachedId;
@@ -128,6 +157,47 @@ public final class GossipMessage {
 
   public String topic() {
     return topic;
+  }
+
+  /**
+   * Returns whether the payload is a {@link Batch}. Such a message travels in an RPC field of its
+   * own, and only between peers that support ordered streams.
+   */
+  public boolean isBatch() {
+    return isBatch;
+  }
+
+  /** Returns the decoded payload of a batch message, which is cached. */
+  public Batch batch() throws MalformedException {
+    Batch cached = batch;
+    if (cached == null) {
+      cached = Batch.decode(this);
+      batch = cached;
+    }
+    return cached;
+  }
+
+  /** Returns the decoded payload of a batch message that is known to be well-formed. */
+  public Batch validBatch() {
+    try {
+      return batch();
+    } catch (MalformedException e) {
+      throw new IllegalStateException("a batch was used before it was checked", e);
+    }
+  }
+
+  /**
+   * Returns whether this may be the plain copy of an event in a batch. A Kaiku author that supports
+   * streams gives even sequence numbers to no other messages.
+   */
+  public boolean mayBeCopy() {
+    Bytes seqno = fields[SEQNO];
+    return !isBatch && seqno != null && seqno.size() == Long.BYTES && (seqno.beLong(0) & 1) == 0;
+  }
+
+  /** Returns the number of events that publishing this local message adds to its topic. */
+  public int publishedEvents() {
+    return isBatch ? validBatch().count() : mayBeCopy() ? 0 : 1;
   }
 
   /** Returns the payload, which is empty if the field is absent. */
@@ -187,8 +257,14 @@ public final class GossipMessage {
    *
    * <p>Departs from the spec, whose text omits only the signature. Every implementation also omits
    * the key.
+   *
+   * <p>The signature of a batch covers another prefix and a SHA-256 digest of all other fields,
+   * because Ed25519 would hash a large message twice, with the slower SHA-512.
    */
   public Bytes signedBytes() {
+    if (isBatch) {
+      return BATCH_SIGNING_DOMAIN.concat(digest());
+    }
     return FieldWriter.write(
         writer -> {
           writer.raw(SIGNING_DOMAIN);
@@ -196,10 +272,29 @@ public final class GossipMessage {
         });
   }
 
+  /** Returns the hash of a whole batch message, by which the next batch authenticates it. */
+  public Bytes link() {
+    return Sha256.of(digest().concat(Objects.requireNonNullElse(fields[SIGNATURE], Bytes.EMPTY)));
+  }
+
+  /** Hashes the encoding without the signature, in which the payload is replaced by its hash. */
+  private Bytes digest() {
+    Bytes cached = digest;
+    if (cached == null) {
+      @Nullable Bytes[] covered = fields.clone();
+      covered[DATA] = Sha256.of(data());
+      covered[SIGNATURE] = null;
+      cached = Sha256.of(new GossipMessage(topic, covered, unknown, true).encoded());
+      digest = cached;
+    }
+    return cached;
+  }
+
   /** Messages are equal when their encodings are. */
   @Override
   public boolean equals(@Nullable Object other) {
     return other instanceof GossipMessage that
+        && isBatch == that.isBatch
         && Arrays.equals(fields, that.fields)
         && unknown.equals(that.unknown);
   }

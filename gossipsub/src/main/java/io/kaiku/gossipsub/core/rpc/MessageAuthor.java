@@ -3,11 +3,16 @@ package io.kaiku.gossipsub.core.rpc;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates the messages of one peer: adds its PeerId and an increasing sequence number, and signs
  * them (pubsub spec, "Message Signing"). Thread-safe.
+ *
+ * <p>Messages have odd sequence numbers. The even ones are reserved for the events in batches; see
+ * {@link Batch#seqnoOf}.
  */
 public final class MessageAuthor {
   /**
@@ -16,6 +21,9 @@ public final class MessageAuthor {
    * number.
    */
   static final long TRACED = 0x3ff;
+
+  /** The first byte of a PeerId that contains its public key. */
+  private static final byte IDENTITY_MULTIHASH = 0;
 
   private final Bytes from;
   private final Bytes key;
@@ -52,17 +60,55 @@ public final class MessageAuthor {
   public GossipMessage create(String topic, Bytes data, SignaturePolicy policy, boolean traced) {
     return switch (policy) {
       case STRICT_NO_SIGN -> GossipMessage.unsigned(topic, data);
-      case HOP_BY_HOP -> GossipMessage.authored(from, nextSeqno(traced), topic, data);
-      case STRICT_SIGN -> {
-        GossipMessage unsigned = GossipMessage.authored(from, nextSeqno(traced), topic, data);
-        yield unsigned.signed(signer.apply(unsigned.signedBytes()), key);
-      }
+      case HOP_BY_HOP -> GossipMessage.authored(from, nextSeqno(traced, 0), topic, data);
+      case STRICT_SIGN ->
+          sign(GossipMessage.authored(from, nextSeqno(traced, 0), topic, data), key);
     };
   }
 
-  private synchronized Bytes nextSeqno(boolean traced) {
-    lastSeqno = next(lastSeqno + 1, traced);
-    return Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(lastSeqno).array());
+  /** Creates a batch message. It includes the key only if the author's PeerId does not. */
+  public GossipMessage createBatch(
+      String topic,
+      Batch.Header header,
+      List<Batch.Entry> entries,
+      SignaturePolicy policy,
+      boolean traced) {
+    boolean signed = policy == SignaturePolicy.STRICT_SIGN;
+    Bytes includedKey = signed && from.at(0) != IDENTITY_MULTIHASH ? key : null;
+    GossipMessage message =
+        GossipMessage.batch(
+            from,
+            nextSeqno(traced, entries.size()),
+            topic,
+            Batch.encode(header, entries),
+            includedKey);
+    return (signed ? sign(message, includedKey) : message).detached();
+  }
+
+  /** Creates the plain copy of an event in one of this author's batches. */
+  public GossipMessage createCopy(Batch batch, int index) {
+    GossipMessage copy = batch.unpack(index);
+    return (batch.message().signature() == null ? copy : sign(copy, key)).detached();
+  }
+
+  /** Returns a sequence number below those of all later messages. */
+  public synchronized long lastSeqno() {
+    return lastSeqno;
+  }
+
+  static Bytes encodeSeqno(long seqno) {
+    return Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(seqno).array());
+  }
+
+  private GossipMessage sign(GossipMessage message, @Nullable Bytes includedKey) {
+    return message.signed(signer.apply(message.signedBytes()), includedKey);
+  }
+
+  /** Returns the next odd number, and reserves the even numbers after it for some events. */
+  private synchronized Bytes nextSeqno(boolean traced, int events) {
+    long seqno = next((lastSeqno + 1) | 1, traced);
+    lastSeqno = events == 0 ? seqno : seqno + 2L * events - 1;
+    return encodeSeqno(seqno);
   }
 
   /** Returns the lowest sequence number from {@code seqno} on that encodes the trace flag. */
@@ -70,6 +116,6 @@ public final class MessageAuthor {
     if (traced) {
       return seqno | TRACED;
     }
-    return (seqno & TRACED) == TRACED ? seqno + 1 : seqno;
+    return (seqno & TRACED) == TRACED ? seqno + 2 : seqno;
   }
 }

@@ -27,6 +27,8 @@ public final class Rpc {
     URGENT(1, 1_000),
     /** Locally published messages. */
     PUBLISH(1, 10_000),
+    /** Repairs of ordered streams. They share the link with new messages, which wait for them. */
+    REPAIR(1, 10_000),
     /** Forwarded messages. */
     FORWARD(2, 5_000),
     /** IHAVE, IWANT and the responses to IWANT. */
@@ -181,6 +183,15 @@ public final class Rpc {
   public static Rpc ofExtensions(Priority priority, List<Extension> extensions) {
     return new Rpc(
         priority, null, Bytes.EMPTY, new Contents(List.of(), List.of(), Control.NONE, extensions));
+  }
+
+  /** Returns an RPC with one repair. */
+  public static Rpc ofRepair(StreamControl.Repair repair) {
+    return new Rpc(
+        Priority.REPAIR,
+        StreamControl.Repair.QUEUE_KEY,
+        Bytes.EMPTY,
+        new Contents(List.of(), List.of(), Control.NONE, List.of(repair)));
   }
 
   /** Returns the response to an IWANT. */

@@ -44,6 +44,13 @@ public final class RpcCodec {
   private static final int FEED = KAIKU + 1;
   private static final int REACHED = KAIKU + 2;
 
+  /**
+   * Announces ordered streams in ControlExtensions, and holds their control messages in the RPC.
+   */
+  private static final int STREAMS = KAIKU + 3;
+
+  private static final int BATCH = KAIKU + 4;
+
   private static final ProtoLimits SUBSCRIPTION =
       ProtoLimits.message("SubOpts")
           .scalar(1)
@@ -119,6 +126,8 @@ public final class RpcCodec {
             .bytes(KAIKU, Extension.Served.MAX_BYTES)
             .repeated(FEED, MAX_TOPICS, SUBSCRIPTION)
             .nested(REACHED, reached)
+            .repeated(STREAMS, MAX_TOPICS, StreamControlCodec.limits(maxBytes, MAX_TOPIC_BYTES))
+            .repeated(BATCH, MAX_MESSAGES, message)
             .build();
   }
 
@@ -154,6 +163,8 @@ public final class RpcCodec {
                   FieldReader.varint(item, 4) != 0));
         } else if (reader.isBytes(2)) {
           messages.add(GossipMessage.decode(reader.bytes()));
+        } else if (reader.isBytes(BATCH)) {
+          messages.add(GossipMessage.decodeBatch(reader.bytes()));
         } else if (reader.isBytes(3)) {
           control = control(reader.bytes(), extensions);
         } else if (reader.isBytes(reader.number())) {
@@ -196,6 +207,12 @@ public final class RpcCodec {
           into.add(
               new Extension.Reached(
                   FieldReader.bytes(body, 1).compact(), label(FieldReader.bytes(body, 2))));
+      case STREAMS -> {
+        StreamControl control = StreamControlCodec.read(body);
+        if (control != null) {
+          into.add(control);
+        }
+      }
       default -> {}
     }
   }
@@ -242,7 +259,8 @@ public final class RpcCodec {
           new Extension.Hello(
               FieldReader.varint(item, PARTIAL) != 0,
               FieldReader.varint(item, TEST) != 0,
-              labels.isEmpty() ? null : label(labels.getFirst())));
+              labels.isEmpty() ? null : label(labels.getFirst()),
+              FieldReader.varint(item, STREAMS) != 0));
     }
     return control;
   }
@@ -282,7 +300,10 @@ public final class RpcCodec {
                         if (hello.dataCentre() != null) {
                           body.text(KAIKU, hello.dataCentre());
                         }
+                        body.flag(STREAMS, hello.streams());
                       }));
+      case StreamControl control ->
+          writer.message(STREAMS, body -> StreamControlCodec.write(body, control));
       case Extension.TestExtension() -> writer.bytes(TEST, Bytes.EMPTY);
       case Extension.Partial(var topic, var group, var data, var metadata) ->
           writer.message(
@@ -323,7 +344,7 @@ public final class RpcCodec {
   }
 
   static void write(FieldWriter writer, GossipMessage message) {
-    writer.bytes(2, message.encoded());
+    writer.bytes(message.isBatch() ? BATCH : 2, message.encoded());
   }
 
   private static void write(FieldWriter writer, Control control) {

@@ -111,9 +111,9 @@ class MessageSigningTest {
   }
 
   @Test
-  void sequenceNumbersIncreaseFromTheStartTime() {
+  void sequenceNumbersAreOddAndIncreaseFromTheStartTime() {
     var author = MessageAuthor.of(ALICE, NANOS);
-    for (long expected = NANOS; expected < NANOS + 5; expected++) {
+    for (long expected = NANOS + 1; expected < NANOS + 10; expected += 2) {
       Bytes seqno = author.create("t", DATA, SignaturePolicy.STRICT_SIGN, false).seqno();
       assertThat(seqno).isNotNull();
       assertThat(seqno.size()).isEqualTo(8);
@@ -182,7 +182,7 @@ class MessageSigningTest {
   void idsAreThoseOfTheSpec() {
     GossipMessage signed = signedBy(ALICE);
     assertThat(MessageIdFunction.ORIGIN.idOf(signed))
-        .isEqualTo(ALICE.peerId().bytes().concat(Bytes.fromHex("18fae27693b40000")));
+        .isEqualTo(ALICE.peerId().bytes().concat(Bytes.fromHex("18fae27693b40001")));
     assertThat(MessageIdFunction.CONTENT.idOf(signed))
         .isEqualTo(
             Bytes.fromHex("2cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824"));

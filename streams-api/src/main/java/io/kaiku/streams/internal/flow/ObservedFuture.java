@@ -11,7 +11,7 @@ import java.util.function.Consumer;
  * A future that detects ignored failures. If no caller has attached a dependent stage or queried
  * the result one second after {@link #fail}, the failure is passed to a fallback, which logs it.
  */
-public final class ObservedFuture<T> extends CompletableFuture<T> {
+public class ObservedFuture<T> extends CompletableFuture<T> {
   private static final Executor AFTER_GRACE_PERIOD = delayedExecutor(1, TimeUnit.SECONDS);
 
   private volatile boolean observed;
@@ -40,32 +40,45 @@ public final class ObservedFuture<T> extends CompletableFuture<T> {
    */
   @Override
   public <U> CompletableFuture<U> newIncompleteFuture() {
-    observed = true;
+    observe();
     return new CompletableFuture<>();
   }
 
   @Override
   public T join() {
-    observed = true;
+    observe();
     return super.join();
   }
 
   @Override
   public T get() throws InterruptedException, ExecutionException {
-    observed = true;
+    observe();
     return super.get();
   }
 
   @Override
   public T get(long timeout, TimeUnit unit)
       throws InterruptedException, ExecutionException, TimeoutException {
-    observed = true;
+    observe();
     return super.get(timeout, unit);
   }
 
   @Override
   public boolean isCompletedExceptionally() {
-    observed = true;
+    observe();
     return super.isCompletedExceptionally();
+  }
+
+  /** Returns whether a caller has attached a dependent stage or queried the result. */
+  public final boolean isObserved() {
+    return observed;
+  }
+
+  /** Called on the thread of a caller that attaches a dependent stage or queries the result. */
+  protected void onObserved() {}
+
+  private void observe() {
+    observed = true;
+    onObserved();
   }
 }

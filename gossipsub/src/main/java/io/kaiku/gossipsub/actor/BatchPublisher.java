@@ -1,0 +1,220 @@
+package io.kaiku.gossipsub.actor;
+
+import io.kaiku.gossipsub.core.PublishResult;
+import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.ordering.StreamWriter;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.node.protocol.Tools;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Publishes events in the ordered streams of this peer: collects them into batches, signs those on
+ * the calling thread, and passes them to the {@link PublishQueue}. It outlives the router.
+ * Thread-safe.
+ *
+ * <p>An event is sent at once unless an earlier batch of its topic is unacknowledged and was sealed
+ * less than a millisecond ago. Then it waits, with the events that follow, until the earlier
+ * batches are acknowledged, the batch is full, or the millisecond has passed. An idle topic
+ * therefore adds no delay, and a busy one needs few signatures however long the round trips are.
+ */
+final class BatchPublisher {
+
+  private static final long LINGER_NANOS = 1_000_000;
+
+  private final PubSub pubSub;
+  private final MessageAuthor author;
+  private final Tools tools;
+  private final PublishWindow window;
+  private final CopyPublisher copies;
+  private final Map<String, Writer> writers = new ConcurrentHashMap<>();
+
+  /** The sealed batches that have no result yet, by the sequence number of their first event. */
+  private final Map<Long, OpenBatch> inFlight = new ConcurrentHashMap<>();
+
+  /** The events that share one result. */
+  private static final class OpenBatch {
+    final CompletableFuture<PublishResult> result = new CompletableFuture<>();
+    int events;
+    long bytes;
+    boolean traceRequested;
+
+    /** The result of the plain copies, if there are any. */
+    volatile @Nullable CompletionStage<PublishResult> copies;
+  }
+
+  BatchPublisher(PubSub pubSub, MessageAuthor author, Tools tools) {
+    GossipsubSettings settings = pubSub.settings();
+    this.pubSub = pubSub;
+    this.author = author;
+    this.tools = tools;
+    this.window =
+        new PublishWindow(settings.maxWaiting(), settings.maxWaitingBytes(), pubSub.executor);
+    this.copies = new CopyPublisher(author, pubSub.publishQueue, pubSub.executor);
+  }
+
+  /** Publishes an event that the topic allows; see {@link PubSub#publishOrdered}. */
+  CompletionStage<PublishResult> publish(
+      String topic, TopicConfig config, Batch.Entry event, long maxBlockMs, boolean trace) {
+    PublishException refusal = window.acquire(topic, event.size(), maxBlockMs);
+    if (refusal != null) {
+      return CompletableFuture.failedFuture(refusal);
+    }
+    CompletionStage<PublishResult> result = null;
+    while (result == null) {
+      result = writerOf(topic).add(config, event, trace);
+    }
+    return result;
+  }
+
+  /** Publishes the plain copies of a batch. Its result waits for them, unless it is complete. */
+  void sendCopies(Batch batch) {
+    CompletionStage<PublishResult> sent = copies.publish(batch);
+    OpenBatch pending = inFlight.get(batch.seqnoOf(0));
+    if (pending != null) {
+      pending.copies = sent;
+    }
+  }
+
+  /** Returns a future that completes when no event and no copy is in progress. */
+  CompletionStage<Void> whenIdle() {
+    return window.whenIdle().thenCompose(idle -> copies.whenIdle());
+  }
+
+  /** Sends the open batches, and rejects the blocked publishes and all later ones. */
+  void close() {
+    window.close();
+    writers.values().forEach(Writer::flush);
+  }
+
+  private Writer writerOf(String topic) {
+    Writer writer = writers.get(topic);
+    return writer != null ? writer : addWriter(topic);
+  }
+
+  /** Adds a writer. At the limit, the less recently used half is dropped and gets new epochs. */
+  private synchronized Writer addWriter(String topic) {
+    int limit = pubSub.settings().router().limits().peer().maxTopics();
+    if (writers.size() >= 2L * limit) {
+      writers.values().stream()
+          .map(writer -> Map.entry(writer, writer.sealedNanos))
+          .sorted(Map.Entry.comparingByValue())
+          .limit(limit)
+          .forEach(entry -> entry.getKey().retireIfIdle());
+    }
+    return writers.computeIfAbsent(topic, Writer::new);
+  }
+
+  /**
+   * The stream of one topic. Batches enter the publish queue under its lock, so they keep their
+   * order.
+   */
+  private final class Writer {
+
+    private final String topic;
+    private final StreamWriter stream;
+    private volatile long sealedNanos = System.nanoTime();
+    private @Nullable OpenBatch open;
+    private SignaturePolicy policy = SignaturePolicy.STRICT_SIGN;
+    private int unfinished;
+    private boolean retired;
+
+    Writer(String topic) {
+      this.topic = topic;
+      this.stream = new StreamWriter(topic, author, tools.random());
+    }
+
+    /** Adds an event, and returns the result of its batch, or null if this writer is retired. */
+    synchronized @Nullable CompletionStage<PublishResult> add(
+        TopicConfig config, Batch.Entry event, boolean trace) {
+      if (retired) {
+        return null;
+      }
+      if (!stream.fits(event, pubSub.settings().router().maxMessageBytes(config))) {
+        flush();
+      }
+      OpenBatch batch = open == null ? new OpenBatch() : open;
+      open = batch;
+      policy = config.policy();
+      stream.add(event);
+      batch.bytes += event.size();
+      batch.traceRequested |= trace;
+      if (++batch.events == 1) {
+        long waitNanos = unfinished == 0 ? 0 : sealedNanos + LINGER_NANOS - System.nanoTime();
+        if (waitNanos <= 0) {
+          flush();
+        } else {
+          pubSub.executor.execute(() -> flushAfter(waitNanos, batch));
+        }
+      }
+      return batch.result;
+    }
+
+    private void flushAfter(long waitNanos, OpenBatch batch) {
+      LockSupport.parkNanos(waitNanos);
+      synchronized (this) {
+        if (open == batch) {
+          flush();
+        }
+      }
+    }
+
+    synchronized void flush() {
+      OpenBatch batch = open;
+      if (batch == null) {
+        return;
+      }
+      open = null;
+      unfinished++;
+      GossipMessage message =
+          stream.seal(
+              policy, pubSub.shouldTrace(topic, batch.traceRequested), tools.clock().nowMs());
+      long key = message.validBatch().seqnoOf(0);
+      inFlight.put(key, batch);
+      CompletionStage<PublishResult> sent = pubSub.publishQueue.publish(message, -1);
+      sealedNanos = System.nanoTime();
+      var unused =
+          sent.thenCompose(result -> CopyPublisher.combine(result, batch.copies))
+              .whenComplete(
+                  (result, failure) -> {
+                    Runnable finish = () -> finish(key, batch, result, failure);
+                    // A result that is known already must not run callbacks under the lock.
+                    if (Thread.holdsLock(this)) {
+                      pubSub.executor.execute(finish);
+                    } else {
+                      finish.run();
+                    }
+                  });
+    }
+
+    private void finish(
+        long key, OpenBatch batch, PublishResult result, @Nullable Throwable failure) {
+      inFlight.remove(key);
+      synchronized (this) {
+        if (--unfinished == 0) {
+          flush();
+        }
+      }
+      window.release(batch.events, batch.bytes);
+      if (failure == null) {
+        batch.result.complete(result);
+      } else {
+        batch.result.completeExceptionally(failure);
+      }
+    }
+
+    synchronized void retireIfIdle() {
+      if (open == null && unfinished == 0) {
+        retired = true;
+        writers.remove(topic);
+      }
+    }
+  }
+}

@@ -1,0 +1,190 @@
+package io.kaiku.gossipsub.core;
+
+import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
+import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
+import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
+import io.kaiku.gossipsub.core.ordering.OrderingEvent;
+import io.kaiku.gossipsub.core.ordering.RouterView;
+import io.kaiku.gossipsub.core.rpc.Extension;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.Rpc;
+import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
+import io.kaiku.gossipsub.core.rpc.StreamControl;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/** Gives {@link OrderedDelivery} its view of the router, and batches the heads that it sends. */
+final class OrderingAdapter implements RouterView {
+
+  /** The part of an RPC's room for fields other than the payload that a batch may use. */
+  private static final int BATCH_ENVELOPE_BYTES = 3_072;
+
+  private static final int MAX_HEADS_RPC_BYTES = 32 << 10;
+
+  /** An upper bound for the encoding of one head. */
+  private static final int HEAD_BYTES = 90;
+
+  private final RouterContext context;
+  private final Map<PeerId, List<StreamControl.Heads>> heads = new LinkedHashMap<>();
+  private boolean tickScheduled;
+
+  OrderingAdapter(RouterContext context) {
+    this.context = context;
+  }
+
+  void onTick() {
+    tickScheduled = false;
+  }
+
+  /** Sends the heads of this step, in as few RPCs as the receiver's size limit allows. */
+  void flush() {
+    if (!heads.isEmpty()) {
+      heads.forEach(this::flush);
+      heads.clear();
+    }
+  }
+
+  private void flush(PeerId to, List<StreamControl.Heads> messages) {
+    int maxBytes = Math.min(MAX_HEADS_RPC_BYTES, context.config.topicDefaults().maxDataBytes());
+    List<Extension> part = new ArrayList<>();
+    int bytes = 0;
+    for (StreamControl.Heads message : messages) {
+      int size = 3 * message.topic().length() + (1 + message.heads().size()) * HEAD_BYTES;
+      if (!part.isEmpty() && bytes + size > maxBytes) {
+        context.out.send(to, Rpc.ofExtensions(Priority.GOSSIP, part));
+        part = new ArrayList<>();
+        bytes = 0;
+      }
+      part.add(message);
+      bytes += size;
+    }
+    context.out.send(to, Rpc.ofExtensions(Priority.GOSSIP, part));
+  }
+
+  @Override
+  public void send(PeerId to, StreamControl message) {
+    switch (message) {
+      case StreamControl.Heads positions ->
+          heads.computeIfAbsent(to, unused -> new ArrayList<>()).add(positions);
+      case StreamControl.Repair repair -> context.out.send(to, Rpc.ofRepair(repair));
+      case StreamControl.Fetch request ->
+          context.out.send(to, Rpc.ofExtensions(Priority.URGENT, List.of(request)));
+      case StreamControl.PlainSubscriber notice ->
+          context.out.send(to, Rpc.ofExtensions(Priority.CONTROL, List.of(notice)));
+    }
+  }
+
+  @Override
+  public long nowMs() {
+    return context.nowMs;
+  }
+
+  @Override
+  public RandomGenerator random() {
+    return context.random;
+  }
+
+  @Override
+  public List<PeerId> subscribers(String topic) {
+    return NeighbourTable.ids(context.peers.select(context.subscribersOf(topic), this::isUsable));
+  }
+
+  @Override
+  public @Nullable PeerId plainSubscriber(String topic) {
+    if (!context.topics.configOf(topic).allowsBatches()) {
+      return null;
+    }
+    List<Neighbour> plain =
+        context.peers.select(context.subscribersOf(topic), peer -> !peer.streams);
+    return plain.isEmpty() ? null : plain.getFirst().id;
+  }
+
+  @Override
+  public boolean isInMesh(String topic, PeerId peer) {
+    LocalTopic local = context.topics.get(topic);
+    Neighbour neighbour = context.peers.get(peer);
+    return local != null && neighbour != null && local.member(neighbour) != null;
+  }
+
+  @Override
+  public boolean isMember(String topic, PeerId peer) {
+    Neighbour neighbour = context.peers.get(peer);
+    return neighbour != null
+        && isUsable(neighbour)
+        && context.topics.configOf(topic).access().isMember(peer);
+  }
+
+  @Override
+  public boolean maySubscribe(String topic, PeerId peer) {
+    return context.topics.configOf(topic).access().maySubscribe(peer);
+  }
+
+  @Override
+  public boolean isRemote(PeerId peer) {
+    Neighbour neighbour = context.peers.get(peer);
+    return neighbour != null && neighbour.remote;
+  }
+
+  @Override
+  public boolean isSlow(PeerId peer) {
+    return context.network.isSlow(peer);
+  }
+
+  @Override
+  public long roundTripMs(PeerId peer) {
+    return context.network.roundTripMs(peer);
+  }
+
+  @Override
+  public long queuedRepairBytes(PeerId peer) {
+    return context.network.queuedBytes(peer, StreamControl.Repair.QUEUE_KEY);
+  }
+
+  @Override
+  public int maxEventBytes(String topic) {
+    return context.topics.configOf(topic).maxDataBytes();
+  }
+
+  @Override
+  public int maxRepairBytes(String topic) {
+    return context.config.maxMessageBytes(context.topics.configOf(topic)) + BATCH_ENVELOPE_BYTES;
+  }
+
+  @Override
+  public boolean allows(GossipMessage batch) {
+    return context.checkMessage(context.topics.configOf(batch.topic()), batch) == null;
+  }
+
+  @Override
+  public void dial(PeerId peer) {
+    context.out.dial(peer);
+  }
+
+  @Override
+  public void emit(OrderingEvent event) {
+    context.out.emit(new GossipsubEvent.Ordering(event));
+  }
+
+  @Override
+  public void deliverPlain(Bytes id, GossipMessage message, PeerId from) {
+    context.out.emit(new GossipsubEvent.Delivered(id, message, from));
+  }
+
+  @Override
+  public void scheduleTick() {
+    if (!tickScheduled) {
+      tickScheduled = true;
+      context.out.after(OrderedDelivery.TICK_MS, GossipsubTimer.ORDERING);
+    }
+  }
+
+  private boolean isUsable(Neighbour peer) {
+    return peer.streams && peer.meetsThreshold(context.thresholds.gossip());
+  }
+}

@@ -1,0 +1,96 @@
+package io.kaiku.gossipsub.core.ordering;
+
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.id.PeerId;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The repair of one stream that is behind: a batch has proved a gap, or a neighbour has announced a
+ * later position. It records which neighbours were asked, and ranks the others.
+ *
+ * <p>Times are those of {@link RepairClient}'s clock, which stands still while the process is
+ * frozen.
+ */
+final class Recovery {
+
+  private static final long AUTHOR_COST = 20;
+  private static final long REMOTE_COST = 1_000;
+  private static final long UNLIKELY_COST = 2_000;
+
+  final StreamId id;
+
+  /** The positions that neighbours have announced, as long as they are ahead of this peer's. */
+  final Map<PeerId, Long> hints = new LinkedHashMap<>(2);
+
+  /** The neighbours whose response is awaited, each with its deadline. */
+  final Map<PeerId, Long> awaited = new LinkedHashMap<>(2);
+
+  /** The neighbours that could not fill the gap in the current round. */
+  final Set<PeerId> tried = new HashSet<>(2);
+
+  /** The neighbours that could not fill the gap in any round. */
+  final Set<PeerId> lacking = new HashSet<>(2);
+
+  /** The neighbour that sent the last batch of the stream, and so probably has the others. */
+  @Nullable PeerId supplier;
+
+  /** Whether a batch has proved the gap. */
+  boolean proved;
+
+  /** Whether the author has responded that it no longer has the missing events. */
+  boolean evictedByAuthor;
+
+  boolean counted;
+  boolean dialed;
+
+  /** When the next request may be sent. */
+  long dueMs;
+
+  /** When the stream last made progress. */
+  long progressMs;
+
+  /**
+   * Until when only the neighbours in this data centre that probably have the events are asked. A
+   * peer that receives the stream from another data centre does not wait, so usually only that peer
+   * fetches across data centres, and the others fetch from it.
+   */
+  long localUntilMs;
+
+  Recovery(StreamId id) {
+    this.id = id;
+  }
+
+  /** Starts over with the next gap, because the position has moved. */
+  void onProgress(long nowMs) {
+    progressMs = nowMs;
+    tried.clear();
+    lacking.clear();
+    evictedByAuthor = false;
+  }
+
+  void onLacking(PeerId peer) {
+    tried.add(peer);
+    lacking.add(peer);
+  }
+
+  /** Returns how many requests may be open. The number doubles while neighbours lack the events. */
+  int parallelism() {
+    return Math.max(1, tried.size());
+  }
+
+  boolean isLikely(PeerId peer) {
+    return hints.containsKey(peer) || peer.equals(supplier) || peer.equals(id.author());
+  }
+
+  /** Returns the cost of asking a neighbour. The author comes last among equals, to spare it. */
+  long cost(RepairPeer peer, boolean remote) {
+    return peer.cost()
+        + (remote ? REMOTE_COST : 0)
+        + (isLikely(peer.id) ? 0 : UNLIKELY_COST)
+        + (peer.id.equals(id.author()) ? AUTHOR_COST : 0);
+  }
+}

@@ -1,0 +1,121 @@
+package io.kaiku.gossipsub.core.ordering;
+
+import io.kaiku.gossipsub.core.ordering.OrderingEvent.Counter;
+import io.kaiku.gossipsub.core.rpc.StreamControl.Fetch;
+import io.kaiku.gossipsub.core.rpc.StreamControl.Repair;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.TokenBucket;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Answers repair requests from the cache, within a rate limit for each peer. */
+final class RepairServer {
+
+  /** The most bytes in a response, unless it has a single batch. */
+  static final int MAX_RESPONSE_BYTES = 512 << 10;
+
+  /**
+   * No response is added to a send queue that has this many bytes of them. Repairs alone therefore
+   * never fill a queue so far that it would slow down a publisher.
+   */
+  private static final int MAX_QUEUED_BYTES = 256 << 10;
+
+  private static final int REQUESTS_PER_SECOND = 2_000;
+  private static final int BYTES_PER_SECOND = 64 << 20;
+
+  /** The protobuf tag and length of a batch in a response. */
+  private static final int FRAMING_BYTES = 5;
+
+  private final OrderingContext context;
+  private final Map<PeerId, Quota> quotas = new HashMap<>();
+
+  private record Quota(TokenBucket requests, TokenBucket bytes) {}
+
+  RepairServer(OrderingContext context) {
+    this.context = context;
+  }
+
+  /** Answers a request. Returns whether the response has batches. */
+  boolean serve(PeerId peer, Fetch request) {
+    long nowMs = context.nowMs();
+    OrderedStream stream = context.streams.get(request.stream());
+    // The metrics must not be tagged with a name that only the remote peer has chosen.
+    String topic = stream == null ? "" : request.topic();
+    Quota quota =
+        quotas.computeIfAbsent(
+            peer,
+            unused ->
+                new Quota(
+                    new TokenBucket(REQUESTS_PER_SECOND / 4, REQUESTS_PER_SECOND, nowMs),
+                    new TokenBucket(4 * MAX_RESPONSE_BYTES, BYTES_PER_SECOND, nowMs)));
+    if (!quota.requests.take(nowMs)) {
+      context.count(topic, Counter.THROTTLED, 1);
+      return false;
+    }
+    if (stream == null || !context.router.maySubscribe(topic, peer)) {
+      context.router.send(peer, new Repair(request.stream(), request.from(), 0, false, List.of()));
+      return false;
+    }
+    boolean busy =
+        !quota.bytes.has(MAX_RESPONSE_BYTES, nowMs)
+            || context.router.queuedRepairBytes(peer) >= MAX_QUEUED_BYTES;
+    List<CachedBatch> found = busy ? List.of() : select(stream, request);
+    long bytes = found.stream().mapToLong(batch -> batch.size).sum();
+    quota.bytes.take((int) Math.min(bytes, MAX_RESPONSE_BYTES), nowMs);
+    context.count(topic, Counter.SERVED, found.stream().mapToLong(batch -> batch.count).sum());
+    context.router.send(
+        peer,
+        new Repair(
+            stream.id,
+            request.from(),
+            stream.head(),
+            busy,
+            found.stream().map(CachedBatch::encoded).toList()));
+    return !found.isEmpty();
+  }
+
+  void removePeer(PeerId peer) {
+    quotas.remove(peer);
+  }
+
+  private static List<CachedBatch> select(OrderedStream stream, Fetch request) {
+    List<CachedBatch> found = new ArrayList<>();
+    long room = Math.min(request.maxBytes(), MAX_RESPONSE_BYTES);
+    int examined = 0;
+    for (CachedBatch batch : stream.batches.tailMap(firstNumber(stream, request), true).values()) {
+      if (batch.first > request.to() || ++examined > Repair.MAX_BATCHES) {
+        break;
+      }
+      if (batch.size <= request.maxBytes()) {
+        room -= batch.size + FRAMING_BYTES;
+        if (room < 0 && !found.isEmpty()) {
+          break;
+        }
+        found.add(batch);
+      }
+    }
+    return found;
+  }
+
+  /** Returns the lowest key that a request covers, using a binary search on the timestamps. */
+  private static long firstNumber(OrderedStream stream, Fetch request) {
+    var containing = stream.batches.floorEntry(request.from());
+    long low =
+        containing != null && containing.getValue().last() >= request.from()
+            ? containing.getKey()
+            : request.from();
+    long high = request.sinceMs() == 0 ? low : stream.highest + 1;
+    while (low < high) {
+      long middle = low + (high - low) / 2;
+      var batch = stream.batches.ceilingEntry(middle);
+      if (batch == null || batch.getValue().timeMs >= request.sinceMs()) {
+        high = middle;
+      } else {
+        low = batch.getKey() + 1;
+      }
+    }
+    return low;
+  }
+}

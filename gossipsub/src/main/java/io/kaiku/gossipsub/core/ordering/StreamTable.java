@@ -1,0 +1,226 @@
+package io.kaiku.gossipsub.core.ordering;
+
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SequencedSet;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The streams that this peer follows or writes, and the cache of their batches, within fixed
+ * bounds.
+ *
+ * <p>Memory is shared by <em>sources</em>, the pairs of a topic and an author. A full cache evicts
+ * from the source that uses the most, so one author cannot displace the batches of a quieter one.
+ * Likewise, an author with many epochs displaces only its own streams.
+ */
+final class StreamTable {
+
+  /** The most streams of one source. */
+  static final int MAX_EPOCHS = 64;
+
+  private final OrderingConfig config;
+  private final PeerId self;
+  private final ForgetListener onForgotten;
+
+  private final Map<StreamId, OrderedStream> streams = new HashMap<>();
+  private final Map<String, Map<Bytes, Source>> topics = new LinkedHashMap<>();
+
+  /** The streams of remote peers, and the local ones, with the longest silent first. */
+  private final SequencedSet<OrderedStream> remote = new LinkedHashSet<>();
+
+  private final SequencedSet<OrderedStream> local = new LinkedHashSet<>();
+
+  private final TreeSet<Source> bySize =
+      new TreeSet<>(
+          Comparator.<Source>comparingLong(source -> source.bytes)
+              .thenComparingLong(source -> source.number));
+
+  private long bytes;
+  private long sourcesCreated;
+
+  /** The streams of one author in one topic. */
+  static final class Source {
+
+    /** The streams, with the longest silent first. */
+    final SequencedSet<OrderedStream> streams = new LinkedHashSet<>(2);
+
+    /** The local time before which a forgotten stream of this source may have been delivered. */
+    long forgottenMs = Long.MIN_VALUE;
+
+    /** Whether plain copies have arrived without their batches, so that they are not held back. */
+    boolean copiesOnly;
+
+    private final long number;
+    private long bytes;
+
+    private Source(long number) {
+      this.number = number;
+    }
+  }
+
+  /** Receives a stream whose position was dropped to stay within the limits. */
+  @FunctionalInterface
+  interface ForgetListener {
+
+    /**
+     * Called before the stream is removed.
+     *
+     * @param withSource whether its source is removed too
+     */
+    void onForget(OrderedStream stream, boolean withSource);
+  }
+
+  StreamTable(OrderingConfig config, PeerId self, ForgetListener onForgotten) {
+    this.config = config;
+    this.self = self;
+    this.onForgotten = onForgotten;
+  }
+
+  @Nullable OrderedStream get(StreamId id) {
+    return streams.get(id);
+  }
+
+  @Nullable Source source(String topic, Bytes author) {
+    return topics.getOrDefault(topic, Map.of()).get(author);
+  }
+
+  /** Returns the topics that have streams. */
+  Set<String> topics() {
+    return topics.keySet();
+  }
+
+  /** Returns a copy of the streams of a topic. */
+  List<OrderedStream> streamsOf(String topic) {
+    List<OrderedStream> found = new ArrayList<>();
+    topics.getOrDefault(topic, Map.of()).values().forEach(source -> found.addAll(source.streams));
+    return found;
+  }
+
+  /** Returns the streams that this peer writes. */
+  Collection<OrderedStream> local() {
+    return local;
+  }
+
+  /** Returns a stream, creating it if necessary, and marks it as the most recently active. */
+  OrderedStream touch(StreamId id) {
+    SequencedSet<OrderedStream> all = id.author().equals(self) ? local : remote;
+    OrderedStream stream = streams.get(id);
+    if (stream == null) {
+      Source source =
+          topics
+              .computeIfAbsent(id.topic(), unused -> new LinkedHashMap<>(2))
+              .computeIfAbsent(id.author().bytes(), unused -> new Source(++sourcesCreated));
+      stream = new OrderedStream(id, source);
+      streams.put(id, stream);
+    }
+    all.addLast(stream);
+    stream.source.streams.addLast(stream);
+    if (stream.source.streams.size() > MAX_EPOCHS) {
+      forget(stream.source.streams.getFirst());
+    } else if (all.size() > config.maxStreams()) {
+      forget(all.getFirst());
+    }
+    return stream;
+  }
+
+  private void forget(OrderedStream stream) {
+    onForgotten.onForget(stream, stream.source.streams.size() == 1);
+    stream.batches.values().forEach(CachedBatch::evict);
+    release(stream);
+  }
+
+  /**
+   * Removes a stream whose topic has been left. Its batches stay readable, because the subscribers
+   * of a closing peer may still have to read them.
+   */
+  void release(OrderedStream stream) {
+    account(stream, -stream.bytes);
+    stream.batches.clear();
+    streams.remove(stream.id);
+    local.remove(stream);
+    remote.remove(stream);
+    stream.source.streams.remove(stream);
+    if (stream.source.streams.isEmpty()) {
+      Map<Bytes, Source> sources = Objects.requireNonNull(topics.get(stream.id.topic()));
+      sources.remove(stream.id.author().bytes());
+      if (sources.isEmpty()) {
+        topics.remove(stream.id.topic());
+      }
+    }
+  }
+
+  /** Caches a batch at or behind the position. Call {@link #trim} after delivering it. */
+  void add(OrderedStream stream, CachedBatch batch) {
+    stream.batches.put(batch.first, batch);
+    stream.pendingBytes += batch.cost();
+    account(stream, batch.cost());
+  }
+
+  /** Evicts a batch. One that was not delivered can be fetched again. */
+  void evict(OrderedStream stream, CachedBatch batch) {
+    stream.batches.remove(batch.first);
+    stream.pendingBytes -= batch.first >= stream.next ? batch.cost() : 0;
+    account(stream, -batch.cost());
+    batch.evict();
+  }
+
+  /** Evicts batches until the cache is within its size. */
+  void trim() {
+    while (bytes > config.cacheBytes()) {
+      OrderedStream stream =
+          bySize.last().streams.stream().filter(each -> each.bytes > 0).findFirst().orElseThrow();
+      boolean mostlyPending = 2 * stream.pendingBytes > stream.bytes;
+      evict(
+          stream,
+          (mostlyPending ? stream.batches.lastEntry() : stream.batches.firstEntry()).getValue());
+    }
+  }
+
+  /** Evicts the delivered batches whose retention has ended. */
+  void expire(long nowMs) {
+    for (SequencedSet<OrderedStream> all : List.of(local, remote)) {
+      for (OrderedStream stream : all) {
+        while (!stream.batches.isEmpty()) {
+          CachedBatch oldest = stream.batches.firstEntry().getValue();
+          long retentionMs =
+              oldest.last() == stream.head() ? config.lastBatchRetentionMs() : config.retentionMs();
+          if (oldest.first >= stream.next || nowMs - oldest.storedMs <= retentionMs) {
+            break;
+          }
+          evict(stream, oldest);
+        }
+      }
+    }
+  }
+
+  int size() {
+    return streams.size();
+  }
+
+  /** Returns the estimated memory of the cached batches. */
+  long bytes() {
+    return bytes;
+  }
+
+  private void account(OrderedStream stream, long change) {
+    bySize.remove(stream.source);
+    stream.bytes += change;
+    stream.source.bytes += change;
+    bytes += change;
+    if (stream.source.bytes > 0) {
+      bySize.add(stream.source);
+    }
+  }
+}

@@ -1,0 +1,76 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.kernel.bytes.Bytes;
+import java.time.Instant;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * A received event with all its metadata, as passed to a {@link MessageHandler}. Immutable, if its
+ * value is. Later releases may add methods, so applications should not implement this interface.
+ *
+ * <p>An event that is not {@linkplain #ordered ordered} has no key, subject, headers or position.
+ *
+ * @param <T> the event type
+ * @see EventTopic#consumer
+ */
+public interface Message<T> {
+
+  /** Returns the decoded event. */
+  T value();
+
+  /** Returns the name of the topic. */
+  String topic();
+
+  /** Returns the peer ID of the publisher, as {@link Event#from} does. */
+  String from();
+
+  /** Returns the data centre that the publisher has announced, or an empty string. */
+  String dataCentre();
+
+  /** Returns the message ID, which is the same at every subscriber. */
+  Bytes id();
+
+  /** Returns the key, or an empty string. */
+  String key();
+
+  /** Returns the subject, or an empty string. */
+  String subject();
+
+  /** Returns the headers, whose names are in lower case. The map cannot be modified. */
+  Map<String, String> headers();
+
+  /** Returns the value of a header. The case of its name does not matter. */
+  default Optional<String> header(String name) {
+    return Optional.ofNullable(headers().get(name.toLowerCase(Locale.ROOT)));
+  }
+
+  /**
+   * Returns whether the event came in its publisher's ordered stream. Events of other libp2p
+   * implementations, of earlier Kaiku releases and of raw topics do not, and are delivered at best
+   * effort.
+   */
+  boolean ordered();
+
+  /**
+   * Returns the epoch of the event's stream as 32 hexadecimal digits, or an empty string if it is
+   * not ordered. A publisher has a new epoch for each topic each time it starts.
+   */
+  String epoch();
+
+  /** Returns the number of the event within its {@link #epoch}, from 1; 0 if it is not ordered. */
+  long sequence();
+
+  /** Returns when the event was sent, by the publisher's clock, if it is ordered. */
+  Optional<Instant> publishedAt();
+
+  /** Returns when this service received the event and all that precede it. */
+  Instant receivedAt();
+
+  /**
+   * Returns the number of events that this consumer has missed since the previous message. It
+   * counts the events of all publishers and subjects.
+   */
+  long missed();
+}

@@ -1,0 +1,110 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.internal.OrderedEvent;
+import java.time.Instant;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The implementation of {@link Message}.
+ *
+ * @param event the part that {@link EventTopic#subscribe} delivers
+ * @param position the event in its stream; null if it is not ordered
+ * @param plainId the ID of an event that is not ordered
+ */
+record ReceivedMessage<T>(
+    Event<T> event, EventAttributes attributes, @Nullable OrderedEvent position, Bytes plainId)
+    implements Message<T> {
+
+  @Override
+  public T value() {
+    return event.value();
+  }
+
+  @Override
+  public String topic() {
+    return event.topic();
+  }
+
+  @Override
+  public String from() {
+    return event.from();
+  }
+
+  @Override
+  public String dataCentre() {
+    return event.dataCentre();
+  }
+
+  @Override
+  public Bytes id() {
+    return position == null ? plainId : position.id();
+  }
+
+  @Override
+  public String key() {
+    return attributes.key();
+  }
+
+  @Override
+  public String subject() {
+    return attributes.subject();
+  }
+
+  @Override
+  public Map<String, String> headers() {
+    return attributes.headers();
+  }
+
+  @Override
+  public boolean ordered() {
+    return position != null;
+  }
+
+  @Override
+  public String epoch() {
+    return position == null ? "" : position.origin().stream().epoch().hex();
+  }
+
+  @Override
+  public long sequence() {
+    return position == null ? 0 : position.origin().first() + position.index();
+  }
+
+  @Override
+  public Optional<Instant> publishedAt() {
+    return Optional.ofNullable(position)
+        .map(at -> Instant.ofEpochMilli(at.origin().publishedAtMs()));
+  }
+
+  @Override
+  public Instant receivedAt() {
+    return event.receivedAt();
+  }
+
+  @Override
+  public long missed() {
+    return event.missed();
+  }
+
+  /** Omits the values of the headers, which may be secret. */
+  @Override
+  public String toString() {
+    return "Message(topic="
+        + topic()
+        + ", from="
+        + from()
+        + ", sequence="
+        + sequence()
+        + ", key="
+        + key()
+        + ", subject="
+        + subject()
+        + ", value="
+        + value()
+        + ")";
+  }
+}

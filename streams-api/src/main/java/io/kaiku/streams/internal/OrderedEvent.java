@@ -1,0 +1,69 @@
+package io.kaiku.streams.internal;
+
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.nio.ByteBuffer;
+
+/**
+ * An event of an ordered stream on its way to a subscriber.
+ *
+ * @param origin what it shares with the other events of its batch
+ * @param index its position in that batch
+ * @param attributes the encoded key, subject and headers
+ */
+public record OrderedEvent(Origin origin, int index, Bytes attributes, Bytes payload) {
+
+  /**
+   * The header of a batch, without its events.
+   *
+   * @param first the number of the first event in its stream
+   * @param firstSeqno the gossipsub sequence number of that event
+   * @param from the peer from which the batch was received
+   */
+  public record Origin(
+      StreamId stream,
+      long first,
+      long firstSeqno,
+      long publishedAtMs,
+      PeerId from,
+      long receivedAtMs) {
+
+    /** Returns the header of a batch. */
+    public static Origin of(Batch batch, PeerId from, long receivedAtMs) {
+      return new Origin(
+          batch.stream(),
+          batch.first(),
+          batch.seqnoOf(0),
+          batch.header().timeMs(),
+          from,
+          receivedAtMs);
+    }
+  }
+
+  /** A subscriber that takes ordered events with their attributes, in place of {@code onNext}. */
+  public interface Receiver {
+
+    /** Receives an event, which uses one unit of demand. */
+    void onEvent(OrderedEvent event);
+  }
+
+  /**
+   * Returns an event of a batch. A small payload is copied, so that an application that keeps it
+   * does not keep the whole batch.
+   */
+  public static OrderedEvent of(Origin origin, Batch batch, int index) {
+    Batch.Entry entry = batch.entry(index);
+    boolean small = 8L * entry.size() < batch.totalEventBytes();
+    return small
+        ? new OrderedEvent(origin, index, entry.attributes().compact(), entry.payload().compact())
+        : new OrderedEvent(origin, index, entry.attributes(), entry.payload());
+  }
+
+  /** Returns the message id, which is also that of the event's plain copy. */
+  public Bytes id() {
+    byte[] seqno = ByteBuffer.allocate(Long.BYTES).putLong(origin.firstSeqno + 2L * index).array();
+    return origin.stream.author().bytes().concat(Bytes.wrap(seqno));
+  }
+}

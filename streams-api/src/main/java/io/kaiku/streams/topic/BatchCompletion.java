@@ -1,0 +1,95 @@
+package io.kaiku.streams.topic;
+
+import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.flow.ObservedFuture;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Completes the futures of the events that share one publish result. Thread-safe.
+ *
+ * <p>The futures that no caller observes are completed in a loop. Each of the others is completed
+ * on a thread of its own, so that a callback that blocks does not delay the other callbacks.
+ */
+final class BatchCompletion<R> {
+
+  /** The router's result, which identifies the batch. */
+  final CompletionStage<?> batch;
+
+  private final Consumer<Throwable> onUnobservedFailure;
+  private final List<EventFuture> futures = new ArrayList<>();
+  private volatile @Nullable Outcome<R> outcome;
+
+  private record Outcome<R>(@Nullable R value, @Nullable Throwable failure) {}
+
+  BatchCompletion(CompletionStage<?> batch, Consumer<Throwable> onUnobservedFailure) {
+    this.batch = batch;
+    this.onUnobservedFailure = onUnobservedFailure;
+  }
+
+  boolean isDone() {
+    return outcome != null;
+  }
+
+  /** Returns the future of one more event. */
+  CompletionStage<R> newFuture() {
+    var future = new EventFuture();
+    synchronized (this) {
+      if (outcome == null) {
+        futures.add(future);
+        return future;
+      }
+    }
+    future.settle();
+    return future;
+  }
+
+  void complete(@Nullable R value, @Nullable Throwable failure) {
+    synchronized (this) {
+      outcome = new Outcome<>(value, failure);
+    }
+    EventFuture lastObserved = null;
+    for (EventFuture future : futures) {
+      if (!future.isObserved()) {
+        future.settle();
+      } else {
+        if (lastObserved != null) {
+          ApiFutures.runCallback(lastObserved::settle);
+        }
+        lastObserved = future;
+      }
+    }
+    futures.clear();
+    if (lastObserved != null) {
+      lastObserved.settle();
+    }
+  }
+
+  private final class EventFuture extends ObservedFuture<R> {
+
+    /**
+     * Completes this future if the outcome is known. A caller that attaches a callback while {@link
+     * #complete} is looping therefore runs it itself.
+     */
+    @Override
+    protected void onObserved() {
+      if (outcome != null) {
+        settle();
+      }
+    }
+
+    @SuppressWarnings("NullAway") // The value is null only after a failure.
+    void settle() {
+      Outcome<R> known = Objects.requireNonNull(outcome);
+      if (known.failure == null) {
+        complete(known.value);
+      } else if (!isDone()) {
+        fail(known.failure, onUnobservedFailure);
+      }
+    }
+  }
+}
