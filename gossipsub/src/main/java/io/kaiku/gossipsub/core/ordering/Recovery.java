@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 final class Recovery {
 
   private static final long AUTHOR_COST = 20;
-  private static final long REMOTE_COST = 1_000;
+  static final long REMOTE_COST = 1_000;
   private static final long UNLIKELY_COST = 2_000;
 
   final StreamId id;
@@ -54,9 +54,8 @@ final class Recovery {
   long progressMs;
 
   /**
-   * Until when only the neighbours in this data centre that probably have the events are asked. A
-   * peer that receives the stream from another data centre does not wait, so usually only that peer
-   * fetches across data centres, and the others fetch from it.
+   * Until when this peer leaves it to a delegate to fetch from other data centres. Meanwhile it
+   * asks only the neighbours that cost less than {@link #REMOTE_COST}.
    */
   long localUntilMs;
 
@@ -87,10 +86,16 @@ final class Recovery {
   }
 
   /** Returns the cost of asking a neighbour. The author comes last among equals, to spare it. */
-  long cost(RepairPeer peer, boolean remote) {
+  long cost(RepairPeer peer, boolean remote, boolean likely) {
     return peer.cost()
         + (remote ? REMOTE_COST : 0)
-        + (isLikely(peer.id) ? 0 : UNLIKELY_COST)
+        + (likely ? 0 : UNLIKELY_COST)
         + (peer.id.equals(id.author()) ? AUTHOR_COST : 0);
+  }
+
+  /** Returns the rank of a peer as the delegate for this stream; the lowest one is chosen. */
+  long rank(PeerId peer) {
+    long hash = (peer.bytes().hashCode() ^ id.epoch().beLong(Long.BYTES)) * 0x9e3779b97f4a7c15L;
+    return hash ^ (hash >>> 32);
   }
 }

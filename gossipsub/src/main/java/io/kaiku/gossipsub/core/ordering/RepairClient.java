@@ -89,9 +89,7 @@ final class RepairClient {
     OrderedStream stream = sequencer.add(batch, from);
     if (stream.hasGap() || recoveries.containsKey(stream.id)) {
       Recovery recovery = recoveryOf(stream.id);
-      if (recovery.supplier == null || router.isRemote(from)) {
-        recovery.supplier = from;
-      }
+      recovery.supplier = from;
       if (stream.next != before) {
         recovery.dueMs = clockMs + jittered(stream.hasGap() ? GAP_DELAY_MS : HINT_DELAY_MS);
       }
@@ -376,18 +374,18 @@ final class RepairClient {
   }
 
   private void ask(Recovery recovery, @Nullable OrderedStream stream, List<PeerId> candidates) {
-    boolean localOnly = isLocalOnly(recovery, stream);
+    PeerId delegate = delegateFor(recovery, stream);
     while (recovery.awaited.size() < recovery.parallelism()) {
       RepairPeer best = null;
-      long bestCost = Long.MAX_VALUE;
+      long bestCost = delegate == null ? Long.MAX_VALUE : Recovery.REMOTE_COST;
       for (PeerId candidate : candidates) {
         RepairPeer peer = peerOf(candidate);
         boolean remote = router.isRemote(candidate);
         if (!recovery.tried.contains(candidate)
             && !recovery.awaited.containsKey(candidate)
-            && peer.hasCapacity(recovery.id)
-            && (!localOnly || (!remote && recovery.isLikely(candidate) && !peer.isDistrusted()))) {
-          long cost = recovery.cost(peer, remote) + router.random().nextInt(10);
+            && peer.hasCapacity(recovery.id)) {
+          boolean likely = recovery.isLikely(candidate) || candidate.equals(delegate);
+          long cost = recovery.cost(peer, remote, likely) + router.random().nextInt(10);
           if (cost < bestCost) {
             best = peer;
             bestCost = cost;
@@ -401,12 +399,24 @@ final class RepairClient {
     }
   }
 
-  private boolean isLocalOnly(Recovery recovery, @Nullable OrderedStream stream) {
-    PeerId supplier = recovery.supplier;
-    return clockMs < recovery.localUntilMs
-        && (supplier == null || !router.isRemote(supplier))
-        && (stream == null || !isEvicted(recovery, stream))
-        && !router.subscribers(recovery.id.topic()).stream().allMatch(router::isRemote);
+  /**
+   * Returns the neighbour that fetches a stream into this data centre, or null if this peer does so
+   * itself or has waited long enough. All peers of a data centre choose the same one by rendezvous
+   * hashing, so a gap that they share crosses between data centres once.
+   */
+  private @Nullable PeerId delegateFor(Recovery recovery, @Nullable OrderedStream stream) {
+    if (clockMs >= recovery.localUntilMs || (stream != null && isEvicted(recovery, stream))) {
+      return null;
+    }
+    PeerId first = context.self;
+    for (PeerId peer : router.subscribers(recovery.id.topic())) {
+      if (!router.isRemote(peer)
+          && !router.isSlow(peer)
+          && recovery.rank(peer) < recovery.rank(first)) {
+        first = peer;
+      }
+    }
+    return first.equals(context.self) ? null : first;
   }
 
   private void send(Recovery recovery, @Nullable OrderedStream stream, RepairPeer peer) {
@@ -480,7 +490,7 @@ final class RepairClient {
       }
       recovery = new Recovery(id);
       recovery.dueMs = clockMs + jittered(HINT_DELAY_MS);
-      recovery.localUntilMs = clockMs + HINT_DELAY_MS + router.random().nextLong(2 * LOCAL_WAIT_MS);
+      recovery.localUntilMs = clockMs + jittered(LOCAL_WAIT_MS);
       recoveries.put(id, recovery);
       router.scheduleTick();
     }

@@ -1,0 +1,276 @@
+package io.kaiku.gossipsub.core;
+
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
+import io.kaiku.gossipsub.core.ordering.OrderingEvent;
+import io.kaiku.gossipsub.core.ordering.StreamWriter;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.Extension;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.Rpc;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.gossipsub.core.rpc.StreamControl;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Out;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.simkit.HistoryChecker;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A simulated process: the real router, and the part of its actor that ordered streams need.
+ * Signatures are hashes, which are cheap and still expose a modified batch.
+ */
+final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> {
+
+  /** What a peer announces to its neighbours. */
+  enum Kind {
+    CURRENT,
+    /** A Kaiku release without ordered streams. */
+    OLD,
+    FOREIGN
+  }
+
+  final PeerId id;
+  final String dataCentre;
+  final Kind kind;
+  final Map<OrderingEvent.Counter, Long> counts = new EnumMap<>(OrderingEvent.Counter.class);
+  final MessageAuthor author;
+  Gossipsub router;
+  HistoryChecker.@Nullable Subscriber history;
+  long received;
+  boolean flushed;
+  int unconfirmed;
+
+  /** Replaces or, by returning null, drops what this peer sends. */
+  Function<Rpc, @Nullable Rpc> tamper = rpc -> rpc;
+
+  /** Replaces what the router passes to the subscriber, in order to plant a bug. */
+  Function<OrderingEvent, List<OrderingEvent>> bug = List::of;
+
+  /** Whether the peer receives only subscriptions and mesh changes. */
+  boolean deaf;
+
+  private final StreamNetwork world;
+  private final GossipsubConfig config;
+  private final RandomGenerator random;
+  private final Deque<In<GossipsubCommand, Rpc, GossipsubTimer>> inputs = new ArrayDeque<>();
+  private final Outbox<Rpc, GossipsubTimer, GossipsubEvent> effects = new Outbox<>();
+  private final List<Map.Entry<PeerId, Rpc>> injected = new ArrayList<>();
+  private final String name;
+  private final StreamWriter writer;
+
+  /** The difference between this peer's clock and the simulator's. */
+  private final long clockOffsetMs;
+
+  private long tokens;
+  private boolean frozen;
+
+  StreamPeer(
+      StreamNetwork world,
+      PeerId id,
+      String name,
+      String dataCentre,
+      Kind kind,
+      RandomGenerator random) {
+    this.world = world;
+    this.id = id;
+    this.name = name;
+    this.dataCentre = dataCentre;
+    this.kind = kind;
+    this.random = random;
+    this.config = world.config.withDataCentre(dataCentre);
+    this.clockOffsetMs = 1_800_000_000_000L + random.nextLong(3_600_000);
+    this.router = new Gossipsub(id, config, new TestNetworkStatus(), random);
+    long firstSeqno = (1L << 60) + world.nowMs() * 1_000_000;
+    this.author =
+        new MessageAuthor(id.bytes(), Bytes.EMPTY, signed -> sign(id.bytes(), signed), firstSeqno);
+    this.writer = new StreamWriter(StreamNetwork.TOPIC, author, random);
+  }
+
+  long count(OrderingEvent.Counter counter) {
+    return counts.getOrDefault(counter, 0L);
+  }
+
+  /** Returns the name of this process in the history. */
+  String name() {
+    return name;
+  }
+
+  long nowMs() {
+    return world.nowMs() + clockOffsetMs;
+  }
+
+  /** Returns the command that publishes the next events, in one batch if this peer has streams. */
+  GossipsubCommand publish(int events) {
+    List<GossipMessage> messages = new ArrayList<>();
+    HistoryChecker.Publisher publisher = world.checker.publisher(name);
+    for (int i = 0; i < events; i++) {
+      Bytes payload = Bytes.utf8(name + " " + (publisher.count() + 1) + " " + "x".repeat(100));
+      publisher.published(payload.hashCode());
+      if (kind == Kind.CURRENT) {
+        writer.add(new Batch.Entry(Bytes.EMPTY, payload));
+      } else {
+        messages.add(
+            author.create(StreamNetwork.TOPIC, payload, SignaturePolicy.STRICT_SIGN, false));
+      }
+    }
+    if (kind == Kind.CURRENT) {
+      messages.add(writer.seal(SignaturePolicy.STRICT_SIGN, false, nowMs()));
+    }
+    return commandFor(messages);
+  }
+
+  /** Sends an RPC with the next step, whatever the router does. */
+  void inject(PeerId to, Rpc rpc) {
+    injected.add(Map.entry(to, rpc));
+  }
+
+  /** Stops or resumes the handling of inputs; the backlog is handled with the next input. */
+  void setFrozen(boolean isFrozen) {
+    frozen = isFrozen;
+  }
+
+  /** Replaces the router as its supervisor would. The caller must repeat the connections. */
+  void crashRouter() {
+    inputs.removeIf(in -> !(in instanceof In.Do));
+    router = new Gossipsub(id, config, new TestNetworkStatus(), random, router.retained());
+    command(
+        new GossipsubCommand.Subscribe(history == null ? List.of() : List.of(StreamNetwork.TOPIC)));
+    command(new GossipsubCommand.ResumePublishing());
+  }
+
+  @Override
+  public void handle(
+      In<GossipsubCommand, Rpc, GossipsubTimer> in,
+      long simulatedMs,
+      Outbox<Rpc, GossipsubTimer, GossipsubEvent> out) {
+    if (in instanceof In.Received(var from, Rpc rpc)
+        && deaf
+        && rpc.priority() != Rpc.Priority.CONTROL) {
+      return;
+    }
+    inputs.add(in);
+    injected.forEach(message -> out.send(message.getKey(), message.getValue()));
+    injected.clear();
+    while (!frozen && !inputs.isEmpty()) {
+      In<GossipsubCommand, Rpc, GossipsubTimer> next = inputs.remove();
+      if (next instanceof In.PeerUp(var peer, var link) && kind != Kind.FOREIGN) {
+        var hello = new Extension.Hello(true, false, dataCentre, kind == Kind.CURRENT);
+        out.send(peer, Rpc.ofExtensions(Rpc.Priority.CONTROL, List.of(hello)));
+      }
+      if (next instanceof In.Received(var from, Rpc rpc)) {
+        world.onReceived(from, this, rpc);
+      }
+      router.handle(next, nowMs(), effects);
+      effects.drain(effect -> perform(effect, out));
+    }
+  }
+
+  private void perform(
+      Out<Rpc, GossipsubTimer, GossipsubEvent> effect,
+      Outbox<Rpc, GossipsubTimer, GossipsubEvent> out) {
+    switch (effect) {
+      case Out.Send(var to, Rpc rpc) -> {
+        boolean isControl = rpc.extensions().stream().anyMatch(StreamControl.class::isInstance);
+        Rpc sent = isControl && kind != Kind.CURRENT ? null : tamper.apply(rpc);
+        if (sent != null) {
+          out.send(to, sent);
+        }
+      }
+      case Out.After(long delayMs, var timer) -> out.after(delayMs, timer);
+      case Out.Dial(var peer) -> {
+        if (world.dialing) {
+          out.dial(peer);
+        }
+      }
+      case Out.Emit(var event) -> onEvent(event);
+      default -> throw new AssertionError(effect);
+    }
+  }
+
+  private void onEvent(GossipsubEvent event) {
+    switch (event) {
+      case GossipsubEvent.Validate request ->
+          command(
+              new GossipsubCommand.CompleteValidation(
+                  request.ticket(),
+                  isSigned(request.message()) ? ValidationResult.ACCEPT : ValidationResult.FORGED));
+      case GossipsubEvent.Delivered delivered -> record(delivered.message().data());
+      case GossipsubEvent.Ordering(var output) -> bug.apply(output).forEach(this::onOrdering);
+      case GossipsubEvent.Flushed() -> flushed = true;
+      case GossipsubEvent.PublishRejected rejected -> throw new AssertionError(rejected);
+      default -> {}
+    }
+  }
+
+  private void onOrdering(OrderingEvent event) {
+    switch (event) {
+      case OrderingEvent.Deliver events -> {
+        for (int i = events.next(0); i >= 0; i = events.next(i + 1)) {
+          record(events.batch().entry(i).payload());
+        }
+      }
+      case OrderingEvent.Missed(var stream, long count) -> {
+        if (history != null) {
+          history.missed(count);
+        }
+      }
+      case OrderingEvent.Verify(long ticket, var batches) ->
+          command(
+              new GossipsubCommand.CompleteRepair(
+                  ticket, Batch.areAuthentic(batches, StreamPeer::isSigned)));
+      case OrderingEvent.SendCopies(var batch) ->
+          command(
+              commandFor(
+                  IntStream.range(0, batch.count())
+                      .mapToObj(i -> author.createCopy(batch, i))
+                      .toList()));
+      case OrderingEvent.Counted(var topic, var counter, long count) ->
+          counts.merge(counter, count, Long::sum);
+      case OrderingEvent.Unconfirmed late -> unconfirmed++;
+      case OrderingEvent.CopiesStarted started -> {}
+    }
+  }
+
+  private void record(Bytes payload) {
+    String text = payload.utf8();
+    int first = text.indexOf(' ');
+    if (history != null && first > 0) { // A hostile author's events have no number.
+      received++;
+      long number = Long.parseLong(text.substring(first + 1, text.indexOf(' ', first + 1)));
+      history.delivered(text.substring(0, first), number, payload.hashCode());
+    }
+  }
+
+  private GossipsubCommand commandFor(List<GossipMessage> messages) {
+    tokens += messages.size();
+    return new GossipsubCommand.Publish(tokens - messages.size(), messages);
+  }
+
+  private void command(GossipsubCommand command) {
+    inputs.add(new In.Do<>(command));
+  }
+
+  static Bytes sign(Bytes author, Bytes signed) {
+    return Sha256.of(author.concat(signed));
+  }
+
+  static boolean isSigned(GossipMessage message) {
+    return sign(Objects.requireNonNull(message.from()), message.signedBytes())
+        .equals(message.signature());
+  }
+}
