@@ -8,6 +8,8 @@ import com.typesafe.config.ConfigFactory;
 import io.kaiku.gossipsub.core.GossipsubConfig;
 import io.kaiku.gossipsub.core.SpecDefaults;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.ordering.OrderingConfig;
+import io.kaiku.gossipsub.core.ordering.TestBatches;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -19,6 +21,21 @@ class GossipsubSettingsTest {
     Config changed = ConfigFactory.parseString(String.join("\n", settings));
     return GossipsubSettings.parse(
         changed.withFallback(ConfigFactory.defaultReference().getConfig("kaiku.gossipsub")));
+  }
+
+  @Test
+  void theDefaultCacheHoldsFortyFiveSecondsOfSingleEventsInAOneGibibyteHeap() {
+    OrderingConfig ordering = GossipsubSettings.load().router().ordering();
+    long cacheBytes =
+        Math.min(OrderingConfig.DEFAULTS.cacheBytes(), Runtime.getRuntime().maxMemory() / 4);
+
+    assertThat(ordering)
+        .isEqualTo(
+            new OrderingConfig(
+                OrderingConfig.DEFAULTS.retentionMs(),
+                cacheBytes,
+                OrderingConfig.DEFAULTS.maxStreams()));
+    assertThat(45 * 10_000 * TestBatches.costOfOneEvent(128)).isLessThan(240L << 20);
   }
 
   @Test

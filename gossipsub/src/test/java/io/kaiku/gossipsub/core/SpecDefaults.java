@@ -28,11 +28,27 @@ public final class SpecDefaults {
 
   static GossipsubConfig with(MeshParams mesh, GossipParams gossip) {
     return new GossipsubConfig(
-        mesh, gossip, TIMING, LIMITS, REFERENCE.topicDefaults(), REFERENCE.score(), "", List.of());
+        mesh,
+        gossip,
+        TIMING,
+        LIMITS,
+        REFERENCE.topicDefaults(),
+        REFERENCE.score(),
+        "",
+        List.of(),
+        REFERENCE.ordering());
   }
 
   static GossipsubConfig with(RouterLimits limits, TopicConfig topics) {
     return new GossipsubConfig(
-        MESH, GOSSIP, TIMING, limits, topics, REFERENCE.score(), "", List.of());
+        MESH,
+        GOSSIP,
+        TIMING,
+        limits,
+        topics,
+        REFERENCE.score(),
+        "",
+        List.of(),
+        REFERENCE.ordering());
   }
 }

@@ -38,7 +38,8 @@ class SlowSubscriberTest {
   @BeforeAll
   static void start() {
     system = ActorSystem.create(Behaviors.empty(), "slow");
-    writer = TestBuses.start(system, "eu", "");
+    // A spilling subscriber would read ordered events on from the cache; see OrderedBusTest.
+    writer = TestBuses.start(system, "eu", "kaiku.streams.topics.slow-BACKPRESSURE.ordered = off");
     reader =
         TestBuses.start(
             system,

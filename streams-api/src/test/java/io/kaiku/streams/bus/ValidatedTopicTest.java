@@ -18,7 +18,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
-/** Order and loss reporting in a topic whose validator is controlled by the test. */
+/**
+ * Order and loss reporting of plain messages in a topic whose validator is controlled by the test.
+ */
 @ResourceLock(CapturedLog.LOCK)
 class ValidatedTopicTest {
   private static final List<String> FITTING = List.of("a", "b", "c");
@@ -30,7 +32,7 @@ class ValidatedTopicTest {
   private final EventBus publisher =
       EventBus.builder()
           .listen("127.0.0.1:0")
-          .config("gossipsub.gossip { d-lazy = 0, factor = 0 }")
+          .config("gossipsub { gossip { d-lazy = 0, factor = 0 }, topic.ordered = off }")
           .startBlocking();
 
   private final EventBus subscriber =

@@ -1,0 +1,175 @@
+package io.kaiku.gossipsub.actor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
+import io.kaiku.gossipsub.core.ordering.OrderingEvent.Deliver;
+import io.kaiku.gossipsub.core.ordering.TestBatches;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+class EventValidationTest implements EventValidation.Output {
+
+  private static final int MAX_CONCURRENT = 3;
+
+  private final Deque<Runnable> tasks = new ArrayDeque<>();
+  private final List<Runnable> timeouts = new ArrayList<>();
+  private final Map<String, CompletableFuture<ValidationResult>> open = new LinkedHashMap<>();
+  private final List<String> log = new ArrayList<>();
+  private final TestBatches a = new TestBatches(1);
+  private final TestBatches b = new TestBatches(2);
+
+  private final EventValidation validation =
+      new EventValidation(
+          request ->
+              open.computeIfAbsent(
+                  request.message().data().utf8(), event -> new CompletableFuture<>()),
+          MAX_CONCURRENT,
+          (delayMs, task) -> {
+            timeouts.add(task);
+            return () -> timeouts.remove(task);
+          },
+          tasks::add,
+          this);
+
+  private void run() {
+    while (!tasks.isEmpty()) {
+      tasks.remove().run();
+    }
+    assertThat(timeouts.size()).isLessThanOrEqualTo(MAX_CONCURRENT);
+  }
+
+  private Deliver add(TestBatches author, String... events) {
+    Deliver batch = author.next(events);
+    validation.add(batch);
+    run();
+    return batch;
+  }
+
+  private void complete(String event, ValidationResult result) {
+    Objects.requireNonNull(open.remove(event), event).complete(result);
+    run();
+  }
+
+  private void accept(String... events) {
+    List.of(events).forEach(event -> complete(event, ValidationResult.ACCEPT));
+  }
+
+  @Test
+  void aSlowValidationDelaysOnlyTheLaterEventsOfItsAuthor() {
+    add(a, "a1", "a2");
+    add(b, "b1");
+
+    accept("a2", "b1");
+    assertThat(log).containsExactly("b1");
+    accept("a1");
+    assertThat(log).containsExactly("b1", "a1", "a2");
+  }
+
+  @Test
+  void aTimeoutAndAGapAreReportedAtTheirPositions() {
+    add(a, "a1", "a2", "a3");
+    validation.addGap(a.author(), 5);
+    add(a, "a9");
+    accept("a3", "a9", "a1");
+
+    timeouts.removeFirst().run();
+    accept("a2");
+
+    assertThat(log).containsExactly("a1", "timed out", "missed 1", "a3", "missed 5", "a9");
+  }
+
+  @Test
+  void eventsThatLeaveTheCacheWhileTheyWaitAreMissed() {
+    add(a, "a1", "a2", "a3");
+    TestBatches.evict(add(a, "a4", "a5"));
+    TestBatches.evict(add(a, "a6"));
+    add(a, "a7");
+
+    accept("a1", "a2", "a3", "a7");
+
+    assertThat(log).containsExactly("a1", "a2", "a3", "missed 3", "a7");
+  }
+
+  @Test
+  void abandoningCountsAllThatWasNotPassedOn() {
+    add(a, "a1", "a2", "a3", "a4");
+    add(a, "a5");
+    accept("a1", "a3");
+
+    assertThat(validation.abandon()).isEqualTo(4);
+    accept("a2");
+    assertThat(log).containsExactly("a1");
+  }
+
+  @Test
+  void anyOrderOfResultsKeepsEachAuthorsOrder() {
+    var random = new SplittableRandom(1);
+    List<String> accepted = new ArrayList<>();
+    int number = 1_000;
+    while (number < 3_000 || !open.isEmpty()) {
+      if (number < 3_000 && (open.isEmpty() || random.nextInt(3) == 0)) {
+        boolean first = random.nextBoolean();
+        int from = number;
+        number += random.nextInt(1, 5);
+        add(
+            first ? a : b,
+            IntStream.range(from, number)
+                .mapToObj(i -> (first ? "a" : "b") + i)
+                .toArray(String[]::new));
+      } else {
+        String event = List.copyOf(open.keySet()).get(random.nextInt(open.size()));
+        boolean valid = random.nextInt(4) > 0;
+        complete(event, valid ? ValidationResult.ACCEPT : ValidationResult.IGNORE);
+        accepted.addAll(valid ? List.of(event) : List.of());
+      }
+    }
+
+    for (String author : List.of("a", "b")) {
+      assertThat(log.stream().filter(event -> event.startsWith(author)))
+          .isEqualTo(accepted.stream().filter(event -> event.startsWith(author)).sorted().toList());
+    }
+    CompletionStage<Void> idle = validation.whenIdle();
+    run();
+    assertThat(idle).isCompleted();
+  }
+
+  @Override
+  public void accepted(Deliver events) {
+    for (int i = events.next(0); i >= 0; i = events.next(i + 1)) {
+      log.add(events.batch().entry(i).payload().utf8());
+    }
+  }
+
+  @Override
+  public void missed(long count) {
+    log.add("missed " + count);
+  }
+
+  @Override
+  public void rejected(PeerId author) {
+    log.add("rejected");
+  }
+
+  @Override
+  public void ignored(@Nullable Throwable failure) {
+    log.add("ignored");
+  }
+
+  @Override
+  public void timedOut() {
+    log.add("timed out");
+  }
+}
