@@ -7,6 +7,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.EventHandler;
 import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
 import io.kaiku.streams.topic.Buffer;
@@ -16,6 +17,7 @@ import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Verdict;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -64,6 +66,19 @@ final class BusRecipes {
   static Subscription subscribe(EventTopic<Order> orders, Consumer<Order> ship) {
     Subscription subscription = orders.subscribe(event -> ship.accept(event.value()));
     return subscription;
+  }
+
+  static Subscription publishAndConsumeWithMeta(
+      EventTopic<Order> orders, Order order, BiConsumer<String, Order> ship) {
+    Subscription placed =
+        orders
+            .consumer()
+            .subject("*.placed") // Matches eu.placed, but not eu.paid.
+            .start(message -> ship.accept(message.key(), message.value()));
+
+    Meta meta = Meta.key(order.id()).subject("eu.placed").header("tenant", "acme");
+    var unused = orders.publish(order, meta);
+    return placed;
   }
 
   static Subscription subscribeWithGaps(

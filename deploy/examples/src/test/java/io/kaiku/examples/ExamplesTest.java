@@ -10,6 +10,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
@@ -74,6 +75,19 @@ class ExamplesTest {
 
       assertThat(await(firstLine)).isEqualTo("order 42");
       assertThat(handled).containsOnly(new BusRecipes.Order("42", 1_999));
+    }
+  }
+
+  @Test
+  void aConsumerReceivesTheKeyOfAMatchingOrder() {
+    var shipped = new CompletableFuture<String>();
+    try (EventBus bus = BusRecipes.start("127.0.0.1:0")) {
+      var orders = bus.topic("orders", Codec.json(BusRecipes.Order.class));
+      var unused =
+          BusRecipes.publishAndConsumeWithMeta(
+              orders, new BusRecipes.Order("42", 1), (key, order) -> shipped.complete(key));
+
+      assertThat(await(shipped)).isEqualTo("42");
     }
   }
 

@@ -207,7 +207,7 @@ final class RouterMetrics
                       "the peer's events in topic "
                           + event.topic()
                           + " are dropped because they violate its signature policy: give the topic"
-                          + " the same signature-policy at all peers");
+                          + " the same signature-policy, message-id and ordered at all peers");
       case QUEUE_FULL ->
           tools
               .log()

@@ -20,8 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param maxPending the most messages of the topic that may await validation
  * @param score the score parameters; null for the defaults
  * @param partial whether partial messages are enabled
- * @param ordered whether this peer publishes the topic's events in an ordered stream, if the other
- *     options allow it
+ * @param ordered whether the topic has ordered streams, if the other options allow it
  */
 public record TopicConfig(
     SignaturePolicy policy,
@@ -130,12 +129,14 @@ public record TopicConfig(
 
   /** Returns whether the topic can carry batches, which need an author and the standard id. */
   boolean allowsBatches() {
-    return policy != SignaturePolicy.STRICT_NO_SIGN && messageId.equals(MessageIdFunction.ORIGIN);
+    return ordered
+        && policy != SignaturePolicy.STRICT_NO_SIGN
+        && messageId.equals(MessageIdFunction.ORIGIN);
   }
 
   /** Returns whether this peer publishes the topic's events in batches. */
   public boolean publishesBatches() {
-    return ordered && !partial && allowsBatches();
+    return !partial && allowsBatches();
   }
 
   /**
