@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -93,7 +94,7 @@ final class StreamTable {
   }
 
   @Nullable Source source(String topic, Bytes author) {
-    return topics.getOrDefault(topic, Map.of()).get(author);
+    return topics.getOrDefault(topic, Collections.emptyMap()).get(author);
   }
 
   /** Returns the topics that have streams. */
@@ -104,7 +105,10 @@ final class StreamTable {
   /** Returns a copy of the streams of a topic. */
   List<OrderedStream> streamsOf(String topic) {
     List<OrderedStream> found = new ArrayList<>();
-    topics.getOrDefault(topic, Map.of()).values().forEach(source -> found.addAll(source.streams));
+    topics
+        .getOrDefault(topic, Collections.emptyMap())
+        .values()
+        .forEach(source -> found.addAll(source.streams));
     return found;
   }
 

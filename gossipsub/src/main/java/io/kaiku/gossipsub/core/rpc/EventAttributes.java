@@ -15,7 +15,7 @@ import java.util.Map;
  */
 public record EventAttributes(String key, String subject, Map<String, String> headers) {
 
-  public static final EventAttributes NONE = new EventAttributes("", "", Map.of());
+  public static final EventAttributes NONE = new EventAttributes("", "", Collections.emptyMap());
 
   public static final int MAX_KEY_BYTES = 1_024;
   public static final int MAX_SUBJECT_BYTES = 512;
