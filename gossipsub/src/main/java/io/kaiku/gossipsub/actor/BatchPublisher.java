@@ -91,6 +91,11 @@ final class BatchPublisher {
   /** Sends the open batches, and rejects the blocked publishes and all later ones. */
   void close() {
     window.close();
+    flush();
+  }
+
+  /** Sends the open batches. */
+  void flush() {
     writers.values().forEach(Writer::flush);
   }
 

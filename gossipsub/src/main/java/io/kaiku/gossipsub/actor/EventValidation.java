@@ -31,6 +31,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class EventValidation {
 
+  /** The most authors with a backlog. The events of further ones are reported as missed. */
+  private static final int MAX_LANES = 4_096;
+
   private final PubSub.TopicValidator validator;
   private final int maxConcurrent;
   private final Alarms alarms;
@@ -109,14 +112,16 @@ final class EventValidation {
 
   synchronized void add(Deliver events) {
     var item = new Item(events, events.from(), 0);
-    Lane lane = laneOf(events.batch().stream().author());
-    item.events = lane.waiting.isEmpty() && running < maxConcurrent ? events : null;
-    add(lane, item);
+    PeerId author = events.batch().stream().author();
+    Lane lane = lanes.get(author);
+    item.events =
+        running < maxConcurrent && (lane == null || lane.waiting.isEmpty()) ? events : null;
+    add(author, item);
   }
 
   /** Reports a gap after the events of an author that are being validated. */
   synchronized void addGap(PeerId author, long count) {
-    add(laneOf(author), new Item(null, author, count));
+    add(author, new Item(null, author, count));
   }
 
   /** Returns a future that completes when there is no backlog. */
@@ -146,12 +151,13 @@ final class EventValidation {
     return count;
   }
 
-  private Lane laneOf(PeerId author) {
-    return lanes.computeIfAbsent(author, unused -> new Lane());
-  }
-
   /** Appends an item. Evicted ones are merged into gaps, so the cache bounds the backlog. */
-  private void add(Lane lane, Item item) {
+  private void add(PeerId author, Item item) {
+    if (lanes.size() >= MAX_LANES && !lanes.containsKey(author)) {
+      output.missed(item.missedBefore + item.count);
+      return;
+    }
+    Lane lane = lanes.computeIfAbsent(author, unused -> new Lane());
     lane.waiting.add(item);
     for (Item oldest = lane.waiting.element();
         lane.waiting.size() > 1
@@ -169,11 +175,12 @@ final class EventValidation {
     for (int idle = 0; running < maxConcurrent && idle < lanes.size(); ) {
       var first = Objects.requireNonNull(lanes.pollFirstEntry());
       Lane lane = first.getValue();
-      boolean started = startNext(first.getKey(), lane);
+      int waiting = lane.waiting.size();
+      boolean progressed = startNext(first.getKey(), lane) || lane.waiting.size() < waiting;
       release(lane);
       if (!lane.started.isEmpty() || !lane.waiting.isEmpty()) {
         lanes.put(first.getKey(), lane);
-        idle = started ? 0 : idle + 1;
+        idle = progressed ? 0 : idle + 1;
       }
     }
     if (lanes.isEmpty()) {

@@ -315,6 +315,7 @@ public final class PubSub {
    * @return completes when no publish is in progress; never fails
    */
   public CompletionStage<Void> drain() {
+    batches.flush();
     draining = true;
     wakeRouter();
     return subscribersCompleted
@@ -433,7 +434,8 @@ public final class PubSub {
     long mesh = Math.min(peers - direct, settings.router().mesh().dLow());
     // The router may not have applied a join yet.
     boolean joined = state.joined() || topics.desired(state.topic()).joined();
-    return state.peers().size() >= peers && (!joined || state.meshPeers().size() >= mesh);
+    return state.peers().size() >= peers
+        && (!joined || (state.joined() && state.meshPeers().size() >= mesh));
   }
 
   private TimeoutException notReady(String topic, int peers) {

@@ -133,7 +133,10 @@ final class MessageHandler {
     boolean batchOfSender = message.isBatch() && from.id.bytes().equals(message.from());
     // The connection authenticates a batch that comes from its author. The signature matters only
     // to the peers that the batch is forwarded to, and to those that fetch it, which check it.
-    boolean lastHop = batchOfSender && forwarder.isLastHop(topic, served, from);
+    boolean lastHop =
+        batchOfSender
+            && !context.scorer.paramsOf(topic).expectsDeliveries()
+            && forwarder.isLastHop(topic, served, from);
     boolean needsValidation = validated || (signed && !lastHop);
     if (needsValidation && !gater.accepts(from)) {
       return shed(from, id, message, DropReason.THROTTLED);

@@ -26,7 +26,10 @@ public interface NetworkStatus {
     return false;
   }
 
-  /** Returns the size of the RPCs with this {@code messageId} in the send queue of a peer. */
+  /**
+   * Returns the size of the RPCs with this {@code messageId} in the send queue of a peer. Each
+   * counts as at least 2 KiB.
+   */
   default long queuedBytes(PeerId peer, Bytes messageId) {
     return 0;
   }

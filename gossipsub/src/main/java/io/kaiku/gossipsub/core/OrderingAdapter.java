@@ -23,15 +23,22 @@ import org.jspecify.annotations.Nullable;
 final class OrderingAdapter implements RouterView {
 
   /** The part of an RPC's room for fields other than the payload that a batch may use. */
-  private static final int BATCH_ENVELOPE_BYTES = 3_072;
+  private static final int BATCH_ENVELOPE_BYTES = 3_200;
 
   private static final int MAX_HEADS_RPC_BYTES = 32 << 10;
 
   /** An upper bound for the encoding of one head. */
   private static final int HEAD_BYTES = 90;
 
+  /** The least that a send queue charges for a repair; see {@link NetworkStatus#queuedBytes}. */
+  private static final int MIN_REPAIR_COST = 2 << 10;
+
   private final RouterContext context;
   private final Map<PeerId, List<StreamControl.Heads>> heads = new LinkedHashMap<>();
+
+  /** The repairs of the current step, which are not in the send queues yet. */
+  private long unqueuedRepairBytes;
+
   private boolean tickScheduled;
 
   OrderingAdapter(RouterContext context) {
@@ -44,6 +51,7 @@ final class OrderingAdapter implements RouterView {
 
   /** Sends the heads of this step, in as few RPCs as the receiver's size limit allows. */
   void flush() {
+    unqueuedRepairBytes = 0;
     if (!heads.isEmpty()) {
       heads.forEach(this::flush);
       heads.clear();
@@ -72,7 +80,11 @@ final class OrderingAdapter implements RouterView {
     switch (message) {
       case StreamControl.Heads positions ->
           heads.computeIfAbsent(to, unused -> new ArrayList<>()).add(positions);
-      case StreamControl.Repair repair -> context.out.send(to, Rpc.ofRepair(repair));
+      case StreamControl.Repair repair -> {
+        Rpc rpc = Rpc.ofRepair(repair);
+        unqueuedRepairBytes += Math.max(MIN_REPAIR_COST, rpc.size());
+        context.out.send(to, rpc);
+      }
       case StreamControl.Fetch request ->
           context.out.send(to, Rpc.ofExtensions(Priority.URGENT, List.of(request)));
       case StreamControl.PlainSubscriber notice ->
@@ -143,7 +155,7 @@ final class OrderingAdapter implements RouterView {
 
   @Override
   public long queuedRepairBytes(PeerId peer) {
-    return context.network.queuedBytes(peer, StreamControl.Repair.QUEUE_KEY);
+    return unqueuedRepairBytes + context.network.queuedBytes(peer, StreamControl.Repair.QUEUE_KEY);
   }
 
   @Override
@@ -159,6 +171,11 @@ final class OrderingAdapter implements RouterView {
   @Override
   public boolean allows(GossipMessage batch) {
     return context.checkMessage(context.topics.configOf(batch.topic()), batch) == null;
+  }
+
+  @Override
+  public boolean isFromBeforeRestart(GossipMessage message) {
+    return context.retained.seen().isBelowRestoredMark(message);
   }
 
   @Override

@@ -392,11 +392,16 @@ final class Publisher {
     }
   }
 
-  /** Discards a held message early. Its publish fails if it has not been completed. */
+  /**
+   * Discards a held message early. The publish of a plain message fails if it has not been
+   * completed.
+   */
   private void evictOldest(LocalTopic topic) {
     HeldMessage evicted = removeOldest(topic);
     Publication incomplete = evicted.publication;
-    if (incomplete == null) {
+    if (incomplete == null || incomplete.message.isBatch()) {
+      // A batch can still be fetched. A failure would make the caller publish it twice.
+      trackHeld(evicted, List.of());
       reportUnclaimed(evicted);
     } else {
       tracker.reject(

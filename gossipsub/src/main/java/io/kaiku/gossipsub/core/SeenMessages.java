@@ -77,6 +77,10 @@ public final class SeenMessages {
     final ArrayDeque<SliceMaximum> maxima = new ArrayDeque<>(1);
 
     long mark = -1;
+
+    /** The mark that an earlier process has stored, or -1. */
+    long restored = -1;
+
     long expiresMs = Long.MAX_VALUE;
 
     HighWater(boolean expires) {
@@ -139,6 +143,7 @@ public final class SeenMessages {
     HighWater water = run(mark.topic, mark.author, (int) (mark.seqno >>> 32));
     if (!water.expires) {
       water.mark = Math.max(water.mark, mark.seqno & 0xffff_ffffL);
+      water.restored = water.mark;
     }
   }
 
@@ -158,6 +163,20 @@ public final class SeenMessages {
     }
     HighWater water = runs.get(new Run(message.topic(), author, seqno.beInt(0)));
     return water != null && seqno.beU32(4) <= water.advance(nowMs);
+  }
+
+  /**
+   * Returns whether the sequence number of a message is at or below a {@linkplain #restore stored}
+   * mark.
+   */
+  boolean isBelowRestoredMark(GossipMessage message) {
+    Bytes author = message.from();
+    Bytes seqno = message.seqno();
+    HighWater water =
+        author == null || seqno == null
+            ? null
+            : runs.get(new Run(message.topic(), author, seqno.beInt(0)));
+    return water != null && seqno != null && seqno.beU32(4) <= water.restored;
   }
 
   /**

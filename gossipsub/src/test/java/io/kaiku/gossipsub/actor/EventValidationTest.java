@@ -104,6 +104,18 @@ class EventValidationTest implements EventValidation.Output {
   }
 
   @Test
+  void aLongRunOfGapsDoesNotStallTheEventsBehindIt() {
+    add(a, "a1", "a2", "a3");
+    add(a, "a4");
+    IntStream.range(0, 10 * MAX_CONCURRENT).forEach(i -> validation.addGap(a.author(), 1));
+    add(a, "a5");
+
+    accept("a1", "a2", "a3", "a4", "a5");
+
+    assertThat(log).hasSize(5 + 10 * MAX_CONCURRENT).endsWith("a5");
+  }
+
+  @Test
   void abandoningCountsAllThatWasNotPassedOn() {
     add(a, "a1", "a2", "a3", "a4");
     add(a, "a5");

@@ -23,6 +23,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.simkit.SimPeer;
 import io.kaiku.simkit.Topology;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;
@@ -198,6 +199,67 @@ class HostileStreamsSimTest {
 
     world.publishFor(1_000, PUBLISHER).run(500).assertComplete();
     assertThat(world.peer(VICTIM).count(Counter.THROTTLED)).isGreaterThan(4_400);
+  }
+
+  @Test
+  void oneRpcFullOfRequestsCannotFillTheSendQueue() {
+    var unknown = new StreamId("x".repeat(4_000), stream().author(), stream().epoch());
+    long[] bytes = {0};
+    world.peer(VICTIM).tamper =
+        rpc -> {
+          bytes[0] += rpc.priority() == Rpc.Priority.REPAIR ? rpc.size() : 0;
+          return rpc;
+        };
+
+    sendToVictim(
+        Rpc.ofExtensions(
+            Rpc.Priority.URGENT, Collections.nCopies(400, new Fetch(unknown, 1, 2, 0, 1 << 20))));
+
+    world.run(100);
+    assertThat(bytes[0]).isBetween(1L, (1L << 20) - 1);
+  }
+
+  @Test
+  void gapsThatNoPeerCanFillDoNotStarveAnHonestRepair() {
+    var random = new SplittableRandom(1);
+    world.peer(VICTIM).tamper = rpc -> rpc.messages().isEmpty() ? rpc : null;
+    world.net.latency(
+        (from, to, unused) -> 150); // so that these gaps exceed the capacity for requests
+    for (int i = 0; i < 900; i++) {
+      Bytes from = SimPeer.numbered(1_000 + i).bytes();
+      var writer =
+          new StreamWriter(
+              StreamNetwork.TOPIC,
+              new MessageAuthor(
+                  from, Bytes.EMPTY, signed -> StreamPeer.sign(from, signed), 1L << 60),
+              random);
+      seal(writer);
+      GossipMessage second = seal(writer);
+      sendToVictim(
+          Rpc.ofMessage(second, second.id(MessageIdFunction.ORIGIN), Rpc.Priority.FORWARD));
+    }
+    world.run(8_000);
+    assertThat(world.peer(VICTIM).router.orderingUsage().behind()).isEqualTo(900);
+
+    world.peer(PUBLISHER).tamper = rpc -> rpc.messages().isEmpty() ? rpc : null;
+    world.publishFor(300, PUBLISHER);
+    world.peer(PUBLISHER).tamper = rpc -> rpc;
+    world.publishFor(300, PUBLISHER).run(5_000).assertComplete();
+  }
+
+  @Test
+  void aRestartedPeerDoesNotDeliverWhatItsStoredMarksCover() {
+    List<SeenMessages.Mark> marks = world.run(500).peer(VICTIM).router.retained().seen().marks();
+    world.kill(VICTIM);
+    world.net.kill(world.net.peer(PUBLISHER));
+    world.run(5_000).restart(VICTIM, StreamPeer.Kind.CURRENT);
+    marks.forEach(world.peer(VICTIM).router.retained().seen()::restore);
+
+    world.run(5_000);
+    sendToVictim(new Heads(StreamNetwork.TOPIC, List.of(new Head(stream(), 20, 0)), false));
+
+    assertThat(world.run(5_000).peer(VICTIM).count(Counter.REPAIRED)).isEqualTo(20);
+    assertThat(world.peer(VICTIM).received).isZero();
   }
 
   @Test

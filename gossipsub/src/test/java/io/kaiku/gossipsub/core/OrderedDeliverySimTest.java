@@ -229,6 +229,16 @@ class OrderedDeliverySimTest {
   }
 
   @Test
+  void aSubscriberThatConnectsAfterTheStreamHasFallenSilentStartsAtItsJoin() {
+    var world = new StreamNetwork(1).add(1, "").start(Topology.full()).publishFor(10_000, 0);
+    world.add(1, "").subscribe(1);
+    world.publishFor(1_000, 0).run(30_000).net.wire(Topology.full());
+
+    world.run(3_000).assertComplete();
+    assertThat(world.peer(1).received).isBetween(20L, 22L);
+  }
+
+  @Test
   void aRestartedPublisherStartsANewStream() {
     var world = StreamNetwork.dataCentres(1).publishFor(1_000, 0).run(500);
     world.kill(0);

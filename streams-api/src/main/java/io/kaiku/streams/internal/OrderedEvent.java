@@ -55,7 +55,7 @@ public record OrderedEvent(Origin origin, int index, Bytes attributes, Bytes pay
    */
   public static OrderedEvent of(Origin origin, Batch batch, int index) {
     Batch.Entry entry = batch.entry(index);
-    boolean small = 8L * entry.size() < batch.totalEventBytes();
+    boolean small = 8L * entry.size() < batch.message().encodedSize();
     return small
         ? new OrderedEvent(origin, index, entry.attributes().compact(), entry.payload().compact())
         : new OrderedEvent(origin, index, entry.attributes(), entry.payload());

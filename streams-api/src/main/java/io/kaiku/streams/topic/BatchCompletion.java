@@ -52,21 +52,15 @@ final class BatchCompletion<R> {
     synchronized (this) {
       outcome = new Outcome<>(value, failure);
     }
-    EventFuture lastObserved = null;
     for (EventFuture future : futures) {
-      if (!future.isObserved()) {
-        future.settle();
+      // Stages such as thenCompose add a dependent without observing the future.
+      if (future.isObserved() || future.getNumberOfDependents() > 0) {
+        ApiFutures.runCallback(future::settle);
       } else {
-        if (lastObserved != null) {
-          ApiFutures.runCallback(lastObserved::settle);
-        }
-        lastObserved = future;
+        future.settle();
       }
     }
     futures.clear();
-    if (lastObserved != null) {
-      lastObserved.settle();
-    }
   }
 
   private final class EventFuture extends ObservedFuture<R> {

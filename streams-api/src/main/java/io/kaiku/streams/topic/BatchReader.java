@@ -28,12 +28,12 @@ final class BatchReader {
     this.next = events.next(0);
   }
 
-  /** Returns the size of the events to read. Call it before {@link #release}. */
+  /**
+   * Returns the size of all events, which it retains even if it reads only some. Call it before
+   * {@link #release}.
+   */
   long eventBytes() {
-    Batch current = Objects.requireNonNull(batch);
-    return included == null
-        ? current.totalEventBytes()
-        : included.stream().mapToLong(index -> current.entry(index).size()).sum();
+    return Objects.requireNonNull(batch).totalEventBytes();
   }
 
   /** Stops retaining the batch. */

@@ -351,6 +351,21 @@ class OrderedBusTest {
   }
 
   @Test
+  void closeDeliversTheEventsThatWaitInAnOpenBatch() {
+    try (EventBus bus = TestBuses.start(system, "", "")) {
+      record(topic(bus));
+      EventTopic<String> orders = topic(bus);
+      IntStream.range(0, 1_000)
+          .forEach(
+              i -> {
+                var unused = orders.publish(String.valueOf(i));
+              });
+    }
+
+    assertThat(log).isEqualTo(numbers(0, 1_000));
+  }
+
+  @Test
   void aCallbackThatBlocksDoesNotDelayTheOthersOfItsBatch() {
     topic(reader).subscribe(event -> {});
     EventTopic<String> orders = readyWriter();

@@ -61,6 +61,12 @@ public final class LinkCarrier<M> implements Carrier<M> {
   /** The number of message priorities; see {@link Frame#priority}. */
   public static final int PRIORITIES = 4;
 
+  /**
+   * The least that a message counts in {@link #queuedBytes}. With the default limits, messages of
+   * this size make a queue {@linkplain #isBusy busy} by their number and their bytes at once.
+   */
+  public static final int MIN_FRAME_COST = 2 << 10;
+
   /** How long a peer may take to close a substream after we have closed it for writing. */
   static final long CLOSE_TIMEOUT_MS = 2_000;
 

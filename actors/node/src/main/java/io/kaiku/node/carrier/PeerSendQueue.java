@@ -205,10 +205,17 @@ final class PeerSendQueue {
     return bytes;
   }
 
-  /** Returns the size of the queued frames with the given key. */
+  /**
+   * Returns how much of the queue the frames with the given key use, in bytes. A small frame counts
+   * as {@link LinkCarrier#MIN_FRAME_COST}.
+   */
   synchronized long bytes(Object key) {
     return byKey.getOrDefault(key, List.of()).stream()
-        .mapToLong(entry -> entry.frame == null ? 0 : entry.frame.framed().size())
+        .mapToLong(
+            entry ->
+                entry.frame == null
+                    ? 0
+                    : Math.max(LinkCarrier.MIN_FRAME_COST, entry.frame.framed().size()))
         .sum();
   }
 

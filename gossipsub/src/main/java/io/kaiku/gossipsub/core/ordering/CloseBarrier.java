@@ -21,6 +21,7 @@ final class CloseBarrier {
   private static final long IDLE_MS = 2_000;
 
   private static final long MAX_MS = 5_000;
+  private static final long LATE_BATCH_MS = 100;
 
   private final OrderingContext context;
   private final long startMs;
@@ -40,14 +41,29 @@ final class CloseBarrier {
     this.activeMs = startMs;
     for (OrderedStream stream : context.streams.local()) {
       if (startMs - stream.receivedMs <= context.config.retentionMs()) {
-        targets.put(stream.id, stream.head());
-        context
-            .router
-            .subscribers(stream.id.topic())
-            .forEach(peer -> unconfirmed.add(new Awaited(stream.id, peer)));
+        await(stream);
       }
     }
     tick();
+  }
+
+  /**
+   * Includes a batch that was on its way to the router when the close began. Later ones are not
+   * waited for, or a busy publisher would never see them all confirmed.
+   */
+  void onLocalBatch(OrderedStream stream) {
+    if (context.nowMs() - startMs <= LATE_BATCH_MS) {
+      await(stream);
+      context.router.scheduleTick();
+    }
+  }
+
+  private void await(OrderedStream stream) {
+    targets.put(stream.id, stream.head());
+    context
+        .router
+        .subscribers(stream.id.topic())
+        .forEach(peer -> unconfirmed.add(new Awaited(stream.id, peer)));
   }
 
   void onHead(PeerId from, Head head) {

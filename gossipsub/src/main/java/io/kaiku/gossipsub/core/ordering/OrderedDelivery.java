@@ -116,7 +116,11 @@ public final class OrderedDelivery {
 
   /** Handles a batch that this peer publishes. */
   public void onLocalBatch(Batch batch) {
-    demand.onLocalBatch(sequencer.addLocal(batch), batch);
+    OrderedStream stream = sequencer.addLocal(batch);
+    demand.onLocalBatch(stream, batch);
+    if (closing != null) {
+      closing.onLocalBatch(stream);
+    }
   }
 
   /** Handles a valid plain message of a remote author. */

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * first that was published after it joined the topic. No clocks are compared for this. A batch that
  * arrives a time D after the join was sealed no later than it arrives, so the join was no earlier
  * than the batch's timestamp minus D on the publisher's clock. That bound is the {@link #cutoffMs}.
- * It can be early by the time that the batch was in transit, but it is never late.
+ * It can be early by the time that the batch spent in transit and in caches, but it is never late.
  */
 final class OrderedStream {
 
@@ -93,9 +93,9 @@ final class OrderedStream {
   }
 
   /** Records what a batch reveals about the extent of the stream and the publisher's clock. */
-  void observe(Batch batch, long nowMs) {
+  void observe(Batch batch, long sealedByMs, long nowMs) {
     receivedMs = nowMs;
-    clockOffsetMs = Math.min(clockOffsetMs, nowMs - batch.header().timeMs());
+    clockOffsetMs = Math.min(clockOffsetMs, sealedByMs - batch.header().timeMs());
     if (batch.last() > highest) {
       highest = batch.last();
       highestSeqno = batch.seqnoOf(batch.count() - 1);

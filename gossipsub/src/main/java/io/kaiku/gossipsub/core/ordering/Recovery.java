@@ -2,6 +2,7 @@ package io.kaiku.gossipsub.core.ordering;
 
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -16,6 +17,11 @@ import org.jspecify.annotations.Nullable;
  * frozen.
  */
 final class Recovery {
+
+  /** A busy response counts one strike, and a failure this many, which ends a neighbour's turn. */
+  static final int STRIKES_PER_ROUND = 4;
+
+  static final int MAX_EFFORT = 64;
 
   private static final long AUTHOR_COST = 20;
   static final long REMOTE_COST = 1_000;
@@ -34,6 +40,20 @@ final class Recovery {
 
   /** The neighbours that could not fill the gap in any round. */
   final Set<PeerId> lacking = new HashSet<>(2);
+
+  /** The busy responses and failures of each neighbour since the last progress. */
+  final Map<PeerId, Integer> strikes = new HashMap<>(2);
+
+  /** The requests since the last full response, up to {@link #MAX_EFFORT}. */
+  int effort;
+
+  /** The rounds since the last progress in which no neighbour could help. */
+  int rounds;
+
+  /** The last position that the author has announced, and the local time by which it was sealed. */
+  long authorsHead;
+
+  long authorsHeadSealedMs;
 
   /** The neighbour that sent the last batch of the stream, and so probably has the others. */
   @Nullable PeerId supplier;
@@ -68,12 +88,25 @@ final class Recovery {
     progressMs = nowMs;
     tried.clear();
     lacking.clear();
+    strikes.clear();
+    rounds = 0;
     evictedByAuthor = false;
   }
 
   void onLacking(PeerId peer) {
     tried.add(peer);
     lacking.add(peer);
+  }
+
+  void onUnhelpful(PeerId peer, int count) {
+    if (strikes.merge(peer, count, Integer::sum) >= STRIKES_PER_ROUND) {
+      tried.add(peer);
+    }
+  }
+
+  /** Returns whether a neighbour lacks the events, or has been unhelpful for two rounds. */
+  boolean isExhausted(PeerId peer) {
+    return lacking.contains(peer) || strikes.getOrDefault(peer, 0) >= 2 * STRIKES_PER_ROUND;
   }
 
   /** Returns how many requests may be open. The number doubles while neighbours lack the events. */

@@ -10,12 +10,15 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.TokenBucket;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SequencedMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -39,8 +42,13 @@ final class RepairClient {
   /** The least time for which a peer waits for another in its data centre to fetch a range. */
   private static final long LOCAL_WAIT_MS = 1_000;
 
-  /** The pause after all neighbours have been asked in vain. */
+  /**
+   * The pause after all neighbours have been asked in vain. It doubles with the next two rounds.
+   */
   private static final long ROUND_PAUSE_MS = 500;
+
+  private static final int MAX_STEPS_PER_TICK = 1_024;
+  private static final int DIALS_PER_SECOND = 2;
 
   /** How long the start of a new stream is delayed for earlier events that no neighbour has. */
   private static final long START_TIMEOUT_MS = 3_000;
@@ -55,7 +63,8 @@ final class RepairClient {
   private final Sequencer sequencer;
   private final Consumer<OrderedStream> onRepaired;
 
-  private final Map<StreamId, Recovery> recoveries = new LinkedHashMap<>();
+  private final TokenBucket dials = new TokenBucket(4 * DIALS_PER_SECOND, DIALS_PER_SECOND, 0);
+  private final SequencedMap<StreamId, Recovery> recoveries = new LinkedHashMap<>();
   private final Map<PeerId, RepairPeer> peers = new HashMap<>();
   private final Map<Long, Response> verifying = new HashMap<>();
 
@@ -86,7 +95,7 @@ final class RepairClient {
   void onBatch(Batch batch, PeerId from) {
     OrderedStream known = context.streams.get(batch.stream());
     long before = known == null ? 0 : known.next;
-    OrderedStream stream = sequencer.add(batch, from);
+    OrderedStream stream = sequencer.add(batch, from, context.nowMs());
     if (stream.hasGap() || recoveries.containsKey(stream.id)) {
       Recovery recovery = recoveryOf(stream.id);
       recovery.supplier = from;
@@ -122,9 +131,14 @@ final class RepairClient {
       return true;
     }
     Recovery recovery = recoveryOf(id);
+    if (from.equals(id.author())) {
+      recovery.authorsHead = head.last();
+      recovery.authorsHeadSealedMs = context.nowMs() - head.ageMs();
+    }
     if (recovery.hints.put(from, head.last()) == null) {
       peer.hints++;
       recovery.tried.remove(from);
+      recovery.dueMs = Math.min(recovery.dueMs, clockMs + 2 * HINT_DELAY_MS);
     }
     return true;
   }
@@ -145,6 +159,7 @@ final class RepairClient {
     if (response.busy()) {
       peer.penalise(RepairPeer.BUSY);
       recovery.awaited.remove(from);
+      recovery.onUnhelpful(from, 1);
       return;
     }
     List<Batch> batches = decode(response);
@@ -169,6 +184,8 @@ final class RepairClient {
     if (recovery != null && authentic) {
       apply(response);
     } else if (recovery != null) {
+      // The fault may be the author's, whose batches that neighbour did not have to verify.
+      response.peer.suspect();
       onFailure(recovery, response.peer);
       step(recovery);
     }
@@ -205,7 +222,9 @@ final class RepairClient {
               || (batch.first() >= stream.next && !stream.batches.containsKey(batch.first()));
       events += isNew ? batch.count() : 0;
       bytes += batch.message().encodedSize();
-      stream = sequencer.add(batch, from);
+      long sealedByMs =
+          batch.last() == recovery.authorsHead ? recovery.authorsHeadSealedMs : context.nowMs();
+      stream = sequencer.add(batch, from, sealedByMs);
     }
     context.count(response.stream.topic(), Counter.REPAIRED, events);
     boolean progressed = stream != null && stream.next != before;
@@ -227,6 +246,7 @@ final class RepairClient {
           4 * bytes
               < Math.min(RepairServer.MAX_RESPONSE_BYTES, router.maxRepairBytes(stream.id.topic()));
       if (!isShort) {
+        recovery.effort = 0;
         recovery.localUntilMs = clockMs + jittered(LOCAL_WAIT_MS);
       } else if (stream.hasGap() && stream.head() == response.batches.getLast().last()) {
         response.peer.penalise(RepairPeer.SHORT_RESPONSE);
@@ -249,9 +269,8 @@ final class RepairClient {
 
   private void onFailure(Recovery recovery, RepairPeer peer) {
     context.count(recovery.id.topic(), Counter.REPAIR_FAILURES, 1);
-    peer.penalise(RepairPeer.FAILURE);
     recovery.awaited.remove(peer.id);
-    recovery.tried.add(peer.id);
+    recovery.onUnhelpful(peer.id, Recovery.STRIKES_PER_ROUND);
     removeHint(recovery, peer.id);
   }
 
@@ -282,12 +301,18 @@ final class RepairClient {
   void tick() {
     clockMs += Math.min(context.nowMs() - lastTickMs, MAX_TICK_MS);
     lastTickMs = context.nowMs();
-    for (Recovery recovery : List.copyOf(recoveries.values())) {
+    List<Recovery> due = new ArrayList<>();
+    for (Recovery recovery : recoveries.values()) {
       if (!recovery.awaited.isEmpty()) {
         expireRequests(recovery);
       }
-      step(recovery);
+      if (clockMs >= recovery.dueMs) {
+        due.add(recovery);
+      }
     }
+    // The neighbours' capacity goes to the gaps that have cost the least, and then in turn.
+    due.sort(Comparator.comparingInt(recovery -> recovery.effort));
+    due.stream().limit(MAX_STEPS_PER_TICK).forEach(this::step);
     if (!recoveries.isEmpty()) {
       router.scheduleTick();
     }
@@ -298,6 +323,7 @@ final class RepairClient {
       if (request.getValue() <= clockMs) {
         RepairPeer peer = peerOf(request.getKey());
         peer.onElapsed(peer.timeoutMs(router.roundTripMs(peer.id)));
+        peer.penalise(RepairPeer.FAILURE);
         onFailure(recovery, peer);
       }
     }
@@ -316,6 +342,7 @@ final class RepairClient {
     if (clockMs < recovery.dueMs) {
       return;
     }
+    recoveries.putLast(recovery.id, recovery);
     if (stream == null || !recovery.proved) {
       ask(recovery, stream, List.copyOf(recovery.hints.keySet()));
       return;
@@ -331,8 +358,10 @@ final class RepairClient {
     }
     if (recovery.awaited.isEmpty() && recovery.tried.containsAll(candidates)) {
       recovery.tried.clear();
-      recovery.dueMs = clockMs + jittered(ROUND_PAUSE_MS);
-      if (!recovery.dialed && !candidates.contains(recovery.id.author())) {
+      long pauseMs = jittered(ROUND_PAUSE_MS << Math.min(2, recovery.rounds++));
+      recovery.dueMs =
+          Math.min(clockMs + pauseMs, recovery.progressMs + context.config.retentionMs());
+      if (!recovery.dialed && !candidates.contains(recovery.id.author()) && dials.take(clockMs)) {
         recovery.dialed = true;
         router.dial(recovery.id.author());
       }
@@ -356,7 +385,7 @@ final class RepairClient {
     }
     return !recovery.lacking.isEmpty()
         && candidates.stream()
-            .allMatch(peer -> recovery.lacking.contains(peer) || peerOf(peer).isDistrusted())
+            .allMatch(peer -> recovery.isExhausted(peer) || peerOf(peer).isDistrusted())
         && (isEvicted(recovery, stream) || (!stream.isStarted() && stalledMs >= START_TIMEOUT_MS));
   }
 
@@ -429,6 +458,7 @@ final class RepairClient {
     router.send(peer.id, new Fetch(recovery.id, from, to, sinceMs, router.maxRepairBytes(topic)));
     peer.requests.put(recovery.id, new RepairPeer.Request(from, clockMs));
     recovery.awaited.put(peer.id, clockMs + peer.timeoutMs(router.roundTripMs(peer.id)));
+    recovery.effort = Math.min(Recovery.MAX_EFFORT, recovery.effort + 1);
     context.count(topic, Counter.REPAIR_REQUESTS, 1);
     if (!recovery.counted && stream != null && stream.isStarted()) {
       context.count(topic, Counter.GAPS, 1);
@@ -464,6 +494,7 @@ final class RepairClient {
       recovery.awaited.remove(peer);
       recovery.tried.remove(peer);
       recovery.lacking.remove(peer);
+      recovery.strikes.remove(peer);
       recovery.supplier = peer.equals(recovery.supplier) ? null : recovery.supplier;
     }
   }

@@ -68,6 +68,11 @@ final class RepairPeer {
     penalty = Math.min(MAX_PENALTY, penalty + amount);
   }
 
+  /** Ranks this neighbour behind the others, without making it distrusted. */
+  void suspect() {
+    penalty = Math.max(penalty, FAILURE);
+  }
+
   /** Returns whether its heads are ignored, and a gap may be given up without its response. */
   boolean isDistrusted() {
     return penalty >= DISTRUSTED;

@@ -16,11 +16,14 @@ final class RepairServer {
   /** The most bytes in a response, unless it has a single batch. */
   static final int MAX_RESPONSE_BYTES = 512 << 10;
 
-  /**
-   * No response is added to a send queue that has this many bytes of them. Repairs alone therefore
-   * never fill a queue so far that it would slow down a publisher.
-   */
+  /** No batches are added to a send queue that has this many bytes of responses. */
   private static final int MAX_QUEUED_BYTES = 256 << 10;
+
+  /**
+   * Beyond this size, requests are not answered at all. Responses alone therefore never fill a
+   * queue to the 1 MiB at which it slows down a publisher.
+   */
+  private static final int MAX_QUEUED_BYTES_WITH_REFUSALS = 896 << 10;
 
   private static final int REQUESTS_PER_SECOND = 2_000;
   private static final int BYTES_PER_SECOND = 64 << 20;
@@ -50,7 +53,8 @@ final class RepairServer {
                 new Quota(
                     new TokenBucket(REQUESTS_PER_SECOND / 4, REQUESTS_PER_SECOND, nowMs),
                     new TokenBucket(4 * MAX_RESPONSE_BYTES, BYTES_PER_SECOND, nowMs)));
-    if (!quota.requests.take(nowMs)) {
+    if (!quota.requests.take(nowMs)
+        || context.router.queuedRepairBytes(peer) >= MAX_QUEUED_BYTES_WITH_REFUSALS) {
       context.count(topic, Counter.THROTTLED, 1);
       return false;
     }

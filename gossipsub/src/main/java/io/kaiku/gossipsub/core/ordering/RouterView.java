@@ -51,6 +51,9 @@ public interface RouterView {
   /** Returns whether the rules of its topic allow a batch message. It does not verify it. */
   boolean allows(GossipMessage batch);
 
+  /** Returns whether a message is at or below a high-water mark that an earlier process stored. */
+  boolean isFromBeforeRestart(GossipMessage message);
+
   void send(PeerId to, StreamControl message);
 
   void dial(PeerId peer);

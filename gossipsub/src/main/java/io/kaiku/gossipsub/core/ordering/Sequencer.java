@@ -23,17 +23,22 @@ final class Sequencer {
     this.copies = copies;
   }
 
-  /** Caches a batch of a remote peer, and delivers all that is in order now. */
-  OrderedStream add(Batch batch, PeerId from) {
+  /**
+   * Caches a batch of a remote peer, and delivers all that is in order now.
+   *
+   * @param sealedByMs a local time by which the batch had been sealed: now, unless its author has
+   *     reported its age
+   */
+  OrderedStream add(Batch batch, PeerId from, long sealedByMs) {
     OrderedStream stream = streams.touch(batch.stream());
-    stream.observe(batch, context.nowMs());
+    stream.observe(batch, sealedByMs, context.nowMs());
     copies.onBatch(stream);
     if (batch.first() < stream.next || stream.batches.containsKey(batch.first())) {
       return stream;
     }
     streams.add(stream, new CachedBatch(batch, from, context.nowMs()));
     if (!stream.isStarted()) {
-      tryStart(stream, batch);
+      tryStart(stream, batch, context.nowMs() - sealedByMs);
     }
     drain(stream, batch);
     return stream;
@@ -42,7 +47,7 @@ final class Sequencer {
   /** Caches and delivers a batch of the local peer. */
   OrderedStream addLocal(Batch batch) {
     OrderedStream stream = streams.touch(batch.stream());
-    stream.observe(batch, context.nowMs());
+    stream.observe(batch, context.nowMs(), context.nowMs());
     if (batch.first() >= stream.next) {
       // Events before it can be missing only if their publish has failed.
       stream.next = batch.first();
@@ -55,8 +60,8 @@ final class Sequencer {
   /**
    * Starts a stream if it began after the join, or if its first cached batch is the first since.
    */
-  private void tryStart(OrderedStream stream, Batch received) {
-    long windowMs = copies.limitWindow(stream.id, context.windowMs(stream.id));
+  private void tryStart(OrderedStream stream, Batch received, long ageMs) {
+    long windowMs = copies.limitWindow(stream.id, context.windowMs(stream.id)) - ageMs;
     stream.cutoffMs =
         Math.max(stream.cutoffMs, received.header().timeMs() - windowMs - CLOCK_SLACK_MS);
     CachedBatch first = Objects.requireNonNull(stream.firstPending());
@@ -117,7 +122,8 @@ final class Sequencer {
       cached.storedMs = context.nowMs();
       stream.advance(batch);
       BitSet included = withoutOversized(batch, copies.undelivered(batch));
-      if (included == null || !included.isEmpty()) {
+      if ((included == null || !included.isEmpty())
+          && !context.router.isFromBeforeRestart(batch.message())) {
         context.router.emit(new OrderingEvent.Deliver(batch, cached, included, cached.from));
       }
     }

@@ -27,7 +27,10 @@ public final class Batch {
   public static final int MAX_BYTES = 128 << 10;
 
   /** The most that the header and the lengths of a single event add to that event's size. */
-  public static final int OVERHEAD_BYTES = 128;
+  public static final int OVERHEAD_BYTES = 256;
+
+  /** The most that the author, the topic, the key and the signature add to a batch. */
+  private static final int MAX_ENVELOPE_BYTES = 8 << 10;
 
   /** The upper limit of event numbers and timestamps, which keeps their sums from overflowing. */
   public static final long MAX_NUMBER = 1L << 48;
@@ -172,6 +175,11 @@ public final class Batch {
         || numbers[FIRST] == 0
         || Arrays.stream(numbers).anyMatch(number -> number < 0 || number > MAX_NUMBER)) {
       throw new MalformedException("the header of a batch is incomplete or out of range");
+    }
+    // A subscriber retains the whole message for each of its events.
+    if (message.data().size() > events.size() + OVERHEAD_BYTES
+        || message.encodedSize() > events.size() + MAX_ENVELOPE_BYTES) {
+      throw new MalformedException("a batch is padded with other fields");
     }
     long timeMs = numbers[TIME];
     var stream = new StreamId(message.topic(), PeerId.fromBytes(from.compact()), epoch.compact());

@@ -150,6 +150,15 @@ class BatchFuzzTest {
   }
 
   @Test
+  void aPaddedBatchIsRejected() {
+    var header = new Batch.Header(bytes(StreamId.EPOCH_BYTES), 1, 0, 0, 0, bytes(1_000));
+    GossipMessage padded =
+        author.createBatch("t", header, List.of(entry()), SignaturePolicy.STRICT_SIGN, false);
+
+    assertThatThrownBy(padded::batch).hasMessageContaining("padded");
+  }
+
+  @Test
   void aBatchHasALimitedNumberOfEvents() {
     var empty = new Batch.Entry(Bytes.EMPTY, Bytes.EMPTY);
     assertThat(seal(Collections.nCopies(Batch.MAX_EVENTS, empty)).validBatch().count())
