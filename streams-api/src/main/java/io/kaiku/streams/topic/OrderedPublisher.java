@@ -59,7 +59,7 @@ public final class OrderedPublisher<R> {
           manager
               .pubSub()
               .publishOrdered(topic.name(), event, blocking ? manager.maxBlockMs() : -1, traced);
-      if (completion != null && completion.batch == batch) {
+      if (completion != null && completion.batch.equals(batch)) {
         return completion.newFuture();
       }
       return track(batch, inUse ? System.nanoTime() : startNanos);
