@@ -39,6 +39,24 @@
       <groupId>org.apache.pekko</groupId>
       <artifactId>pekko-cluster_2.13</artifactId>
     </dependency>
+    <!-- The rivals of `kaiku bench bus`. Their scope keeps them out of the launcher's class path and of releases. -->
+    <dependency>
+      <groupId>org.apache.pekko</groupId>
+      <artifactId>pekko-cluster-tools_2.13</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.nats</groupId>
+      <artifactId>jnats</artifactId>
+      <scope>provided</scope>
+      <exclusions>
+        <!-- It is needed only for NKeys, and has the same classes as Kaiku's Bouncy Castle. -->
+        <exclusion>
+          <groupId>org.bouncycastle</groupId>
+          <artifactId>bcprov-lts8on</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
   </dependencies>
 
   <build>
@@ -63,6 +81,20 @@
             <configuration>
               <includeScope>runtime</includeScope>
               <outputDirectory>${launcher.lib}</outputDirectory>
+            </configuration>
+          </execution>
+          <!-- BusClassPath looks for the jars in this directory. -->
+          <execution>
+            <id>rivals</id>
+            <phase>package</phase>
+            <goals>
+              <goal>copy-dependencies</goal>
+            </goals>
+            <configuration>
+              <includeArtifactIds>jnats,pekko-cluster-tools_2.13</includeArtifactIds>
+              <stripVersion>true</stripVersion>
+              <overWriteReleases>true</overWriteReleases>
+              <outputDirectory>${project.build.directory}/rivals</outputDirectory>
             </configuration>
           </execution>
         </executions>

@@ -23,7 +23,8 @@ import picocli.CommandLine.Spec;
       BenchmarkWorkloads.Dht.class,
       BenchmarkWorkloads.Idle.class,
       StartupBenchmark.class,
-      PublishBenchmark.class
+      PublishBenchmark.class,
+      BusBenchmark.class
     })
 public final class BenchCommand implements Runnable {
   @Spec private CommandSpec spec = CommandSpec.create();

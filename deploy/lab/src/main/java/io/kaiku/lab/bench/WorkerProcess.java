@@ -85,6 +85,15 @@ final class WorkerProcess implements AutoCloseable {
     return next(RESPONSE_TIMEOUT_S);
   }
 
+  /** Throws if the process has exited. */
+  void requireAlive() {
+    if (!process.isAlive()) {
+      while (true) {
+        receive(); // throws the error that the process reported, or else at the end of its output
+      }
+    }
+  }
+
   long pid() {
     return process.pid();
   }
@@ -133,6 +142,11 @@ final class WorkerProcess implements AutoCloseable {
   private JsonNode readLine() {
     try {
       var line = output.readLine();
+      // A JVM writes its own messages to stdout, such as those of the flight recorder.
+      while (line != null && !line.startsWith("{")) {
+        System.err.println(line);
+        line = output.readLine();
+      }
       if (line == null) {
         throw exitedEarly(null);
       }

@@ -1,0 +1,181 @@
+package io.kaiku.lab.bench;
+
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.lab.bench.BusWorkload.Kind;
+import io.kaiku.lab.bench.bus.BusSystem;
+import io.kaiku.lab.bench.bus.NatsServer;
+import io.kaiku.lab.bench.bus.Payload;
+import io.kaiku.lab.bench.bus.TlsCredentials;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** Compares the event bus with NATS and with Pekko's Distributed Publish Subscribe. */
+@Command(
+    name = "bus",
+    description =
+        "Throughput and latency of a default EventBus, from one publisher process to subscriber"
+            + " processes. A run in which an event is missed, duplicated or reordered has no"
+            + " result.")
+final class BusBenchmark implements Callable<Integer> {
+  /** The largest payload, which fits into a frame of Pekko with its default settings. */
+  private static final int MAX_BYTES = 128 << 10;
+
+  private static final int MAX_SUBSCRIBERS = 16;
+
+  /** A file system in memory, where writes to a mapped file never wait for a disk. */
+  private static final Path SHARED_MEMORY = Path.of("/dev/shm");
+
+  @Option(
+      names = "--against",
+      split = ",",
+      paramLabel = "nats,pekko",
+      description = "Also measure these systems, with TLS. NATS is built with Go on first use.")
+  private List<String> against = new ArrayList<>();
+
+  @Option(
+      names = "--bytes",
+      split = ",",
+      paramLabel = "N",
+      defaultValue = "128,1024,16384",
+      description = "Event sizes for throughput, 16 to 131072 (default: ${DEFAULT-VALUE}).")
+  private List<Integer> sizes = new ArrayList<>();
+
+  @Option(
+      names = "--subscribers",
+      split = ",",
+      paramLabel = "N",
+      defaultValue = "1,4",
+      description = "Numbers of subscribers, 1 to 16 (default: ${DEFAULT-VALUE}).")
+  private List<Integer> subscriberCounts = new ArrayList<>();
+
+  @Option(
+      names = "--only",
+      paramLabel = "throughput|latency",
+      description = "Measure only throughput, or only latency at 1000 events/s of 128 bytes.")
+  private @Nullable String only;
+
+  @Mixin private final BusOptions options = new BusOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
+  @Spec private CommandSpec spec = CommandSpec.create();
+
+  @Override
+  public Integer call() throws IOException, GeneralSecurityException {
+    options.validate(spec);
+    List<BusWorkload> workloads = workloads();
+    List<BusSystem> rivals = rivals();
+    for (BusSystem rival : rivals) {
+      var unused = BusClassPath.of(rival, options.optionalLibraries); // fails before the first run
+    }
+    if (rivals.contains(BusSystem.NATS)) {
+      NatsServer.build();
+    }
+    Path directory =
+        Files.isWritable(SHARED_MEMORY)
+            ? Files.createTempDirectory(SHARED_MEMORY, "kaiku-bench")
+            : Files.createTempDirectory("kaiku-bench");
+    // The hook also runs after an interrupt from the terminal.
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> delete(directory), "kaiku-bench-end"));
+    if (!rivals.isEmpty()) {
+      new TlsCredentials(directory).generate();
+    }
+    var results = new BusResults(rivals);
+    for (BusWorkload workload : workloads) {
+      for (BusSystem system : results.systems()) {
+        BusOutcome outcome = BusRun.measure(system, workload, options, directory);
+        results.add(workload, system, outcome);
+        System.err.println(
+            "kaiku: " + Output.escapeControls(BusResults.describe(workload, system, outcome)));
+      }
+    }
+    print(results, rivals);
+    return results.allMeasured() ? ExitCode.OK : ExitCode.FAILED;
+  }
+
+  private List<BusSystem> rivals() {
+    for (String name : against) {
+      OptionChecks.require(
+          spec,
+          name.equals("nats") || name.equals("pekko"),
+          "--against accepts nats, pekko, not " + name);
+    }
+    return Stream.of(BusSystem.values()).filter(rival -> against.contains(rival.label())).toList();
+  }
+
+  private List<BusWorkload> workloads() {
+    boolean throughput = only == null || only.equals(Kind.THROUGHPUT.label());
+    boolean latency = only == null || only.equals(Kind.LATENCY.label());
+    OptionChecks.require(
+        spec, throughput || latency, "--only must be throughput or latency, not " + only);
+    OptionChecks.require(
+        spec,
+        !latency || System.getProperty("os.name").equals("Linux"),
+        "latency is measured only on Linux, where processes share a monotonic clock; use --only"
+            + " throughput");
+    sizes.forEach(size -> OptionChecks.check(spec, "--bytes", size, Payload.MIN_BYTES, MAX_BYTES));
+    var workloads = new ArrayList<BusWorkload>();
+    for (int subscribers : subscriberCounts) {
+      OptionChecks.check(spec, "--subscribers", subscribers, 1, MAX_SUBSCRIBERS);
+      if (throughput) {
+        sizes.forEach(size -> workloads.add(new BusWorkload(Kind.THROUGHPUT, size, subscribers)));
+      }
+      if (latency) {
+        workloads.add(new BusWorkload(Kind.LATENCY, BusWorkload.LATENCY_BYTES, subscribers));
+      }
+    }
+    return workloads.stream().distinct().toList();
+  }
+
+  private void print(BusResults results, List<BusSystem> rivals) {
+    var json =
+        results
+            .json()
+            .put("seconds", options.seconds)
+            .put("warmUpSeconds", options.warmUpS)
+            .put("windowMiB", options.windowMiB)
+            .put("subscriberHeapMiB", options.subscriberHeapMiB)
+            .put("optionalLibraries", options.optionalLibraries)
+            .put("jvmOptions", options.jvmOptions)
+            .put("jdk", System.getProperty("java.runtime.version"));
+    if (rivals.contains(BusSystem.NATS)) {
+      json.put("natsServer", NatsServer.VERSION);
+    }
+    var lines = new ArrayList<>(results.lines());
+    lines.addFirst(
+        String.format(
+            Locale.ROOT,
+            "%d s after a warm-up of %d s; window %d MiB; subscriber heap %d MiB; %s optional"
+                + " libraries",
+            options.seconds,
+            options.warmUpS,
+            options.windowMiB,
+            options.subscriberHeapMiB,
+            options.optionalLibraries ? "with" : "no"));
+    outputOptions.output().event(json, () -> String.join(System.lineSeparator(), lines));
+  }
+
+  private static void delete(Path directory) {
+    try (var files = Files.list(directory)) {
+      for (Path file : files.toList()) {
+        Files.delete(file);
+      }
+      Files.delete(directory);
+    } catch (IOException e) {
+      System.err.println("kaiku: failed to delete " + directory + ": " + e);
+    }
+  }
+}

@@ -1,0 +1,79 @@
+package io.kaiku.lab.bench;
+
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.lab.bench.bus.BusSystem;
+import java.io.File;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Builds the class paths of the workers of {@code kaiku bench bus} from that of this process. */
+final class BusClassPath {
+  /**
+   * The libraries that Kaiku uses if they are present, but that {@code kaiku-streams-api} does not
+   * bring into a Maven project. The other jars of the command line have no effect on a bus.
+   */
+  private static final List<String> OPTIONAL =
+      List.of(
+          "AmazonCorrettoCryptoProvider",
+          "h2-mvstore",
+          "kamon-",
+          "kryo",
+          "netty-transport-classes-io_uring",
+          "netty-transport-native-io_uring");
+
+  private BusClassPath() {}
+
+  /** Returns whether a jar or an artifact ID belongs to an optional library. */
+  static boolean isOptional(String name) {
+    return OPTIONAL.stream().anyMatch(name::startsWith);
+  }
+
+  /**
+   * Returns the class path for the workers of a system.
+   *
+   * @throws CommandException if the library of a rival is missing
+   */
+  static String of(BusSystem system, boolean withOptional) {
+    Stream<String> rival =
+        switch (system) {
+          case KAIKU -> Stream.empty();
+          case NATS -> rival("io.nats", "jnats");
+          case PEKKO -> rival("org.apache.pekko", "pekko-cluster-tools_2.13");
+        };
+    return Stream.concat(own().filter(jar -> withOptional || !isOptional(fileName(jar))), rival)
+        .collect(Collectors.joining(File.pathSeparator));
+  }
+
+  /** Returns the jar that a source checkout has built, unless this process has the library. */
+  private static Stream<String> rival(String group, String artifact) {
+    if (own().anyMatch(jar -> fileName(jar).startsWith(artifact))) {
+      return Stream.empty();
+    }
+    Path jar =
+        Path.of(System.getProperty("kaiku.launcher", ""))
+            .resolveSibling(Path.of("lab", "target", "rivals", artifact + ".jar"));
+    if (!Files.isRegularFile(jar)) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "--against needs "
+              + group
+              + ":"
+              + artifact
+              + ", which releases do not include; run"
+              + " deploy/kaiku from a source checkout, or add the jar to KAIKU_CLASSPATH");
+    }
+    return Stream.of(jar.toString());
+  }
+
+  private static Stream<String> own() {
+    return Stream.of(System.getProperty("java.class.path").split(File.pathSeparator));
+  }
+
+  private static String fileName(String entry) {
+    return new File(entry).getName();
+  }
+}

@@ -1,0 +1,82 @@
+package io.kaiku.lab.bench;
+
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+
+/** The options of {@code kaiku bench bus} that apply to each of its runs. */
+final class BusOptions {
+  private static final int MAX_SECONDS = 600;
+
+  /** The queues of the NATS server and of Pekko are sized for a window up to this. */
+  private static final int MAX_WINDOW_MIB = 64;
+
+  private static final int MIN_HEAP_MIB = 32;
+  private static final int MAX_HEAP_MIB = 65_536;
+
+  /** The least that an event takes of the window, because each also costs objects in queues. */
+  private static final int MIN_CHARGED_BYTES = 256;
+
+  @Option(
+      names = "--seconds",
+      paramLabel = "N",
+      defaultValue = "60",
+      description = "Duration of each measurement, 1 to 600 (default: ${DEFAULT-VALUE}).")
+  int seconds;
+
+  @Option(
+      names = "--warm-up",
+      paramLabel = "SECONDS",
+      defaultValue = "30",
+      description = "Warm-up before each measurement, 0 to 600 (default: ${DEFAULT-VALUE}).")
+  int warmUpS;
+
+  @Option(
+      names = "--window-mib",
+      paramLabel = "N",
+      defaultValue = "16",
+      description =
+          "How far the publisher may be ahead of the slowest subscriber, 1 to 64. An event counts"
+              + " as at least 256 bytes (default: ${DEFAULT-VALUE}).")
+  int windowMiB;
+
+  @Option(
+      names = "--subscriber-heap-mib",
+      paramLabel = "N",
+      defaultValue = "256",
+      description = "Maximum heap of each subscriber, 32 to 65536 (default: ${DEFAULT-VALUE}).")
+  int subscriberHeapMiB;
+
+  @Option(
+      names = "--optional-libraries",
+      description =
+          "Keep the optional libraries of the command line, such as the Corretto provider and"
+              + " Kamon, on the class path of the workers.")
+  boolean optionalLibraries;
+
+  @Option(
+      names = "--jvm-option",
+      paramLabel = "OPTION",
+      description =
+          "An option for the JVMs of all workers; repeatable. {name} in it is replaced with a name"
+              + " such as kaiku-throughput-128x4-subscriber2.")
+  List<String> jvmOptions = new ArrayList<>();
+
+  void validate(CommandSpec spec) {
+    OptionChecks.check(spec, "--seconds", seconds, 1, MAX_SECONDS);
+    OptionChecks.check(spec, "--warm-up", warmUpS, 0, MAX_SECONDS);
+    OptionChecks.check(spec, "--window-mib", windowMiB, 1, MAX_WINDOW_MIB);
+    OptionChecks.check(
+        spec, "--subscriber-heap-mib", subscriberHeapMiB, MIN_HEAP_MIB, MAX_HEAP_MIB);
+    for (String option : jvmOptions) {
+      OptionChecks.require(
+          spec, option.startsWith("-"), "--jvm-option must start with a hyphen, not " + option);
+    }
+  }
+
+  /** Returns the credit window for events of a size, in events. */
+  int window(int bytes) {
+    return (windowMiB << 20) / Math.max(bytes, MIN_CHARGED_BYTES);
+  }
+}

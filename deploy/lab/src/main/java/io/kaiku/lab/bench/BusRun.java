@@ -1,0 +1,220 @@
+package io.kaiku.lab.bench;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.lab.bench.Benchmark.Metric;
+import io.kaiku.lab.bench.bus.BusSystem;
+import io.kaiku.lab.bench.bus.BusWorker;
+import io.kaiku.lab.bench.bus.DeliveryFaults;
+import io.kaiku.lab.bench.bus.NatsServer;
+import io.kaiku.lab.bench.bus.SharedProgress;
+import io.kaiku.lab.bench.bus.TlsCredentials;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+
+/** Measures one system in one {@link BusWorkload}, with processes that it starts and stops. */
+final class BusRun {
+  /**
+   * The rate in the first two thirds of the warm-up for latency. At the measured rate, the JIT
+   * compiler would need minutes.
+   */
+  private static final int WARM_UP_RATE = 5_000;
+
+  private final BusSystem system;
+  private final BusWorkload workload;
+  private final BusOptions options;
+  private final Path directory;
+  private final Path progressFile;
+  private final SharedProgress progress;
+
+  /** The publisher, followed by the subscribers. */
+  private final List<WorkerProcess> workers = new ArrayList<>();
+
+  private @Nullable NatsServer broker;
+
+  /** The state of a run at one time. */
+  private record Sample(long nanos, long position, Map<String, Double> cpuSeconds) {}
+
+  private BusRun(BusSystem system, BusWorkload workload, BusOptions options, Path directory)
+      throws IOException {
+    this.system = system;
+    this.workload = workload;
+    this.options = options;
+    this.directory = directory;
+    this.progressFile = Files.createTempFile(directory, "progress", "");
+    this.progress = new SharedProgress(progressFile, workload.subscribers());
+  }
+
+  /**
+   * Runs a workload.
+   *
+   * @param directory a directory for temporary files, which has the rivals' {@link TlsCredentials}
+   */
+  static BusOutcome measure(
+      BusSystem system, BusWorkload workload, BusOptions options, Path directory)
+      throws IOException {
+    var run = new BusRun(system, workload, options, directory);
+    try {
+      run.start();
+      return workload.kind() == BusWorkload.Kind.THROUGHPUT ? run.throughput() : run.latency();
+    } catch (CommandException e) {
+      return new BusOutcome.Failed(String.valueOf(e.getMessage()));
+    } finally {
+      run.stop();
+    }
+  }
+
+  /** Starts the processes, and waits until events reach every subscriber. */
+  private void start() throws IOException {
+    String address = "";
+    if (system == BusSystem.NATS) {
+      broker = new NatsServer(new TlsCredentials(directory));
+      address = broker.url();
+    }
+    address = startWorker("publisher", List.of(), address).ready().path("address").asText();
+    int timedEvents = workload.kind() == BusWorkload.Kind.LATENCY ? timedEvents() : 0;
+    var heap = List.of("-Xmx" + options.subscriberHeapMiB + "m");
+    for (int i = 0; i < workload.subscribers(); i++) {
+      startWorker("subscriber" + (i + 1), heap, address)
+          .execute("subscribe " + i + ' ' + workload.bytes() + ' ' + timedEvents);
+    }
+    publisher().execute("probe " + workload.bytes() + ' ' + options.window(workload.bytes()));
+  }
+
+  /** Starts a JVM with its default options, as an application would; none are inherited. */
+  private WorkerProcess startWorker(String role, List<String> jvmOptions, String address)
+      throws IOException {
+    String size = workload.bytes() + "x" + workload.subscribers();
+    String name = String.join("-", system.label(), workload.kind().label(), size, role);
+    var command = new ArrayList<String>();
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(List.of("--enable-native-access=ALL-UNNAMED", "-XX:+ExitOnOutOfMemoryError"));
+    if (Runtime.version().feature() >= 23) {
+      command.add("--sun-misc-unsafe-memory-access=allow");
+    }
+    command.addAll(jvmOptions);
+    options.jvmOptions.forEach(option -> command.add(option.replace("{name}", name)));
+    command.addAll(
+        List.of(
+            "-cp",
+            BusClassPath.of(system, options.optionalLibraries),
+            BusWorker.class.getName(),
+            system.name(),
+            address,
+            directory.toString(),
+            progressFile.toString(),
+            Integer.toString(workload.subscribers())));
+    workers.add(WorkerProcess.start(List.of(), command));
+    return workers.getLast();
+  }
+
+  private void stop() {
+    progress.stop();
+    // The publisher is last, because subscribers would redial their seed.
+    workers.reversed().forEach(WorkerProcess::close);
+    if (broker != null) {
+      broker.close();
+    }
+  }
+
+  private BusOutcome throughput() {
+    publisher().send("flood");
+    await(options.warmUpS);
+    Sample first = sample();
+    await(options.seconds);
+    Sample last = sample();
+    progress.stop();
+    JsonNode published = publisher().receive();
+    double rate = (last.position - first.position) * 1e9 / (last.nanos - first.nanos);
+    return outcome(published, reports(published), Map.of(BusWorkload.RATE, rate), first, last);
+  }
+
+  private BusOutcome latency() {
+    int rate = BusWorkload.LATENCY_RATE;
+    publisher().execute("pace " + WARM_UP_RATE + ' ' + WARM_UP_RATE * options.warmUpS * 2 / 3);
+    publisher().execute("pace " + rate + ' ' + rate * options.warmUpS / 3);
+    Sample first = sample();
+    JsonNode published = publisher().execute("pace " + rate + ' ' + timedEvents());
+    Sample last = sample();
+    List<JsonNode> reports = reports(published);
+    var slowest = new HashMap<Metric, Double>();
+    for (JsonNode report : reports) {
+      var micros =
+          new SampleSeries(
+              report.path("eachNanos").valueStream().map(nanos -> nanos.asLong() / 1e3).toList());
+      slowest.merge(BusWorkload.P50, micros.percentile(50), Math::max);
+      slowest.merge(BusWorkload.P99, micros.percentile(99), Math::max);
+    }
+    return outcome(published, reports, slowest, first, last);
+  }
+
+  private List<JsonNode> reports(JsonNode published) {
+    String command = "report " + published.path("events").asLong();
+    return subscribers().stream().map(subscriber -> subscriber.execute(command)).toList();
+  }
+
+  private BusOutcome outcome(
+      JsonNode published,
+      List<JsonNode> reports,
+      Map<Metric, Double> values,
+      Sample first,
+      Sample last) {
+    DeliveryFaults faults =
+        reports.stream()
+            .map(DeliveryFaults::from)
+            .reduce(DeliveryFaults.NONE, DeliveryFaults::plus);
+    if (!faults.equals(DeliveryFaults.NONE)) {
+      return new BusOutcome.Faulty(published.path("events").asLong(), faults);
+    }
+    long events = last.position - first.position;
+    if (published.path("stalled").asBoolean() || events == 0) {
+      return new BusOutcome.Failed("a subscriber stalled, and handled its events only later");
+    }
+    var cpuMicros = new LinkedHashMap<>(last.cpuSeconds);
+    first.cpuSeconds.forEach(
+        (role, before) -> cpuMicros.merge(role, before, (to, from) -> (to - from) * 1e6 / events));
+    return new BusOutcome.Measured(
+        values, cpuMicros, published.path("nativeSignatures").asBoolean());
+  }
+
+  private Sample sample() {
+    var cpuSeconds = new LinkedHashMap<String, Double>();
+    cpuSeconds.put("publisher", publisher().cpuSeconds());
+    cpuSeconds.put(
+        "subscribers", subscribers().stream().mapToDouble(WorkerProcess::cpuSeconds).sum());
+    if (broker != null) {
+      cpuSeconds.put("broker", broker.cpuSeconds());
+    }
+    return new Sample(System.nanoTime(), progress.slowest(), cpuSeconds);
+  }
+
+  /** Waits for a time, and fails early if a worker exits. */
+  private void await(int seconds) {
+    long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
+    for (long now = System.nanoTime(); now - endNanos < 0; now = System.nanoTime()) {
+      LockSupport.parkNanos(Math.min(endNanos - now, TimeUnit.SECONDS.toNanos(1)));
+      workers.forEach(WorkerProcess::requireAlive);
+    }
+  }
+
+  private int timedEvents() {
+    return BusWorkload.LATENCY_RATE * options.seconds;
+  }
+
+  private WorkerProcess publisher() {
+    return workers.getFirst();
+  }
+
+  private List<WorkerProcess> subscribers() {
+    return workers.subList(1, workers.size());
+  }
+}

@@ -1,0 +1,54 @@
+package io.kaiku.lab.bench;
+
+import io.kaiku.lab.bench.Benchmark.Metric;
+import io.kaiku.lab.bench.bus.BusSystem;
+import java.util.List;
+import java.util.Locale;
+import java.util.OptionalDouble;
+
+/** One workload of {@code kaiku bench bus}, with Kaiku's targets for it. */
+record BusWorkload(Kind kind, int bytes, int subscribers) {
+  static final Metric RATE = new Metric("eventsPerSecond", "events/s", true);
+  static final Metric P50 = new Metric("p50Micros", "p50 µs", false);
+  static final Metric P99 = new Metric("p99Micros", "p99 µs", false);
+
+  /** The size and the rate of the events whose latency is measured. */
+  static final int LATENCY_BYTES = 128;
+
+  static final int LATENCY_RATE = 1_000;
+
+  private static final List<Integer> TARGET_BYTES = List.of(128, 1_024, 16_384);
+  private static final List<Integer> TARGET_SUBSCRIBERS = List.of(1, 4);
+
+  /** What a workload measures. */
+  enum Kind {
+    THROUGHPUT,
+    LATENCY;
+
+    String label() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  List<Metric> metrics() {
+    return kind == Kind.THROUGHPUT ? List.of(RATE) : List.of(P50, P99);
+  }
+
+  String describe() {
+    return bytes + " B to " + subscribers + (subscribers == 1 ? " subscriber" : " subscribers");
+  }
+
+  /** Returns the least {@link Metric#ratio} to a rival that Kaiku should reach, if there is one. */
+  OptionalDouble target(Metric metric, BusSystem rival) {
+    if (!TARGET_BYTES.contains(bytes) || !TARGET_SUBSCRIBERS.contains(subscribers)) {
+      return OptionalDouble.empty();
+    }
+    if (rival == BusSystem.PEKKO) {
+      return OptionalDouble.of(2);
+    }
+    if (metric.equals(P99)) {
+      return OptionalDouble.of(0.5);
+    }
+    return OptionalDouble.of(metric.equals(RATE) && bytes == 128 && subscribers == 1 ? 1.5 : 1);
+  }
+}

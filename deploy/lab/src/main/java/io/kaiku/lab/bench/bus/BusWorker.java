@@ -1,0 +1,128 @@
+package io.kaiku.lab.bench.bus;
+
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Logging;
+import io.kaiku.kernel.crypto.NativeCrypto;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A publisher or subscriber process, which executes one command per line of stdin and responds with
+ * one line of JSON. It exits when stdin closes.
+ *
+ * <p>It has its own {@code main} method, so that it runs like an application that embeds the
+ * library, without the settings of the command line.
+ */
+public final class BusWorker {
+  private final BusClient client;
+  private final SharedProgress progress;
+  private @Nullable LoadGenerator generator;
+  private @Nullable EventRecorder recorder;
+
+  private BusWorker(BusClient client, SharedProgress progress) {
+    this.client = client;
+    this.progress = progress;
+  }
+
+  /**
+   * Runs a worker. The arguments are the {@link BusSystem}, the address to join or an empty string,
+   * the directory of the {@link TlsCredentials}, the file of the {@link SharedProgress}, and the
+   * number of subscribers.
+   */
+  public static void main(String[] arguments) {
+    Logging.initialize();
+    int exitCode = ExitCode.OK;
+    try {
+      var progress = new SharedProgress(Path.of(arguments[3]), Integer.parseInt(arguments[4]));
+      var credentials = new TlsCredentials(Path.of(arguments[2]));
+      new BusWorker(connect(BusSystem.valueOf(arguments[0]), arguments[1], credentials), progress)
+          .serve();
+    } catch (IOException | GeneralSecurityException | InterruptedException | RuntimeException e) {
+      String message = e instanceof CommandException ? e.getMessage() : e.toString();
+      respond(JsonFields.event("error").put("message", message));
+      exitCode = ExitCode.FAILED;
+    }
+    System.exit(exitCode);
+  }
+
+  private static BusClient connect(BusSystem system, String address, TlsCredentials credentials)
+      throws IOException, GeneralSecurityException, InterruptedException {
+    return switch (system) {
+      case KAIKU -> new KaikuClient(address);
+      case NATS -> new NatsClient(address, credentials);
+      case PEKKO -> new PekkoClient(address, credentials);
+    };
+  }
+
+  private void serve() throws IOException, InterruptedException {
+    respond(JsonFields.event("ready").put("address", client.address()));
+    try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
+      for (var line = lines.readLine(); line != null; line = lines.readLine()) {
+        respond(execute(List.of(line.split(" "))));
+      }
+    }
+    client.close();
+  }
+
+  private static void respond(JsonFields response) {
+    System.out.println(response.json());
+  }
+
+  private JsonFields execute(List<String> words) {
+    List<Long> numbers = words.stream().skip(1).map(Long::valueOf).toList();
+    return switch (words.getFirst()) {
+      case "subscribe" ->
+          subscribe(
+              numbers.get(0).intValue(), numbers.get(1).intValue(), numbers.get(2).intValue());
+      case "probe" -> probe(numbers.get(0).intValue(), numbers.get(1).intValue());
+      case "flood" -> {
+        generator().flood();
+        yield drain();
+      }
+      case "pace" -> {
+        generator().pace(numbers.get(0).intValue(), numbers.get(1));
+        yield drain();
+      }
+      case "report" ->
+          Objects.requireNonNull(recorder, "report needs a preceding subscribe command")
+              .report(numbers.getFirst());
+      default ->
+          throw new IllegalArgumentException("unknown worker command '" + words.getFirst() + "'");
+    };
+  }
+
+  private JsonFields subscribe(int index, int size, int timedEvents) {
+    recorder = new EventRecorder(progress, index, size, timedEvents);
+    client.subscribe(recorder);
+    return JsonFields.event("subscribed");
+  }
+
+  private JsonFields probe(int size, int window) {
+    generator = new LoadGenerator(client, progress, size, window);
+    if (!generator.probe()) {
+      throw new CommandException(ExitCode.FAILED, "a subscriber has received no event in a minute");
+    }
+    return JsonFields.event("probed");
+  }
+
+  private JsonFields drain() {
+    generator().drain();
+    return JsonFields.event("published")
+        .put("events", generator().published())
+        .put("stalled", generator().stalled())
+        .put("nativeSignatures", NativeCrypto.signatures() != null);
+  }
+
+  private LoadGenerator generator() {
+    return Objects.requireNonNull(generator, "publishing needs a preceding probe command");
+  }
+}

@@ -1,0 +1,58 @@
+package io.kaiku.lab.bench.bus;
+
+import io.nats.client.Connection;
+import io.nats.client.Dispatcher;
+import io.nats.client.Nats;
+import io.nats.client.Options;
+import java.io.IOException;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import org.eclipse.jetty.server.Handler;
+
+/** A core NATS connection over TLS. Its queues are limited only by the credit window. */
+final class NatsClient implements BusClient {
+  private static final int UNLIMITED = 0;
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  private final String url;
+  private final Connection connection;
+
+  NatsClient(String url, TlsCredentials credentials)
+      throws IOException, GeneralSecurityException, InterruptedException {
+    this.url = url;
+    this.connection =
+        Nats.connect(
+            Options.builder()
+                .server(url)
+                .sslContext(credentials.clientContext())
+                .connectionTimeout(TIMEOUT)
+                .noReconnect()
+                .subjectValidationType(Options.SubjectValidationType.None)
+                .maxMessagesInOutgoingQueue(UNLIMITED)
+                .build());
+  }
+
+  @Override
+  public String address() {
+    return url;
+  }
+
+  @Override
+  public void publish(byte[] payload) {
+    connection.publish(TOPIC, payload);
+  }
+
+  @Override
+  public void subscribe(Handler handler) {
+    Dispatcher dispatcher =
+        connection.createDispatcher(
+            message -> handler.on(message.getData(), 0, message.getData().length));
+    dispatcher.setPendingLimits(UNLIMITED, UNLIMITED);
+    dispatcher.subscribe(TOPIC);
+  }
+
+  @Override
+  public void close() throws InterruptedException {
+    connection.close();
+  }
+}
