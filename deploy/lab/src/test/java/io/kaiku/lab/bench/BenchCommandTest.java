@@ -22,6 +22,13 @@ class BenchCommandTest {
         "start --rounds -1         | --rounds must be from 1 to 100, not -1",
         "gossip --against perl     | --against accepts go, rust, js, not perl",
         "quic --against js         | --against accepts go, rust, floor, not js",
+        "bus --only throughput --against go     | --against accepts nats, pekko, not go",
+        "bus --only rate           | --only must be throughput or latency, not rate",
+        "bus --only throughput --bytes 128,15   | --bytes must be from 16 to 131072, not 15",
+        "bus --only throughput --subscribers 17 | --subscribers must be from 1 to 16, not 17",
+        "bus --seconds 0           | --seconds must be from 1 to 600, not 0",
+        "bus --window-mib 65       | --window-mib must be from 1 to 64, not 65",
+        "bus --jvm-option Xmx1g    | --jvm-option must start with a hyphen, not Xmx1g",
         "request --transport udp        | --transport must be noise, tls or quic, not udp",
         "''                        | specify a benchmark: noise, tls, quic, wan, many, handshake"
       })

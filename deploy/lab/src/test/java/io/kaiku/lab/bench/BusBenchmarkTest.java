@@ -1,0 +1,37 @@
+package io.kaiku.lab.bench;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.kaiku.lab.LabProcess;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the whole benchmark briefly. It needs Go, unless the NATS server is in the cache. */
+@Tag("long")
+class BusBenchmarkTest {
+  @Test
+  void everySystemDeliversEveryEvent(@TempDir Path directory) throws IOException {
+    String command =
+        "bench bus --against nats,pekko --bytes 1024 --subscribers 2 --seconds 3 --warm-up 1"
+            + " --json";
+
+    try (var bench = new LabProcess(directory, command.split(" "))) {
+      JsonNode workloads = new JsonMapper().readTree(bench.output()).path("workloads");
+
+      assertThat(workloads.findValuesAsText("kind")).containsExactly("throughput", "latency");
+      assertThat(workloads.findValues("eventsPerSecond"))
+          .hasSize(3)
+          .allMatch(rate -> rate.asDouble() > 0);
+      assertThat(workloads.findValues("p50Micros"))
+          .hasSize(3)
+          .allMatch(micros -> micros.asDouble() > 0);
+      assertThat(workloads.findValuesAsText("missed")).hasSize(6).containsOnly("0");
+      assertThat(workloads.findValues("ratio")).hasSize(6);
+    }
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.lab.bench.bus;
+
+import org.jspecify.annotations.NullMarked;
