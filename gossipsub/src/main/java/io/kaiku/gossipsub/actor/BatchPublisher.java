@@ -45,6 +45,7 @@ final class BatchPublisher {
     int events;
     long bytes;
     boolean traceRequested;
+    @Nullable Batch sealed;
 
     /** The result of the plain copies, if there are any. */
     volatile @Nullable CompletionStage<PublishResult> copies;
@@ -72,6 +73,20 @@ final class BatchPublisher {
       result = writerOf(topic).add(config, event, trace);
     }
     return result;
+  }
+
+  /** Publishes an event that the topic allows; see {@link PubSub#publishAlone}. */
+  PubSub.SingleEvent publishAlone(
+      String topic, TopicConfig config, Batch.Entry event, boolean trace) {
+    PublishException refusal = window.acquire(topic, event.size(), -1);
+    if (refusal != null) {
+      return new PubSub.SingleEvent(null, CompletableFuture.failedFuture(refusal));
+    }
+    OpenBatch batch = null;
+    while (batch == null) {
+      batch = writerOf(topic).addAlone(config, event, trace);
+    }
+    return new PubSub.SingleEvent(batch.sealed, batch.result);
   }
 
   /** Publishes the plain copies of a batch. Its result waits for them, unless it is complete. */
@@ -162,6 +177,22 @@ final class BatchPublisher {
       return batch.result;
     }
 
+    /**
+     * Sends an event in a batch of its own, and returns that, or null if this writer is retired.
+     */
+    synchronized @Nullable OpenBatch addAlone(
+        TopicConfig config, Batch.Entry event, boolean trace) {
+      if (retired) {
+        return null;
+      }
+      flush();
+      var batch = new OpenBatch();
+      open = batch;
+      var unused = add(config, event, trace);
+      flush();
+      return batch;
+    }
+
     private void flushAfter(long waitNanos, OpenBatch batch) {
       LockSupport.parkNanos(waitNanos);
       synchronized (this) {
@@ -181,7 +212,8 @@ final class BatchPublisher {
       GossipMessage message =
           stream.seal(
               policy, pubSub.shouldTrace(topic, batch.traceRequested), tools.clock().nowMs());
-      long key = message.validBatch().seqnoOf(0);
+      batch.sealed = message.validBatch();
+      long key = batch.sealed.seqnoOf(0);
       inFlight.put(key, batch);
       CompletionStage<PublishResult> sent = pubSub.publishQueue.publish(message, -1);
       sealedNanos = System.nanoTime();

@@ -283,6 +283,25 @@ public final class PubSub {
         : publishQueue.publish(createMessage(topic, event.payload(), trace), maxBlockMs);
   }
 
+  /**
+   * An event that shares its result with no other.
+   *
+   * @param batch the batch that contains only this event; null if it is plain or was rejected
+   */
+  public record SingleEvent(@Nullable Batch batch, CompletionStage<PublishResult> result) {}
+
+  /**
+   * Publishes like {@link #publishOrdered} without blocking, but in a batch of its own, so that the
+   * caller learns the event's position. That costs a signature for each event.
+   */
+  public SingleEvent publishAlone(String topic, Batch.Entry event, boolean trace) {
+    TopicConfig config =
+        Objects.requireNonNullElse(topics.get(checkName(topic)).config, defaults());
+    return config.publishesBatches() && config.refusalOf(self, event.size()) == null
+        ? batches.publishAlone(topic, config, event, trace)
+        : new SingleEvent(null, publishOrdered(topic, event, -1, trace));
+  }
+
   /** Publishes messages consecutively, without blocking. */
   public List<CompletionStage<PublishResult>> publishAll(String topic, List<Bytes> payloads) {
     return publishQueue.publishAll(

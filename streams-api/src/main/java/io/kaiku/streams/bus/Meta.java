@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.OutgoingEvent;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -125,6 +126,11 @@ public final class Meta {
    */
   public Meta traced() {
     return new Meta(attributes, true);
+  }
+
+  /** Internal: combines metadata with a payload. Applications call {@link EventTopic#publish}. */
+  public static OutgoingEvent attach(Meta meta, Bytes payload) {
+    return new OutgoingEvent(meta.encoded, payload, meta.traced);
   }
 
   Bytes encoded() {
