@@ -2,6 +2,7 @@ package io.kaiku.streams.topic;
 
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.TopicCounters;
+import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import java.util.ArrayList;
@@ -33,9 +34,18 @@ final class TopicMetrics {
   /** The actions that unregister the metrics. */
   private final List<Runnable> removers = new ArrayList<>();
 
+  /** The router's counters of gaps and repairs, whose series should exist before the first gap. */
+  private final List<Counters> repairCounters = new ArrayList<>();
+
   TopicMetrics(PubSub pubSub, String peerTag) {
     this.pubSub = pubSub;
     this.peerTag = peerTag;
+    for (String event : List.of("gaps", "repaired", "unrecovered")) {
+      var tags = Map.of("peer", peerTag, "event", event);
+      Counters counters = Metrics.countsBy("topic", MetricNames.ORDERING_EVENTS, tags);
+      repairCounters.add(counters);
+      removers.add(counters::remove);
+    }
   }
 
   /** Starts exporting a topic, unless it is exported already or the limit is reached. */
@@ -50,6 +60,7 @@ final class TopicMetrics {
     addCounter(topic, "published", exported.counts::succeeded);
     addCounter(topic, "delivered", exported.counts::delivered);
     addCounter(topic, "missed", exported.counts::missed);
+    repairCounters.forEach(counters -> counters.count(topic, 0));
     addGauge(MetricNames.TOPIC_WAITING, topic, exported::waiting);
     for (String name : List.of(MetricNames.TOPIC_PEERS, "gossipsub.peers.total")) {
       addGauge(name, topic, () -> pubSub.state(topic).peers().size());
