@@ -2,10 +2,15 @@ package io.kaiku.overlay;
 
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.Registration;
+import io.kaiku.overlay.core.EventMetadata;
 import io.kaiku.overlay.core.MemberStatus;
 import io.kaiku.overlay.core.MemberStatus.TraceEvent;
 import java.time.Instant;
@@ -39,6 +44,7 @@ final class EventSampler implements PubSub.Tracer {
 
   private final Deque<TraceEvent> recent = new ArrayDeque<>();
   private final Set<Consumer<TraceEvent>> listeners = new CopyOnWriteArraySet<>();
+  private final PeerId self;
   private final LongSupplier clockMs;
   private final Consumer<PubSub.@Nullable Tracer> setTracer;
 
@@ -59,7 +65,8 @@ final class EventSampler implements PubSub.Tracer {
    * @param setTracer installs the sampler in the router, and removes it while it is idle, so that
    *     publishers do not contend for its lock
    */
-  EventSampler(LongSupplier clockMs, Consumer<PubSub.@Nullable Tracer> setTracer) {
+  EventSampler(PeerId self, LongSupplier clockMs, Consumer<PubSub.@Nullable Tracer> setTracer) {
+    this.self = self;
     this.clockMs = clockMs;
     this.setTracer = setTracer;
   }
@@ -124,15 +131,20 @@ final class EventSampler implements PubSub.Tracer {
     return true;
   }
 
+  /** Records a trace. A batch is represented by its first event. */
   @Override
   public void onDelivered(Delivered event) {
+    GossipMessage message = event.message();
+    Batch batch = message.isBatch() ? message.validBatch() : null;
+    Bytes id = batch == null ? event.id() : batch.unpack(0).id(MessageIdFunction.ORIGIN);
     TraceEvent trace =
         new TraceEvent(
-            event.id().hex(),
-            event.message().topic(),
-            author(event.message().from()),
+            id.hex(),
+            message.topic(),
+            author(message.from()),
             event.from().toString(),
-            wallClockMs());
+            wallClockMs(),
+            batch != null && batch.stream().author().equals(self) ? metadataOf(batch) : null);
     listeners.forEach(listener -> listener.accept(trace));
     synchronized (recent) {
       if (recent.size() == MemberStatus.MAX_TRACE_EVENTS) {
@@ -140,6 +152,17 @@ final class EventSampler implements PubSub.Tracer {
       }
       recent.add(trace);
     }
+  }
+
+  private static EventMetadata metadataOf(Batch batch) {
+    EventAttributes first = EventAttributes.decode(batch.entry(0).attributes());
+    return new EventMetadata(
+            batch.stream().epoch().hex(),
+            batch.first(),
+            first.key(),
+            first.subject(),
+            first.headers())
+        .sanitised();
   }
 
   private static String author(@Nullable Bytes multihash) {

@@ -4,6 +4,7 @@ import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.TopicCounters;
 import io.kaiku.gossipsub.actor.TopicState;
 import io.kaiku.gossipsub.core.Score;
+import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
@@ -118,6 +119,9 @@ final class LocalStatus {
         state.meshPeers().stream().map(PeerId::toString).toList(),
         counts.published(),
         counts.received(),
-        counts.missed());
+        counts.missed(),
+        counts.ordering(OrderingEvent.Counter.GAPS),
+        counts.ordering(OrderingEvent.Counter.REPAIRED),
+        counts.ordering(OrderingEvent.Counter.UNRECOVERED));
   }
 }

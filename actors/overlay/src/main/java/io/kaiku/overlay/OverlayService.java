@@ -93,7 +93,7 @@ public final class OverlayService {
     this.peer = peer;
     this.pubSub = pubSub;
     this.otherMembers = otherMembers;
-    this.sampler = new EventSampler(peer.tools().clock()::nowMs, pubSub::setTracer);
+    this.sampler = new EventSampler(peer.id(), peer.tools().clock()::nowMs, pubSub::setTracer);
     this.localStatus = new LocalStatus(peer, pubSub, sampler, labels);
   }
 

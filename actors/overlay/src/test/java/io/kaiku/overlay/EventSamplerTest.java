@@ -3,6 +3,8 @@ package io.kaiku.overlay;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -10,7 +12,12 @@ import org.junit.jupiter.api.Test;
 class EventSamplerTest {
   private long nowMs = 1_000_000;
   private final AtomicReference<PubSub.@Nullable Tracer> installed = new AtomicReference<>();
-  private final EventSampler sampler = new EventSampler(() -> nowMs, installed::set);
+  private final EventSampler sampler;
+
+  EventSamplerTest() throws MalformedException {
+    var self = PeerId.parse("12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA");
+    sampler = new EventSampler(self, () -> nowMs, installed::set);
+  }
 
   @Test
   void isInstalledOnlyWhileThereIsAWatcherOrListener() {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.overlay.core.EventMetadata;
 import io.kaiku.overlay.core.MemberStatus;
 import io.kaiku.overlay.core.MemberStatus.Limit;
 import io.kaiku.overlay.core.MemberStatus.Link;
@@ -15,7 +16,9 @@ import io.kaiku.overlay.core.MemberStatus.TraceEvent;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.stream.IntStream;
 import java.util.zip.DeflaterOutputStream;
 import org.junit.jupiter.api.Test;
 
@@ -23,16 +26,23 @@ class StatusCodecTest {
   private static final String AUTHOR = "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA";
 
   @Test
-  void reportOfAnOlderVersionHasNoLimits() throws MalformedException {
+  void reportOfAnOlderVersionHasNoLimitsRepairsOrMetadata() throws MalformedException {
     var json =
         """
         {"member": {"id": "", "name": "old", "dataCentre": "", "version": "", "reports": true,
-         "startedMs": 1, "addresses": [], "protocols": [], "connections": [], "topics": []},
-         "atMs": 1, "everyMs": 1, "sightings": []}\
+         "startedMs": 1, "addresses": [], "protocols": [], "connections": [],
+         "topics": [{"name": "t", "subscribed": true, "mesh": [], "published": 1, "received": 2,
+                     "missed": 3}]},
+         "atMs": 1, "everyMs": 1,
+         "sightings": [{"event": "e", "topic": "t", "publisher": "p", "via": "v", "atMs": 1}]}\
         """;
 
-    assertThat(StatusCodec.parse(PeerId.parse(AUTHOR), Bytes.utf8(json)).member().limits())
-        .isEmpty();
+    MemberStatus status = StatusCodec.parse(PeerId.parse(AUTHOR), Bytes.utf8(json));
+
+    assertThat(status.member().limits()).isEmpty();
+    assertThat(status.member().topics())
+        .containsExactly(new Membership("t", true, List.of(), 1, 2, 3, 0, 0, 0));
+    assertThat(status.sightings()).containsExactly(new TraceEvent("e", "t", "p", "v", 1, null));
   }
 
   @Test
@@ -40,7 +50,9 @@ class StatusCodecTest {
     var link =
         new Link(
             "\u202e" + "p".repeat(99), true, "tcp", Double.NaN, -1, Long.MAX_VALUE, Double.NaN);
-    var topic = new Membership("t\n", true, Collections.nCopies(99, "m"), Long.MAX_VALUE, 0, 0);
+    var topic =
+        new Membership(
+            "t\n", true, Collections.nCopies(99, "m"), Long.MAX_VALUE, 0, 0, -1, Long.MAX_VALUE, 3);
     var member =
         new Member(
             "other peer id",
@@ -54,9 +66,23 @@ class StatusCodecTest {
             Collections.nCopies(999, link),
             Collections.nCopies(99, topic),
             Collections.nCopies(99, new Limit("memory\n", -1, Long.MAX_VALUE)));
-    var sighting = new TraceEvent("e", "orders", "p", "v", Double.POSITIVE_INFINITY);
-    Bytes sent =
-        StatusCodec.encode(new MemberStatus(member, 1, -1, Collections.nCopies(999, sighting)));
+    var headers = new LinkedHashMap<String, String>();
+    headers.put("traceparent", "t".repeat(999));
+    IntStream.range(0, 9).forEach(i -> headers.put("secret\n" + i, "a password"));
+    var metadata = new EventMetadata("00", -1, "\u001b" + "k".repeat(999), "s\n", headers);
+    var sightings =
+        IntStream.range(0, 250)
+            .mapToObj(
+                i ->
+                    new TraceEvent(
+                        "e",
+                        "orders",
+                        "p",
+                        "v",
+                        Double.POSITIVE_INFINITY,
+                        i / 25 == 7 ? metadata : null))
+            .toList();
+    Bytes sent = StatusCodec.encode(new MemberStatus(member, 1, -1, sightings));
 
     MemberStatus status = StatusCodec.parse(PeerId.parse(AUTHOR), StatusCodec.inflate(sent));
     Member read = status.member();
@@ -76,6 +102,15 @@ class StatusCodecTest {
     assertThat(read.topics().getFirst().mesh()).hasSize(32);
     assertThat(status.everyMs()).isEqualTo(1);
     assertThat(status.sightings()).hasSize(200).allMatch(one -> one.atMs() == 0);
+    assertThat(read.topics().getFirst())
+        .extracting(Membership::gaps, Membership::repaired, Membership::unrecovered)
+        .containsExactly(0L, 1L << 52, 3L);
+    assertThat(status.sightings()).filteredOn(one -> one.metadata() != null).hasSize(20);
+    var kept = new LinkedHashMap<String, String>();
+    kept.put("traceparent", "t".repeat(128));
+    IntStream.range(0, 7).forEach(i -> kept.put("secret" + i, ""));
+    assertThat(status.sightings().getLast().metadata())
+        .isEqualTo(new EventMetadata("00", 0, "k".repeat(128), "s", kept));
   }
 
   @Test

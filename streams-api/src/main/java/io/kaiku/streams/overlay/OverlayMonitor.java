@@ -77,6 +77,17 @@ public final class OverlayMonitor {
   }
 
   /**
+   * Like {@link #watch}, but also passes the members' gaps and repairs, and the keys, subjects and
+   * headers of the traced events.
+   *
+   * @throws KaikuException.Misconfigured if {@code kaiku.streams.overlay} is off
+   */
+  public Registration watchWithDetails(BiConsumer<Overlay, OverlayDetails> watcher) {
+    requireEnabled();
+    return service.watch(view -> watcher.accept(Overlay.of(view), new OverlayDetails(view)))::close;
+  }
+
+  /**
    * Notifies a listener of each traced event that this peer publishes or receives, until the
    * registration is closed. A peer with a listener traces about one of its own events per second.
    *

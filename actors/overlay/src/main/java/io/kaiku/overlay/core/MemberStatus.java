@@ -1,6 +1,7 @@
 package io.kaiku.overlay.core;
 
 import io.kaiku.swarm.peers.PeerLabels;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.UnaryOperator;
@@ -18,6 +19,10 @@ public record MemberStatus(Member member, long atMs, long everyMs, List<TraceEve
   public static final int MAX_CONNECTIONS = 100;
   public static final int MAX_TOPICS = 50;
   public static final int MAX_TRACE_EVENTS = 200;
+
+  /** The number of traced events per report that keep their metadata, which bounds its size. */
+  private static final int MAX_WITH_METADATA = 20;
+
   private static final int MAX_ADDRESSES = 16;
   private static final int MAX_PROTOCOLS = 64;
   private static final int MAX_LIMITS = 8;
@@ -56,20 +61,33 @@ public record MemberStatus(Member member, long atMs, long everyMs, List<TraceEve
       long bytesOut,
       @Nullable Double score) {}
 
-  /** A member's state and counters for one topic. */
+  /** A member's state and counters for one topic. Older versions report no repairs. */
   public record Membership(
       String name,
       boolean subscribed,
       List<String> mesh,
       long published,
       long received,
-      long missed) {}
+      long missed,
+      long gaps,
+      long repaired,
+      long unrecovered) {}
 
   /** The use and the maximum of one resource. */
   public record Limit(String name, long held, long most) {}
 
-  /** The publication or arrival of a traced event at the member. */
-  public record TraceEvent(String event, String topic, String publisher, String via, double atMs) {}
+  /**
+   * The publication or arrival of a traced event at the member.
+   *
+   * @param metadata present only in the publisher's report of an ordered event
+   */
+  public record TraceEvent(
+      String event,
+      String topic,
+      String publisher,
+      String via,
+      double atMs,
+      @Nullable EventMetadata metadata) {}
 
   /** Copies the list. */
   public MemberStatus {
@@ -98,7 +116,23 @@ public record MemberStatus(Member member, long atMs, long everyMs, List<TraceEve
             truncate(member.limits(), MAX_LIMITS, MemberStatus::sanitise)),
         number(atMs),
         Math.clamp(everyMs, 1, MAX_INTERVAL_MS),
-        truncate(sightings, MAX_TRACE_EVENTS, MemberStatus::sanitise));
+        sanitisedSightings());
+  }
+
+  private List<TraceEvent> sanitisedSightings() {
+    List<TraceEvent> kept = sightings.subList(0, Math.min(sightings.size(), MAX_TRACE_EVENTS));
+    List<TraceEvent> newestFirst = new ArrayList<>();
+    int withMetadata = 0;
+    for (TraceEvent trace : kept.reversed()) {
+      EventMetadata metadata = trace.metadata();
+      newestFirst.add(
+          sanitise(
+              trace,
+              metadata != null && ++withMetadata <= MAX_WITH_METADATA
+                  ? metadata.sanitised()
+                  : null));
+    }
+    return newestFirst.reversed();
   }
 
   /** Returns the name of a peer, or the end of its ID if it has none. */
@@ -126,20 +160,24 @@ public record MemberStatus(Member member, long atMs, long everyMs, List<TraceEve
         truncate(topic.mesh(), MAX_MESH, PeerLabels::clean),
         number(topic.published()),
         number(topic.received()),
-        number(topic.missed()));
+        number(topic.missed()),
+        number(topic.gaps()),
+        number(topic.repaired()),
+        number(topic.unrecovered()));
   }
 
   private static Limit sanitise(Limit limit) {
     return new Limit(text(limit.name()), number(limit.held()), number(limit.most()));
   }
 
-  private static TraceEvent sanitise(TraceEvent trace) {
+  private static TraceEvent sanitise(TraceEvent trace, @Nullable EventMetadata metadata) {
     return new TraceEvent(
         text(trace.event()),
         text(trace.topic()),
         PeerLabels.clean(trace.publisher()),
         PeerLabels.clean(trace.via()),
-        time(trace.atMs()));
+        time(trace.atMs()),
+        metadata);
   }
 
   private static <T> List<T> truncate(List<T> list, int maxSize, UnaryOperator<T> sanitiser) {
@@ -150,7 +188,7 @@ public record MemberStatus(Member member, long atMs, long everyMs, List<TraceEve
     return PeerLabels.clean(value, MAX_TEXT);
   }
 
-  private static long number(long value) {
+  static long number(long value) {
     return Math.clamp(value, 0, MAX_NUMBER);
   }
 

@@ -120,6 +120,7 @@ public final class OverlayAggregator {
     final Reporter publisher;
     final double atMs; // By the publisher's clock.
     final long receivedMs;
+    final @Nullable EventMetadata metadata;
     final Map<String, Arrival> arrivals = new HashMap<>();
 
     Trace(TraceEvent publication, Reporter publisher, long receivedMs) {
@@ -128,6 +129,7 @@ public final class OverlayAggregator {
       this.topic = publication.topic();
       this.atMs = publication.atMs();
       this.receivedMs = receivedMs;
+      this.metadata = publication.metadata();
     }
   }
 
@@ -413,7 +415,7 @@ public final class OverlayAggregator {
         info == null ? List.of() : info.software().protocols(),
         links,
         meshes.entrySet().stream()
-            .map(mesh -> new Membership(mesh.getKey(), true, mesh.getValue(), 0, 0, 0))
+            .map(mesh -> new Membership(mesh.getKey(), true, mesh.getValue(), 0, 0, 0, 0, 0, 0))
             .toList(),
         List.of());
   }
@@ -474,7 +476,10 @@ public final class OverlayAggregator {
                 topic.subscribed() ? 1 : 0,
                 topic.published(),
                 topic.received(),
-                topic.missed());
+                topic.missed(),
+                topic.gaps(),
+                topic.repaired(),
+                topic.unrecovered());
         if (topics.size() < MAX_TOPICS || topics.containsKey(topic.name())) {
           topics.merge(topic.name(), one, OverlayAggregator::sum);
         }
@@ -489,7 +494,10 @@ public final class OverlayAggregator {
         a.peers() + b.peers(),
         a.published() + b.published(),
         a.received() + b.received(),
-        a.missed() + b.missed());
+        a.missed() + b.missed(),
+        a.gaps() + b.gaps(),
+        a.repaired() + b.repaired(),
+        a.unrecovered() + b.unrecovered());
   }
 
   private List<TracedEvent> events() {
@@ -505,7 +513,8 @@ public final class OverlayAggregator {
                     (long) event.atMs,
                     event.arrivals.values().stream()
                         .sorted(Comparator.comparingDouble(Arrival::afterMs))
-                        .toList()))
+                        .toList(),
+                    event.metadata))
         .toList();
   }
 

@@ -24,11 +24,24 @@ public record OverlayView(
     Map<String, Long> reportTimes) {
 
   /** The counters of one topic, summed over all members. */
-  public record TopicTotals(String name, int peers, long published, long received, long missed) {}
+  public record TopicTotals(
+      String name,
+      int peers,
+      long published,
+      long received,
+      long missed,
+      long gaps,
+      long repaired,
+      long unrecovered) {}
 
   /** A traced event and its arrivals, earliest first. */
   public record TracedEvent(
-      String id, String topic, String publisher, long atMs, List<Arrival> arrivals) {}
+      String id,
+      String topic,
+      String publisher,
+      long atMs,
+      List<Arrival> arrivals,
+      @Nullable EventMetadata metadata) {}
 
   /** The first arrival of a traced event at one member. */
   public record Arrival(String peer, String via, double afterMs) {}

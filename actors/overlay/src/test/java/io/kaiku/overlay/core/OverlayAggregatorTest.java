@@ -8,8 +8,10 @@ import io.kaiku.overlay.core.MemberStatus.Membership;
 import io.kaiku.overlay.core.MemberStatus.TraceEvent;
 import io.kaiku.overlay.core.OverlayView.Arrival;
 import io.kaiku.overlay.core.OverlayView.Note;
+import io.kaiku.overlay.core.OverlayView.TopicTotals;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -30,6 +32,7 @@ class OverlayAggregatorTest {
     long startedMs = 1;
     long received;
     long missed;
+    long repaired;
 
     FakeMember(String name, String... connected) {
       this.name = name;
@@ -39,7 +42,9 @@ class OverlayAggregatorTest {
     }
 
     void report() {
-      var topic = new Membership(TOPIC, true, List.of(), 0, received, missed);
+      var topic =
+          new Membership(
+              TOPIC, true, List.of(), 0, received, missed, repaired / 10, repaired, missed);
       var member =
           new Member(
               name,
@@ -75,10 +80,10 @@ class OverlayAggregatorTest {
     after(0, eu, us, ap);
     for (int i = 0; i < 10; i++) {
       String id = "e" + i;
-      eu.sightings.add(new TraceEvent(id, TOPIC, "eu", "eu", 2_000 + i));
-      us.sightings.add(new TraceEvent(id, TOPIC, "eu", "eu", 2_040 + i));
+      eu.sightings.add(new TraceEvent(id, TOPIC, "eu", "eu", 2_000 + i, null));
+      us.sightings.add(new TraceEvent(id, TOPIC, "eu", "eu", 2_040 + i, null));
       if (i > 0) {
-        ap.sightings.add(new TraceEvent(id, TOPIC, "eu", "us", 2_100 + 2 * i));
+        ap.sightings.add(new TraceEvent(id, TOPIC, "eu", "us", 2_100 + 2 * i, null));
       }
     }
     OverlayView early = after(INTERVAL_MS, eu, us, ap);
@@ -107,11 +112,29 @@ class OverlayAggregatorTest {
   }
 
   @Test
+  void sumsRepairsAndTakesMetadataOnlyFromThePublisher() {
+    FakeMember eu = new FakeMember("eu", "us");
+    FakeMember us = new FakeMember("us");
+    var published = new EventMetadata("00", 7, "42", "eu.placed", Map.of());
+    var forged = new EventMetadata("00", 7, "forged", "", Map.of());
+    eu.sightings.add(new TraceEvent("e", TOPIC, "eu", "eu", 1, published));
+    us.sightings.add(new TraceEvent("e", TOPIC, "eu", "eu", 2, forged));
+    eu.repaired = 10;
+    us.repaired = 20;
+    us.missed = 5;
+
+    OverlayView overlay = after(1, eu, us);
+
+    assertThat(overlay.topics()).containsExactly(new TopicTotals(TOPIC, 2, 0, 0, 5, 3, 30, 5));
+    assertThat(overlay.events().getFirst().metadata()).isEqualTo(published);
+  }
+
+  @Test
   void lateSubscriberIsNotExpectedToReceiveAnEvent() {
     FakeMember eu = new FakeMember("eu", "us");
     FakeMember us = new FakeMember("us");
     after(0, eu);
-    eu.sightings.add(new TraceEvent("e", TOPIC, "eu", "eu", 1_000));
+    eu.sightings.add(new TraceEvent("e", TOPIC, "eu", "eu", 1_000, null));
     after(INTERVAL_MS, eu, us);
     assertThat(after(3 * INTERVAL_MS, eu, us).deliveredPercent()).isNull();
   }
@@ -147,7 +170,7 @@ class OverlayAggregatorTest {
     FakeMember eu = new FakeMember("eu", "us");
     FakeMember us = new FakeMember("us", "eu");
     after(0, eu, us);
-    us.sightings.add(new TraceEvent("honest", TOPIC, "us", "us", 1));
+    us.sightings.add(new TraceEvent("honest", TOPIC, "us", "us", 1, null));
     after(1, eu, us);
     for (int i = 0; i < 1_000; i++) {
       FakeMember hostile =
@@ -155,8 +178,8 @@ class OverlayAggregatorTest {
               "bad" + i % 3, IntStream.range(0, 100).mapToObj(n -> "x" + n).toArray(String[]::new));
       for (int n = 0; n < MemberStatus.MAX_TRACE_EVENTS; n++) {
         hostile.sightings.add(
-            new TraceEvent("f" + n, TOPIC, hostile.name, hostile.name, i * 1_000.0 + n));
-        hostile.sightings.add(new TraceEvent("honest", TOPIC, "us", "bad", i));
+            new TraceEvent("f" + n, TOPIC, hostile.name, hostile.name, i * 1_000.0 + n, null));
+        hostile.sightings.add(new TraceEvent("honest", TOPIC, "us", "bad", i, null));
       }
       nowMs++;
       hostile.report();
