@@ -4,6 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.codec.Codec;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -11,6 +14,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -137,6 +141,14 @@ class NodeCommandTest {
             node.address(),
             "--data-centre",
             "us",
+            "--event-key",
+            "für",
+            "--subject",
+            "eu.placed",
+            "--header",
+            "Tenant=a=b",
+            "--header",
+            "n=1",
             "--json");
 
     assertThat(pub.exitCode()).isZero();
@@ -151,15 +163,30 @@ class NodeCommandTest {
     assertThat(message.path("from")).isEqualTo(pub.event("ready").path("peerId"));
     assertThat(message.path("dataCentre").asText()).isEqualTo("us");
     assertThat(message.path("bytes").asInt()).isEqualTo(6);
+    assertThat(message.path("key").asText()).isEqualTo("für");
+    assertThat(message.path("subject").asText()).isEqualTo("eu.placed");
+    assertThat(message.path("headers")).hasToString("{\"tenant\":\"a=b\",\"n\":\"1\"}");
+    assertThat(message.path("epoch").asText()).matches("[0-9a-f]{32}");
+    assertThat(message.path("sequence").asLong()).isEqualTo(3);
     assertThat(node.await(event -> event.path("data").asText().equals("two"))).isNotNull();
   }
 
   @Test
   void pubTakesEventsFromItsArguments() {
-    var pub = KaikuProcess.runWith("", "pub", "news", "an argument", "--seed", node.address());
+    var pub =
+        KaikuProcess.run(
+            "-Dkaiku.streams.topics.news.ordered=off",
+            "pub",
+            "news",
+            "an argument",
+            "--seed",
+            node.address());
 
     assertThat(pub.exitCode()).isZero();
-    assertThat(node.await(event -> event.path("data").asText().equals("an argument"))).isNotNull();
+    var message = node.await(event -> event.path("data").asText().equals("an argument"));
+    assertThat(List.of("key", "subject", "epoch", "sequence"))
+        .as("fields that a plain event lacks")
+        .allMatch(field -> message.path(field).isNull());
   }
 
   @Test
@@ -195,7 +222,45 @@ class NodeCommandTest {
       assertThat(sub.exitCode()).isZero();
       assertThat(sub.events().stream().filter(KaikuProcess.is("message")))
           .extracting(event -> event.path("data").asText())
-          .containsExactlyInAnyOrder("goal", "/2JpbmFyeQ==");
+          .containsExactly("goal", "/2JpbmFyeQ==");
+    }
+  }
+
+  @Test
+  void subFiltersBySubjectAndPrintsMetadataAsText() {
+    try (var bus = EventBus.builder().listen(KaikuProcess.LOOPBACK).startBlocking();
+        var sub =
+            KaikuProcess.start(
+                "sub",
+                "--subject",
+                "eu.*",
+                "--subject",
+                "*.paid",
+                "orders",
+                "--metadata",
+                "--count",
+                "2",
+                "--seed",
+                bus.peer().addresses().getFirst().toString())) {
+      var orders = bus.topic("orders", Codec.utf8());
+      orders.ready().toCompletableFuture().join();
+      var unused =
+          orders.publish("one", Meta.key("4\r\n2").subject("eu.placed").header("a", "\033[2J"));
+      unused = orders.publish("filtered", Meta.none().subject("us.placed"));
+      unused = orders.publish("two", Meta.none().subject("us.paid"));
+
+      assertThat(sub.exitCode()).isZero();
+      assertThat(sub.lines())
+          .map(line -> line.replaceFirst("epoch [0-9a-f]{32}", "epoch E"))
+          .containsExactly(
+              "# orders from " + bus.id() + ", epoch E, sequence 1",
+              "# key 4\\u000d\\u000a2",
+              "# subject eu.placed",
+              "# header a=\\u001b[2J",
+              "one",
+              "# orders from " + bus.id() + ", epoch E, sequence 3",
+              "# subject us.paid",
+              "two");
     }
   }
 
@@ -217,7 +282,8 @@ class NodeCommandTest {
         var output = new BufferedReader(new InputStreamReader(sub.bytes(), UTF_8))) {
       var address = sub.awaitStderrLine(line -> line.contains("/p2p/")).strip();
       var large = ("x".repeat(60_000) + "\n").repeat(40);
-      assertThat(KaikuProcess.runWith(large, "pub", "unread", "--seed", address).exitCode())
+      var plain = "-Dkaiku.streams.topics.unread.ordered=off"; // or they would wait in the cache
+      assertThat(KaikuProcess.runWith(large, plain, "pub", "unread", "--seed", address).exitCode())
           .isZero();
       for (int i = 0; i < 5; i++) { // four buffered events, and the one being printed
         assertThat(output.readLine()).hasSize(60_000);
@@ -261,7 +327,7 @@ class NodeCommandTest {
   }
 
   @Test
-  void aBurstIsFullyDeliveredAfterPubExits() {
+  void aBurstIsDeliveredFullyAndInOrderAfterPubExits() {
     int events = 10_000;
     try (var sub =
         KaikuProcess.start(
@@ -276,7 +342,9 @@ class NodeCommandTest {
       assertThat(pub.exitCode()).isZero();
       assertThat(pub.event("published").path("accepted").asInt()).isEqualTo(events);
       assertThat(sub.exitCode()).isZero();
-      assertThat(sub.events().stream().filter(KaikuProcess.is("message"))).hasSize(events);
+      assertThat(sub.events().stream().filter(KaikuProcess.is("message")))
+          .extracting(event -> event.path("data").asText())
+          .isEqualTo(input.lines().toList());
     }
   }
 

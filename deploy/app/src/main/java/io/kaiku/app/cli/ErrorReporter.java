@@ -206,6 +206,8 @@ public final class ErrorReporter {
         case "kaiku.dht.mode" -> "--dht";
         case "kaiku.node.network" -> "--network";
         case "key" -> "KEY";
+        case "subject" -> "--subject";
+        case "header" -> "--header";
         case "dataCentre" -> "--data-centre";
         case "ready" -> "--wait";
         case "protocols" -> "PROTOCOL";

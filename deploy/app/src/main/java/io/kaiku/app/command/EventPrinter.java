@@ -4,23 +4,19 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.app.peer.EventFormat;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerChange;
-import io.kaiku.streams.topic.Buffer;
-import io.kaiku.streams.topic.Received;
+import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.topic.Topic;
-import io.kaiku.streams.topic.TopicMessage;
-import java.util.Base64;
 import java.util.HashSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Flow;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Subscribes to topics and prints their events. In JSON mode it also prints connections and remote
@@ -28,8 +24,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class EventPrinter {
   private final Output output;
-  private final Peer peer;
-  private final long limit;
+  private final Options options;
 
   /** Completes when the limit is reached or stdout is closed. */
   private final CompletableFuture<Void> done = new CompletableFuture<>();
@@ -37,30 +32,36 @@ final class EventPrinter {
   private long printed;
   private volatile boolean missed;
 
-  private EventPrinter(Output output, Peer peer, long limit) {
+  /**
+   * What to print.
+   *
+   * @param subjects patterns, of which one must match; empty for all events
+   * @param limit the number of events to print, or 0 for no limit
+   * @param metadata whether text output includes the metadata, as JSON always does
+   */
+  record Options(List<String> topics, List<String> subjects, long limit, boolean metadata) {}
+
+  private EventPrinter(Output output, Options options) {
     this.output = output;
-    this.peer = peer;
-    this.limit = limit;
+    this.options = options;
   }
 
   /**
    * Prints events until the limit is reached or stdout is closed.
    *
-   * @param limit the number of events to print, or 0 for no limit
    * @return the exit code, which indicates failure if any event was missed
    */
-  static int print(
-      CommandPeer live, TopicOptions options, List<String> topics, Output output, long limit)
+  static int print(CommandPeer live, TopicOptions topicOptions, Options options, Output output)
       throws ExecutionException, InterruptedException {
-    var printer = new EventPrinter(output, live.peer(), limit);
+    var printer = new EventPrinter(output, options);
     if (output.isJson()) {
       printPeers(live.peer(), output);
     }
-    for (var name : topics) {
-      var topic = options.topic(live, name);
-      var unused = topic.subscribe(Buffer.spilling(), printer.subscriber(name));
+    for (var name : options.topics()) {
+      var topic = topicOptions.topic(live, name);
+      printer.subscribe(topic);
       if (output.isJson()) {
-        printSubscribers(topic, output);
+        printSubscribers(topic.raw(), output);
       }
     }
     printer.done.get();
@@ -107,73 +108,82 @@ final class EventPrinter {
             });
   }
 
-  private Flow.Subscriber<Received> subscriber(String topic) {
-    return new Flow.Subscriber<>() {
-      @Override
-      public void onSubscribe(Flow.Subscription subscription) {
-        subscription.request(Long.MAX_VALUE);
-      }
+  private void subscribe(EventTopic<Bytes> topic) {
+    var consumer = topic.consumer().onMissed(count -> printGap(topic.name(), count));
+    for (var pattern : options.subjects()) {
+      consumer = consumer.subject(pattern);
+    }
+    var unused =
+        consumer
+            .start(this::print)
+            .ended()
+            .whenComplete(
+                (ended, failure) -> {
+                  if (failure != null) {
+                    done.completeExceptionally(failure);
+                  }
+                });
+  }
 
-      @Override
-      public void onNext(Received event) {
-        switch (event) {
-          case TopicMessage message -> print(message);
-          case Received.Missed(long count) -> {
-            missed = true;
-            output.notice(
-                JsonFields.event("missed").put("topic", topic).put("count", count),
-                () ->
-                    "missed "
-                        + count
-                        + " events of "
-                        + topic
-                        + " because the output was read too slowly");
-          }
-        }
-      }
-
-      @Override
-      public void onError(Throwable cause) {
-        done.completeExceptionally(cause);
-      }
-
-      @Override
-      public void onComplete() {}
-    };
+  private synchronized void printGap(String topic, long count) {
+    if (hasReachedLimit()) {
+      return;
+    }
+    missed = true;
+    output.notice(
+        EventFormat.missed(topic, count),
+        () ->
+            "missed "
+                + count
+                + " events of "
+                + topic
+                + " because they could not be recovered, or the output was read too slowly");
   }
 
   /**
    * Prints one event. It is synchronized because each topic has its own thread, and no event may
    * follow the last one.
    */
-  private synchronized void print(TopicMessage message) {
-    if (limit > 0 && printed == limit) {
+  private synchronized void print(Message<Bytes> message) {
+    if (hasReachedLimit()) {
       return;
     }
     printed++;
-    var text = text(message.data());
-    var data = text == null ? Base64.getEncoder().encodeToString(message.data().toArray()) : text;
-    var fields =
-        JsonFields.event("message")
-            .put("topic", message.topic())
-            .put("from", message.author().map(PeerId::toString).orElse(null))
-            .put("dataCentre", message.author().map(peer::dataCentre).orElse(""))
-            .put("bytes", message.data().size())
-            .put("data", data);
-    if (text == null) {
-      fields.put("encoding", "base64");
-    }
-    output.event(fields, () -> data);
-    if (printed == limit || output.isBroken()) {
+    output.event(
+        output.isJson() ? EventFormat.message(message) : JsonFields.document(),
+        () -> (options.metadata() ? metadata(message) : "") + EventFormat.payload(message.value()));
+    if (hasReachedLimit() || output.isBroken()) {
       done.complete(null);
     }
   }
 
-  private static @Nullable String text(Bytes data) {
-    try {
-      return data.strictUtf8();
-    } catch (MalformedException e) {
-      return null;
+  private boolean hasReachedLimit() {
+    return options.limit() > 0 && printed == options.limit();
+  }
+
+  /** Returns the lines that precede the payload of an event. */
+  private static String metadata(Message<Bytes> message) {
+    var lines = new StringBuilder();
+    appendLine(
+        lines,
+        message.topic()
+            + (message.from().isEmpty() ? "" : " from " + message.from())
+            + (message.ordered()
+                ? ", epoch " + message.epoch() + ", sequence " + message.sequence()
+                : ", not ordered"));
+    if (!message.key().isEmpty()) {
+      appendLine(lines, "key " + message.key());
     }
+    if (!message.subject().isEmpty()) {
+      appendLine(lines, "subject " + message.subject());
+    }
+    message.headers().forEach((name, value) -> appendLine(lines, "header " + name + "=" + value));
+    return lines.toString();
+  }
+
+  /** Appends remote text, which must not be able to start a line of its own. */
+  private static void appendLine(StringBuilder lines, String text) {
+    var escaped = Output.escapeControls(text).replace("\r", "\\u000d").replace("\n", "\\u000a");
+    lines.append("# ").append(escaped).append(System.lineSeparator());
   }
 }

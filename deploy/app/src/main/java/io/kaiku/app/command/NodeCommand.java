@@ -96,7 +96,8 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
             () -> "the key file did not exist, so a new key was generated");
       }
       admin.announce(output);
-      return EventPrinter.print(live, topicOptions, topics, output, 0);
+      return EventPrinter.print(
+          live, topicOptions, new EventPrinter.Options(topics, List.of(), 0, false), output);
     }
   }
 

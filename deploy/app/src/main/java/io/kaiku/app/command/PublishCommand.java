@@ -8,16 +8,19 @@ import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.ProcessInput;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.app.peer.EventFormat;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Published;
 import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.topic.Handed;
-import io.kaiku.streams.topic.Topic;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.FileDescriptor;
@@ -71,6 +74,24 @@ public final class PublishCommand implements Callable<Integer> {
       description = "Maximum time to wait for a subscriber (default: ${DEFAULT-VALUE}).")
   private int waitSeconds;
 
+  @Option(
+      names = "--event-key",
+      paramLabel = "TEXT",
+      description = "The key of the events, which names the entity that they are about.")
+  private String key = "";
+
+  @Option(
+      names = "--subject",
+      paramLabel = "SUBJECT",
+      description = "The subject of the events, such as eu.placed, by which subscribers filter.")
+  private String subject = "";
+
+  @Option(
+      names = "--header",
+      paramLabel = "NAME=VALUE",
+      description = "A header of the events. Repeat it for more.")
+  private List<String> headers = new ArrayList<>();
+
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
@@ -78,8 +99,8 @@ public final class PublishCommand implements Callable<Integer> {
   /** Limits the events in flight. Acquiring all permits makes the results of all events visible. */
   private final Semaphore permits = new Semaphore(MAX_IN_FLIGHT);
 
-  private final Set<PeerId> recipients = new TreeSet<>();
-  private final Set<String> remoteDataCentres = new TreeSet<>();
+  private final Set<String> recipients = new TreeSet<>();
+  private final Set<String> reachedDataCentres = new TreeSet<>();
   private long accepted;
   private long failed;
   private @Nullable Throwable lastFailure;
@@ -88,6 +109,7 @@ public final class PublishCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException {
     topicOptions.validate();
+    var meta = meta();
     if (waitSeconds < 1) {
       throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
     }
@@ -105,8 +127,8 @@ public final class PublishCommand implements Callable<Integer> {
         EventPrinter.printPeers(peer, output);
       }
       var joined = topicOptions.topic(live, topic);
-      var notReady = awaitSubscriber(peer);
-      publishAll(joined);
+      var notReady = awaitSubscriber(peer, joined);
+      publishAll(joined, meta);
       awaitArrival(peer);
       summarise(peer, output);
       if (failed > 0) {
@@ -116,10 +138,27 @@ public final class PublishCommand implements Callable<Integer> {
     }
   }
 
-  /** Waits for a subscriber, and returns the failure if none appears in time. */
-  private Optional<RuntimeException> awaitSubscriber(Peer peer) {
+  /** Returns the metadata of all events. */
+  private Meta meta() {
     try {
-      var unused = Blocking.join(peer.topic(topic).ready(1, Duration.ofSeconds(waitSeconds)));
+      var meta = EventFormat.parseMeta(key, subject, headers);
+      if (!meta.equals(Meta.none())) {
+        topicOptions.requireOrdered();
+      }
+      return meta;
+    } catch (KaikuException.Misconfigured e) {
+      // The error reporter would take the setting "key" for the parameter of `kaiku dht`.
+      throw e.setting().equals("key")
+          ? new CommandException(
+              ExitCode.USAGE, String.valueOf(e.getMessage()).replace("[key]", "(--event-key)"), e)
+          : e;
+    }
+  }
+
+  /** Waits for a subscriber, and returns the failure if none appears in time. */
+  private Optional<RuntimeException> awaitSubscriber(Peer peer, EventTopic<Bytes> target) {
+    try {
+      var unused = Blocking.join(target.ready(1, Duration.ofSeconds(waitSeconds)));
       return Optional.empty();
     } catch (KaikuException.NotReady notReady) {
       throwIfSeedsAreDown(peer);
@@ -141,13 +180,13 @@ public final class PublishCommand implements Callable<Integer> {
   }
 
   /** Publishes all lines and awaits their results. Stops early if an event has no recipient. */
-  private void publishAll(Topic target) throws IOException {
+  private void publishAll(EventTopic<Bytes> target, Meta meta) throws IOException {
     var lines = TextReader.ofPayloads(input(), MAX_LINE_BYTES);
     for (var line = lines.nextLine(); line != null && !noRecipients; line = lines.nextLine()) {
       permits.acquireUninterruptibly();
       var unused =
           target
-              .publish(line.bytes())
+              .publish(line.bytes(), meta)
               .whenComplete(
                   (result, failure) -> {
                     onResult(result, failure);
@@ -182,7 +221,7 @@ public final class PublishCommand implements Callable<Integer> {
     }
   }
 
-  private synchronized void onResult(@Nullable Handed result, @Nullable Throwable failure) {
+  private synchronized void onResult(@Nullable Published result, @Nullable Throwable failure) {
     if (result == null) {
       failed++;
       lastFailure = failure == null ? null : ErrorReporter.unwrap(failure);
@@ -195,7 +234,7 @@ public final class PublishCommand implements Callable<Integer> {
       accepted++;
       recipients.addAll(result.received());
       recipients.addAll(result.sent());
-      remoteDataCentres.addAll(result.beyond());
+      reachedDataCentres.addAll(result.dataCentres());
     }
   }
 
@@ -206,7 +245,7 @@ public final class PublishCommand implements Callable<Integer> {
    */
   private void awaitArrival(Peer peer) {
     var pongs =
-        recipients.stream()
+        recipientIds().stream()
             .map(
                 recipient ->
                     peer.ping(recipient, 1, Duration.ZERO, pong -> {}).toCompletableFuture())
@@ -215,9 +254,21 @@ public final class PublishCommand implements Callable<Integer> {
     CompletableFuture.allOf(pongs).completeOnTimeout(null, PING_TIMEOUT_S, TimeUnit.SECONDS).join();
   }
 
+  private List<PeerId> recipientIds() {
+    var ids = new ArrayList<PeerId>();
+    for (var recipient : recipients) {
+      try {
+        ids.add(PeerId.parse(recipient));
+      } catch (MalformedException e) {
+        throw new IllegalStateException("a publish result has an invalid PeerId", e);
+      }
+    }
+    return ids;
+  }
+
   private void summarise(Peer peer, Output output) {
-    var dataCentres = new TreeSet<>(peer.dataCentres(recipients).toCompletableFuture().join());
-    dataCentres.addAll(remoteDataCentres);
+    var dataCentres = new TreeSet<>(peer.dataCentres(recipientIds()).toCompletableFuture().join());
+    dataCentres.addAll(reachedDataCentres);
     output.event(
         JsonFields.event("published")
             .put("topic", topic)

@@ -29,6 +29,21 @@ public final class SubscribeCommand implements Callable<Integer> {
       description = "Exit after this many events (default: no limit).")
   private long count;
 
+  @Option(
+      names = "--subject",
+      paramLabel = "PATTERN",
+      description =
+          "Print only events with a matching subject: * matches one token, and a final > the"
+              + " rest. Repeat it for alternatives.")
+  private List<String> subjects = new ArrayList<>();
+
+  @Option(
+      names = "--metadata",
+      description =
+          "Print the publisher, epoch, sequence number, key, subject and headers before each"
+              + " event. JSON always has them.")
+  private boolean metadata;
+
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
@@ -36,13 +51,17 @@ public final class SubscribeCommand implements Callable<Integer> {
   @Override
   public Integer call() throws Exception {
     topicOptions.validate();
+    if (!subjects.isEmpty()) {
+      topicOptions.requireOrdered();
+    }
     if (count < 0) {
       throw new CommandException(ExitCode.USAGE, "--count must be positive, or 0 for no limit");
     }
     var output = outputOptions.output();
     try (var live = CommandPeer.start(options.builder(CommandPeer.ALL_INTERFACES))) {
       live.announce(output, output.isJson());
-      return EventPrinter.print(live, topicOptions, topics, output, count);
+      return EventPrinter.print(
+          live, topicOptions, new EventPrinter.Options(topics, subjects, count, metadata), output);
     }
   }
 }

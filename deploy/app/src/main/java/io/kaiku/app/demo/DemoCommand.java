@@ -28,8 +28,9 @@ import picocli.CommandLine.Option;
 
 /**
  * Runs six peers in three data centres as child processes, which form one mesh from a single seed.
- * Each event must reach every peer that had joined when it was published, unless the user injects
- * faults. The child processes exit with this process, however it ends.
+ * Each event must reach every peer that had joined when it was published, once and in its
+ * publisher's order, also if the user injects faults. Only a killed peer is excused. The child
+ * processes exit with this process, however it ends.
  */
 @Command(
     name = "demo",
@@ -42,7 +43,7 @@ public final class DemoCommand implements Callable<Integer> {
 
   private static final long START_TIMEOUT_S = 120;
 
-  /** How long deliveries may stall before the outstanding ones count as missed. */
+  /** How long deliveries may stall before the outstanding ones count as lost. */
   private static final long STALL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(15);
 
   /** The maximum number of outstanding deliveries at which the next event is published. */
@@ -202,7 +203,7 @@ public final class DemoCommand implements Callable<Integer> {
       active = members.stream().filter(DemoPeer::isActive).toList();
     }
     var publisher = active.get((int) (published % active.size()));
-    publisher.process.send("publish " + published + " " + event);
+    publisher.publish(published, event);
     members.stream().filter(member -> member != publisher).forEach(DemoPeer::expectDelivery);
     published++;
   }
@@ -217,8 +218,8 @@ public final class DemoCommand implements Callable<Integer> {
 
   /**
    * Waits until at most {@code limit} deliveries are outstanding, or none has arrived for {@link
-   * #STALL_TIMEOUT_NANOS}. This throttles publishing on a slow host, so that events wait here
-   * rather than in queues that drop them.
+   * #STALL_TIMEOUT_NANOS} without a fault. This throttles publishing on a slow host, so that events
+   * wait here rather than in queues that drop them.
    */
   private void awaitDelivered(long limit, Runnable refresh) {
     long since = System.nanoTime();
@@ -227,7 +228,7 @@ public final class DemoCommand implements Callable<Integer> {
         || (limit == 0 && members.stream().anyMatch(DemoPeer::hasFault))) {
       long delivered = total().delivered();
       long now = System.nanoTime();
-      if (delivered != before) {
+      if (delivered != before || members.stream().anyMatch(DemoPeer::hasFault)) {
         before = delivered;
         since = now;
       } else if (now - since >= STALL_TIMEOUT_NANOS) {
@@ -293,7 +294,7 @@ public final class DemoCommand implements Callable<Integer> {
   private int summary(Output output) {
     var total = total();
     long expected = members.stream().mapToLong(DemoPeer::expectedDeliveries).sum();
-    long missed = Math.max(0, expected - total.delivered());
+    long lost = members.stream().mapToLong(DemoPeer::undelivered).sum();
     double p50 = total.latencies().percentileMillis(50);
     double p99 = total.latencies().percentileMillis(99);
     if (total.failed() > 0) {
@@ -306,29 +307,33 @@ public final class DemoCommand implements Callable<Integer> {
             .put("published", published)
             .put("expected", expected)
             .put("delivered", total.delivered())
-            .put("missed", missed)
+            .put("missed", lost)
             .put("p50Millis", p50)
-            .put("p99Millis", p99),
+            .put("p99Millis", p99)
+            .put("lost", lost)
+            .put("duplicated", total.duplicated())
+            .put("reordered", total.reordered()),
         () ->
             String.format(
                 Locale.ROOT,
-                "%d events published, %d of %d delivered, %d missed; p50 %.2f ms, p99 %.2f ms",
+                "%d events published, %d of %d delivered; %d lost, %d duplicated, %d reordered; p50"
+                    + " %.2f ms, p99 %.2f ms",
                 published,
                 total.delivered(),
                 expected,
-                missed,
+                lost,
+                total.duplicated(),
+                total.reordered(),
                 p50,
                 p99));
-    if (faults.injected.isEmpty()) {
-      return missed == 0 ? ExitCode.OK : ExitCode.FAILED;
+    if (!faults.injected.isEmpty()) {
+      printText(
+          output,
+          "injected faults: "
+              + String.join(", ", faults.injected)
+              + "; a peer is not expected to receive events while it is down");
     }
-    printText(
-        output,
-        "injected faults: "
-            + String.join(", ", faults.injected)
-            + "; a peer is not expected to receive events while it is down, and a slowed peer"
-            + " misses events");
-    return ExitCode.OK;
+    return lost + total.duplicated() + total.reordered() == 0 ? ExitCode.OK : ExitCode.FAILED;
   }
 
   private static void printText(Output output, String text) {

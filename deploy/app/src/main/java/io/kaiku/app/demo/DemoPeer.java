@@ -45,8 +45,8 @@ final class DemoPeer {
   /** The number of injected faults that are still active. */
   private int faults;
 
-  /** The number of deliveries that were lost during faults. */
-  private long lost;
+  /** The number of events that the current process was asked to publish. */
+  private long assigned;
 
   private DemoPeer(
       String name,
@@ -116,6 +116,17 @@ final class DemoPeer {
     return active;
   }
 
+  /** Asks the peer to publish an event with the demo's next number. */
+  void publish(long number, String event) {
+    assigned++;
+    process.send("publish " + number + " " + event);
+  }
+
+  /** Returns whether the peer has an event whose publish has not completed. */
+  boolean isPublishing() {
+    return process.stats.published() < assigned;
+  }
+
   /** Records that another peer has published an event. */
   void expectDelivery() {
     expectedDeliveries += active ? 1 : 0;
@@ -129,12 +140,17 @@ final class DemoPeer {
     return active ? expectedDeliveries : deliveredOrMissed();
   }
 
+  /** Returns the number of expected deliveries that have not happened. */
+  long undelivered() {
+    return Math.max(0, expectedDeliveries() - stats().delivered());
+  }
+
   /**
    * Returns the number of outstanding deliveries, or 0 during a fault, so that publishing does not
    * wait for this peer.
    */
   long outstandingDeliveries() {
-    return active && faults == 0 ? expectedDeliveries - deliveredOrMissed() - lost : 0;
+    return active && faults == 0 ? expectedDeliveries - deliveredOrMissed() : 0;
   }
 
   /** Records that the peer has been slowed down or disconnected. */
@@ -144,7 +160,6 @@ final class DemoPeer {
 
   void endFault() {
     faults--;
-    lost = expectedDeliveries() - deliveredOrMissed();
   }
 
   boolean hasFault() {
@@ -173,7 +188,7 @@ final class DemoPeer {
   /** Starts a new process, after the previous one has exited. */
   void restart(List<String> extraArguments) throws IOException {
     expectedDeliveries = expectedDeliveries();
-    lost = 0;
+    assigned = 0;
     earlierStats = stats();
     process = startProcess(extraArguments);
     killed = false;

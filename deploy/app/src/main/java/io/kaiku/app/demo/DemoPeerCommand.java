@@ -11,11 +11,11 @@ import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.topic.Buffer;
-import io.kaiku.streams.topic.Overflow;
-import io.kaiku.streams.topic.Received;
 import io.kaiku.streams.topic.Topic;
-import io.kaiku.streams.topic.TopicMessage;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -29,7 +29,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
@@ -47,13 +46,6 @@ public final class DemoPeerCommand implements Callable<Integer> {
   static final long FAULT_MS = 10_000;
 
   private static final String TOPIC = "orders";
-
-  /**
-   * The subscriber's buffer. It is larger than the demo's limit on outstanding deliveries, so that
-   * only a slowed peer misses events.
-   */
-  private static final Buffer BUFFER =
-      Buffer.of(Overflow.DROP_OLDEST).withEvents(256).withBytes(16L << 20).withoutOwn();
 
   /** The time that a slowed subscriber spends on each event. */
   private static final long SLOW_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
@@ -81,15 +73,12 @@ public final class DemoPeerCommand implements Callable<Integer> {
   /** The PeerIds that the connection gater currently denies. */
   private final Set<String> cutOff = new LinkedHashSet<>();
 
+  private final DeliveryCounter deliveries = new DeliveryCounter();
   private final DemoLatencyHistogram latencies = new DemoLatencyHistogram();
   private volatile long slowUntilNanos = System.nanoTime();
   private long published;
-  private long delivered;
   private long missed;
   private long failed;
-
-  /** The sequence number of the first event that this peer is expected to receive. */
-  private long firstExpected = Long.MAX_VALUE;
 
   @Override
   public Integer call() throws IOException {
@@ -99,12 +88,18 @@ public final class DemoPeerCommand implements Callable<Integer> {
     try (admin;
         var live = CommandPeer.start(options.builder(CommandPeer.LOOPBACK))) {
       var topic = topicOptions.topic(live, TOPIC);
-      var unusedSubscription = topic.subscribe(BUFFER, new CountingSubscriber());
+      var unusedSubscription =
+          topic
+              .consumer()
+              .buffer(Buffer.spilling().withoutOwn())
+              .onMissed(this::missed)
+              .start(this::handle);
       live.announce(output, true);
       admin.startForDemo(live, (action, peers) -> requestFault(output, action, peers));
       admin.announce(output);
       var unusedFuture =
-          meshed(topic).thenRun(() -> output.event(JsonFields.event("meshed"), () -> "meshed"));
+          meshed(topic.raw())
+              .thenRun(() -> output.event(JsonFields.event("meshed"), () -> "meshed"));
       Thread.ofPlatform().daemon().name("demo-report").start(() -> reportForever(output));
       try (var lines =
           new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
@@ -117,9 +112,9 @@ public final class DemoPeerCommand implements Callable<Integer> {
     }
   }
 
-  private void execute(Peer peer, Topic topic, String command, String argument) {
+  private void execute(Peer peer, EventTopic<Bytes> topic, String command, String argument) {
     switch (command) {
-      case "publish" -> publish(topic, argument);
+      case "publish" -> publish(topic, peer.dataCentre(peer.id()), argument);
       case "take" -> activate(Long.parseLong(argument));
       case "slow" -> slowUntilNanos = System.nanoTime() + FAULT_MS * 1_000_000;
       case "cut" -> Thread.ofVirtual().start(() -> cutOff(peer, argument));
@@ -179,28 +174,40 @@ public final class DemoPeerCommand implements Callable<Integer> {
     return meshed.whenComplete((nothing, failure) -> registration.close());
   }
 
-  private void publish(Topic topic, String event) {
-    synchronized (this) {
-      published++;
-    }
+  /** Publishes an event, which consists of its number, a space and its payload. */
+  private void publish(EventTopic<Bytes> topic, String dataCentre, String event) {
+    var meta =
+        Meta.key("order-" + event.split(" ", 2)[0])
+            .subject(dataCentre + ".placed")
+            .header("origin", "demo");
     var unused =
         topic
-            .publish(Bytes.utf8(nowMicros() + " " + event))
+            .publish(Bytes.utf8(nowMicros() + " " + event), meta)
             .whenComplete((result, failure) -> onPublished(failure != null));
   }
 
   private synchronized void onPublished(boolean hasFailed) {
+    published++;
     failed += hasFailed ? 1 : 0;
   }
 
   private synchronized void activate(long next) {
-    firstExpected = next;
+    deliveries.expectFrom(next);
   }
 
-  private synchronized void received(Bytes event) {
-    var parts = EVENT.matcher(event.utf8()); // users may also publish to this topic
-    if (parts.matches() && Long.parseLong(parts.group(2)) >= firstExpected) {
-      delivered++;
+  private void handle(Message<Bytes> message) {
+    if (slowUntilNanos - System.nanoTime() > 0) {
+      LockSupport.parkNanos(SLOW_NANOS);
+    }
+    received(message);
+  }
+
+  private synchronized void received(Message<Bytes> message) {
+    var parts = EVENT.matcher(message.value().utf8());
+    // Users may also publish to this topic.
+    if (message.header("origin").orElse("").equals("demo")
+        && parts.matches()
+        && deliveries.add(message.from() + message.epoch(), Long.parseLong(parts.group(2)))) {
       latencies.add(nowMicros() - Long.parseLong(parts.group(1)));
     }
   }
@@ -216,7 +223,13 @@ public final class DemoPeerCommand implements Callable<Integer> {
       synchronized (this) {
         var report =
             new DemoStats(
-                published, delivered, missed, failed, DemoLatencyHistogram.of(latencies.counts()));
+                published,
+                deliveries.delivered(),
+                missed,
+                deliveries.duplicated(),
+                deliveries.reordered(),
+                failed,
+                DemoLatencyHistogram.of(latencies.counts()));
         fields = JsonFields.event("report").put("report", report);
       }
       output.event(fields, () -> "");
@@ -226,31 +239,5 @@ public final class DemoPeerCommand implements Callable<Integer> {
   /** Returns the wall-clock time, which is comparable across the processes of one host. */
   private static long nowMicros() {
     return ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
-  }
-
-  private final class CountingSubscriber implements Flow.Subscriber<Received> {
-    @Override
-    public void onSubscribe(Flow.Subscription subscription) {
-      subscription.request(Long.MAX_VALUE);
-    }
-
-    @Override
-    public void onNext(Received event) {
-      if (slowUntilNanos - System.nanoTime() > 0) {
-        LockSupport.parkNanos(SLOW_NANOS);
-      }
-      switch (event) {
-        case TopicMessage message -> received(message.data());
-        case Received.Missed(long count) -> missed(count);
-      }
-    }
-
-    @Override
-    public void onError(Throwable cause) {
-      missed(1);
-    }
-
-    @Override
-    public void onComplete() {}
   }
 }

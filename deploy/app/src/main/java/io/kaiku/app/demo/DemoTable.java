@@ -16,11 +16,13 @@ final class DemoTable {
   private static final String HEADER =
       String.format(
           Locale.ROOT,
-          "  %-12s %10s %10s %10s %10s %10s",
+          "  %-12s %9s %9s %6s %10s %9s %8s %8s",
           "peer",
           "published",
           "delivered",
-          "missed",
+          "lost",
+          "duplicated",
+          "reordered",
           "p50 ms",
           "p99 ms");
 
@@ -69,11 +71,13 @@ final class DemoTable {
   private static String row(String name, DemoStats report) {
     return String.format(
         Locale.ROOT,
-        "  %-12s %10d %10d %10d %10.2f %10.2f",
+        "  %-12s %9d %9d %6d %10d %9d %8.2f %8.2f",
         name,
         report.published(),
         report.delivered(),
         report.missed(),
+        report.duplicated(),
+        report.reordered(),
         report.latencies().percentileMillis(50),
         report.latencies().percentileMillis(99));
   }

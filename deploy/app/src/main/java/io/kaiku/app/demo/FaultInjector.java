@@ -18,11 +18,11 @@ import org.jspecify.annotations.Nullable;
  * runs in {@link #runDueTasks}, on the demo's main thread.
  */
 final class FaultInjector {
-  /**
-   * The delay before a kill, in which the peer publishes its pending events and the web console
-   * gets its response.
-   */
+  /** The delay before a kill, in which the web console gets its response. */
   private static final long KILL_DELAY_MS = 300;
+
+  /** How often a kill may be delayed again for a peer that is still publishing. */
+  private static final int MAX_KILL_DELAYS = 50;
 
   private static final long DOWNTIME_MS = 5_000;
 
@@ -99,8 +99,17 @@ final class FaultInjector {
   private void kill(DemoPeer member) {
     injected.add(member.name + " was killed");
     member.deactivate();
-    schedule(KILL_DELAY_MS, member.process::kill);
-    schedule(DOWNTIME_MS, () -> restart(member));
+    schedule(KILL_DELAY_MS, () -> killWhenIdle(member, MAX_KILL_DELAYS));
+  }
+
+  /** Kills a peer once it has published its events, because the other peers expect all of them. */
+  private void killWhenIdle(DemoPeer member, int delaysLeft) {
+    if (member.isPublishing() && delaysLeft > 0) {
+      schedule(KILL_DELAY_MS, () -> killWhenIdle(member, delaysLeft - 1));
+    } else {
+      member.process.kill();
+      schedule(DOWNTIME_MS, () -> restart(member));
+    }
   }
 
   /**

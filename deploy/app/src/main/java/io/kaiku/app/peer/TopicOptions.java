@@ -2,7 +2,10 @@ package io.kaiku.app.peer;
 
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.streams.topic.Topic;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.topic.TopicRules;
 import java.util.Locale;
 import picocli.CommandLine.Option;
@@ -18,8 +21,18 @@ public final class TopicOptions {
   private String policy = "sign";
 
   /** Returns the peer's topic with the signature policy applied. */
-  public Topic topic(CommandPeer peer, String name) {
-    return peer.peer().topic(name, rules());
+  public EventTopic<Bytes> topic(CommandPeer peer, String name) {
+    return EventBus.of(peer.peer()).topic(name, Codec.bytes(), rules());
+  }
+
+  /** Throws a usage error if the signature policy does not allow ordered streams. */
+  public void requireOrdered() {
+    if (policy.equalsIgnoreCase("nosign")) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "unsigned events have no key, subject or headers; omit those options, or use"
+              + " --signature-policy sign");
+    }
   }
 
   /** Throws a usage error if the signature policy is unknown. */

@@ -12,6 +12,11 @@ public final class EventCounter implements Flow.Subscriber<Received> {
 
   private final Semaphore events = new Semaphore(0);
 
+  /** Counts one event. */
+  void add() {
+    events.release();
+  }
+
   /** Waits until this many more events have been received. */
   void await(int count) {
     try {
@@ -35,7 +40,7 @@ public final class EventCounter implements Flow.Subscriber<Received> {
   @Override
   public void onNext(Received received) {
     if (received instanceof TopicMessage) {
-      events.release();
+      add();
     }
   }
 

@@ -9,10 +9,13 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.perf.dialer.DialerPool;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.topic.Buffer;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.codec.Codec;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletionStage;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -85,10 +88,15 @@ public final class TrainCommand implements Callable<Integer> {
 
   private static void publish(Peer from, Peer to) {
     var counter = new EventCounter();
-    var subscription = to.topic(TOPIC).subscribe(Buffer.spilling(), counter);
+    var subscription =
+        EventBus.of(to).topic(TOPIC, Codec.bytes()).consumer().start(message -> counter.add());
+    var topic = EventBus.of(from).topic(TOPIC, Codec.bytes());
     for (int i = 0; i < EVENTS; i++) {
-      CommandFutures.await(
-          from.topic(TOPIC).publish(Bytes.utf8("event " + i)), "publishing", TIMEOUT_S);
+      // Plain messages are trained too, because other implementations and overlay reports use them.
+      var event = Bytes.utf8("event " + i);
+      CompletionStage<?> result =
+          i % 2 == 0 ? topic.publish(event, Meta.key("" + i)) : topic.raw().publish(event);
+      CommandFutures.await(result, "publishing", TIMEOUT_S);
     }
     counter.await(EVENTS);
     subscription.close();

@@ -31,8 +31,6 @@ class DemoConsoleTest {
 
       console.click("ap-2", "Slow down", "eu-1");
       console.awaitText("Slowed down.");
-      console.awaitText("ap-2 missed ");
-      console.awaitOverlay("peers.some(({ name, topics }) => name === 'ap-2' && topics[0].missed)");
 
       console.click("us-1", "Disconnect from", "eu-1");
       console.awaitText("Disconnected. Events take another path.");
@@ -50,11 +48,18 @@ class DemoConsoleTest {
       console.awaitText("Live");
       console.awaitOverlay("peers.filter(({ reports }) => reports).length === 6");
 
+      console.browser.evaluate("location.hash = ''");
+      console.awaitText("orders (order-"); // the key of a traced event
+
       assertThat(console.browser.errors).isEmpty();
       stop.set(true);
       writer.join();
       console.demo.closeStdin();
       assertThat(console.demo.exitCode()).isZero();
+      assertThat(console.demo.lines())
+          .anyMatch(line -> line.contains("; 0 lost, 0 duplicated, 0 reordered;"))
+          .as("a p99 of at least a second, which the slowdown guarantees")
+          .anyMatch(line -> line.matches("  ap-2 .* \\d{4,}\\.\\d\\d"));
       assertThat(console.demo.lines().getLast())
           .startsWith(
               "injected faults: ap-2 was slowed down, us-1 and eu-1 were disconnected, us-2 was"

@@ -1,0 +1,84 @@
+package io.kaiku.app.peer;
+
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Meta;
+import java.util.Base64;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The external form of events and their metadata, which the CLI and the HTTP API share. */
+public final class EventFormat {
+  private EventFormat() {}
+
+  /**
+   * Returns the metadata that a user has given. An empty key or subject means none.
+   *
+   * @param headers each as {@code NAME=VALUE}
+   * @throws KaikuException.Misconfigured if a value is malformed or too long
+   */
+  public static Meta parseMeta(String key, String subject, List<String> headers) {
+    var meta = subject.isEmpty() ? Meta.key(key) : Meta.key(key).subject(subject);
+    for (var header : headers) {
+      var parts = header.split("=", 2);
+      if (parts.length < 2) {
+        throw new KaikuException.Misconfigured(
+            "header", "a header has no equals sign", "write it as NAME=VALUE");
+      }
+      meta = meta.header(parts[0], parts[1]);
+    }
+    return meta;
+  }
+
+  /** Returns the JSON of an event, with null for what the event does not have. */
+  public static JsonFields message(Message<Bytes> message) {
+    var text = text(message.value());
+    var fields =
+        JsonFields.event("message")
+            .put("topic", message.topic())
+            .put("from", emptyToNull(message.from()))
+            .put("dataCentre", message.dataCentre())
+            .put("bytes", message.value().size())
+            .put("data", text == null ? base64(message.value()) : text);
+    if (text == null) {
+      fields.put("encoding", "base64");
+    }
+    return fields
+        .put("id", message.id().hex())
+        .put("key", emptyToNull(message.key()))
+        .put("subject", emptyToNull(message.subject()))
+        .put("headers", message.headers())
+        .put("epoch", message.ordered() ? message.epoch() : null)
+        .put("sequence", message.ordered() ? message.sequence() : null);
+  }
+
+  /** Returns the JSON of a gap. */
+  public static JsonFields missed(String topic, long count) {
+    return JsonFields.event("missed").put("topic", topic).put("count", count);
+  }
+
+  /** Returns a payload as text, or in Base64 if it is not UTF-8. */
+  public static String payload(Bytes data) {
+    var text = text(data);
+    return text == null ? base64(data) : text;
+  }
+
+  private static @Nullable String text(Bytes data) {
+    try {
+      return data.strictUtf8();
+    } catch (MalformedException e) {
+      return null;
+    }
+  }
+
+  private static String base64(Bytes data) {
+    return Base64.getEncoder().encodeToString(data.toArray());
+  }
+
+  private static @Nullable String emptyToNull(String text) {
+    return text.isEmpty() ? null : text;
+  }
+}
