@@ -9,7 +9,6 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.Version;
 import io.kaiku.app.peer.CommandPeer;
-import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Dht;
@@ -17,7 +16,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Located;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.RemotePeer;
-import io.kaiku.streams.topic.Handed;
+import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.topic.Topic;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -36,7 +35,6 @@ import java.util.function.Supplier;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
-import org.eclipse.jetty.server.Request;
 import org.jspecify.annotations.Nullable;
 
 /** The routes of the admin HTTP API, as specified in {@code openapi.json}. */
@@ -50,6 +48,7 @@ final class AdminApi {
   private final ReadinessCheck readiness;
   private final OverlayCache overlay;
   private final SseEndpoint stream;
+  private final SubscribeEndpoint subscriptions;
   private final Supplier<String> metrics;
   private final Supplier<SortedMap<String, Boolean>> reload;
   private final Supplier<List<String>> settings;
@@ -66,6 +65,7 @@ final class AdminApi {
     this.readiness = new ReadinessCheck(peer, hasSeeds, System::nanoTime);
     this.overlay = new OverlayCache(peer.overlay());
     this.stream = new SseEndpoint("overlay", overlay::get);
+    this.subscriptions = new SubscribeEndpoint(EventBus.of(peer));
     this.metrics = metrics;
     this.reload = reload;
     this.settings = settings;
@@ -86,7 +86,8 @@ final class AdminApi {
         new HttpRoute("GET", "/api/overlay", this::overlay),
         new HttpRoute("GET", "/api/stream", this::streamOverlay),
         new HttpRoute("GET", "/api/topics", call -> call.json(200, topics())),
-        new HttpRoute("POST", "/api/topics/{topic}/events", this::publish),
+        new HttpRoute("POST", "/api/topics/{topic}/events", new PublishEndpoint(peer)::serve),
+        new HttpRoute("GET", "/api/topics/{topic}/events", Scope.ADMIN, subscriptions::serve),
         new HttpRoute("GET", "/api/dht", this::dht),
         new HttpRoute(
             "POST",
@@ -253,31 +254,6 @@ final class AdminApi {
         .put("subscribed", now.joined())
         .put("peers", strings(now.peers()))
         .put("mesh", strings(now.mesh()));
-  }
-
-  /** Publishes the request body as an event and responds with its recipients. */
-  private void publish(HttpCall call) {
-    boolean traced = Request.extractQueryParameters(call.request()).get("traced") != null;
-    call.respondWith(
-        call.body()
-            .thenCompose(
-                body -> {
-                  var topic = peer.topic(call.variable());
-                  var event = Bytes.wrap(body);
-                  return traced ? topic.publishTraced(event) : topic.publishInTurn(event);
-                })
-            .thenCompose(this::result));
-  }
-
-  private CompletionStage<JsonFields> result(Handed result) {
-    return peer.dataCentres(result)
-        .thenApply(
-            dataCentres ->
-                JsonFields.document()
-                    .put("id", result.id().hex())
-                    .put("received", strings(result.received()))
-                    .put("sent", strings(result.sent()))
-                    .put("dataCentres", List.copyOf(dataCentres)));
   }
 
   private void dht(HttpCall call) {

@@ -6,6 +6,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.streams.KaikuException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.eclipse.jetty.http.HttpHeader;
@@ -23,6 +24,11 @@ import org.eclipse.jetty.util.Promise;
  */
 record HttpCall(Request request, Response response, Callback callback, String variable) {
   private static final int MAX_BODY_BYTES = 1 << 20;
+
+  /** Returns all values of a query parameter. */
+  List<String> query(String name) {
+    return Request.extractQueryParameters(request).getValuesOrEmpty(name);
+  }
 
   /** Reads the request body. Fails with {@link TooLarge} if it exceeds 1 MiB. */
   CompletionStage<byte[]> body() {
@@ -56,10 +62,15 @@ record HttpCall(Request request, Response response, Callback callback, String va
               if (failure == null) {
                 json(200, document);
               } else {
-                var cause = ErrorReporter.unwrap(failure);
-                reject(status(cause), String.valueOf(cause.getMessage()));
+                fail(failure);
               }
             });
+  }
+
+  /** Responds with the status and message of a failure. */
+  void fail(Throwable failure) {
+    var cause = ErrorReporter.unwrap(failure);
+    reject(status(cause), String.valueOf(cause.getMessage()));
   }
 
   private static int status(Throwable cause) {

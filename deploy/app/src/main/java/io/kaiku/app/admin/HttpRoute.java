@@ -21,7 +21,7 @@ record HttpRoute(String method, String path, Scope scope, Consumer<HttpCall> end
     METRICS,
     /** Routes that expose peers, addresses and topics. */
     READ,
-    /** Routes that change the node, or expose its settings and logs. */
+    /** Routes that change the node, or expose its events, settings and logs. */
     ADMIN
   }
 

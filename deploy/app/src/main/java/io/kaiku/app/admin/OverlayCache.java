@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.overlay.Overlay;
+import io.kaiku.streams.overlay.OverlayDetails;
 import io.kaiku.streams.overlay.OverlayMonitor;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -46,7 +46,7 @@ final class OverlayCache {
     if (subscription == null) {
       whenComplete = new CompletableFuture<>();
       warmedUp = false;
-      subscription = monitor.watchWithReportTimes(this::onSnapshot);
+      subscription = monitor.watchWithDetails(this::onSnapshot);
       CompletableFuture.delayedExecutor(WARM_UP_MS, TimeUnit.MILLISECONDS)
           .execute(this::onWarmedUp);
     }
@@ -68,7 +68,7 @@ final class OverlayCache {
     }
   }
 
-  private synchronized void onSnapshot(Overlay overlay, Map<String, Long> reportTimes) {
+  private synchronized void onSnapshot(Overlay overlay, OverlayDetails details) {
     if (subscription != null && System.nanoTime() - lastRequestNanos > IDLE_TIMEOUT_NANOS) {
       subscription.close();
       subscription = null;
@@ -80,12 +80,40 @@ final class OverlayCache {
       document.put("demo", true);
     }
     document.setAll(JSON.<ObjectNode>valueToTree(overlay));
-    for (var peer : document.path("peers")) {
-      ((ObjectNode) peer).put("reportedMs", reportTimes.get(peer.path("id").asText()));
-    }
+    addDetails(document, overlay, details);
     snapshot = document.toString();
     if (warmedUp) {
       whenComplete.complete(null);
     }
+  }
+
+  /** Adds the details to the JSON of an overlay, whose arrays have the order of its lists. */
+  private static void addDetails(ObjectNode document, Overlay overlay, OverlayDetails details) {
+    for (int i = 0; i < overlay.peers().size(); i++) {
+      var member = overlay.peers().get(i);
+      var peer = element(document, "peers", i);
+      peer.put("reportedMs", details.reportTimes().get(member.id()));
+      for (int j = 0; j < member.topics().size(); j++) {
+        addRepairs(element(peer, "topics", j), details.repairs(member, member.topics().get(j)));
+      }
+    }
+    for (int i = 0; i < overlay.topics().size(); i++) {
+      addRepairs(element(document, "topics", i), details.repairs(overlay.topics().get(i)));
+    }
+    for (int i = 0; i < overlay.events().size(); i++) {
+      element(document, "events", i)
+          .putPOJO("metadata", details.metadata(overlay.events().get(i)).orElse(null));
+    }
+  }
+
+  private static void addRepairs(ObjectNode topic, OverlayDetails.Repairs repairs) {
+    topic
+        .put("gaps", repairs.gaps())
+        .put("repaired", repairs.repaired())
+        .put("unrecovered", repairs.unrecovered());
+  }
+
+  private static ObjectNode element(ObjectNode parent, String array, int index) {
+    return (ObjectNode) parent.path(array).path(index);
   }
 }

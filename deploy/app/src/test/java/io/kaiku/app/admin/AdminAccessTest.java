@@ -57,7 +57,10 @@ class AdminAccessTest {
     try (var server = serve(new AdminAccess(mode, admin, read, List.of()))) {
       for (var route : routes) {
         var path = route.path();
-        boolean adminOnly = !route.method().equals("GET") || path.equals("/api/diagnosis");
+        boolean adminOnly =
+            !route.method().equals("GET")
+                || path.equals("/api/diagnosis")
+                || path.endsWith("/events");
         boolean open =
             switch (mode) {
               case WRITES -> !adminOnly;

@@ -6,8 +6,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.topic.TopicRules;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -27,9 +33,14 @@ import java.util.Map;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -39,6 +50,8 @@ import org.junit.jupiter.api.io.TempDir;
 class AdminServerTest {
   private static final String TOKEN = "0123456789abcdef";
   private static final String TOPIC = "orders/eu";
+  private static final String TRACEPARENT =
+      "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
   private static final HttpClient CLIENT = HttpClient.newHttpClient();
 
@@ -90,8 +103,8 @@ class AdminServerTest {
     for (var path : description.path("paths").properties()) {
       for (var method : path.getValue().properties()) {
         var operation = method.getKey() + " " + path.getKey();
-        if (operation.equals("get /api/stream")) {
-          continue; // the stream never ends
+        if (List.of("get /api/stream", "get /api/topics/{topic}/events").contains(operation)) {
+          continue; // these streams never end
         }
         var url =
             path.getKey()
@@ -183,6 +196,15 @@ class AdminServerTest {
 
     assertThat(exported).isEqualTo(documented);
     assertThat(get("/metrics").body()).contains("jvm_memory_used_bytes", "jvm_gc_seconds_count");
+    for (var event : List.of("gaps", "repaired", "unrecovered")) {
+      assertThat(get("/metrics").body().lines())
+          .as("%s before the first gap", event)
+          .anyMatch(
+              line ->
+                  line.startsWith("kaiku_ordering_events_total{")
+                      && line.contains("event=\"" + event + "\"")
+                      && line.contains("topic=\"" + TOPIC + "\""));
+    }
   }
 
   private static SortedSet<String> names(String text, String pattern) {
@@ -195,12 +217,9 @@ class AdminServerTest {
   void theEventStreamShowsAllMembers() throws Exception {
     try (var client = connect()) {
       write(client, "GET /api/stream HTTP/1.0\r\n\r\n");
-      var lines = new BufferedReader(new InputStreamReader(client.getInputStream(), UTF_8)).lines();
       var complete =
-          lines
-              .filter(line -> line.startsWith("data: "))
+          data(lines(client))
               .limit(30) // at most one event per second
-              .map(line -> KaikuProcess.json(line.substring(6)))
               .filter(
                   overlay ->
                       overlay
@@ -220,6 +239,136 @@ class AdminServerTest {
 
     assertThat(published.path("received").path(0).asText()).isEqualTo(neighbour.id().toString());
     assertThat(published.path("dataCentres").path(0).asText()).isEqualTo("us");
+  }
+
+  @Test
+  void anEventCarriesItsMetadataAndTheTraceContextOfItsRequest() throws Exception {
+    var received = new LinkedBlockingQueue<Message<Bytes>>();
+    var topic = EventBus.of(neighbour).topic(TOPIC, Codec.bytes());
+    var subscription = topic.consumer().subject("eu.*").start(received::add);
+    get("/api/overlay"); // starts tracing
+    var query = "?key=f%C3%BCr&subject=eu.placed&header=Tenant=a%3Db&header=empty=&traced";
+
+    var published = json(publish("orders%2Feu", query, TRACEPARENT).join());
+    var malformed = json(publish("orders%2Feu", "?subject=eu.paid", "00-xyz").join());
+
+    var message = received.take();
+    assertThat(message.key()).isEqualTo("für");
+    assertThat(message.subject()).isEqualTo("eu.placed");
+    assertThat(message.headers())
+        .isEqualTo(
+            Map.of(
+                "tenant", "a=b", "empty", "", "traceparent", TRACEPARENT, "tracestate", "a=1,b=2"));
+    assertThat(published.path("id").asText()).isEqualTo(message.id().hex());
+    assertThat(published.path("epoch").asText()).isEqualTo(message.epoch());
+    assertThat(published.path("sequence").asLong()).isEqualTo(message.sequence());
+    assertThat(malformed.path("sequence").asLong()).isEqualTo(message.sequence() + 1);
+    assertThat(received.take().headers()).isEmpty();
+    subscription.close();
+
+    var traced = awaitTrace(message.id().hex()).path("metadata");
+    assertThat(traced.path("key").asText()).isEqualTo("für");
+    assertThat(traced.path("sequence").asLong()).isEqualTo(message.sequence());
+    assertThat(traced.path("headers").path("traceparent").asText()).isEqualTo(TRACEPARENT);
+    assertThat(traced.path("headers").path("tenant").asText("absent"))
+        .as("may be secret")
+        .isEmpty();
+  }
+
+  private static JsonNode awaitTrace(String id) throws IOException {
+    try (var client = connect()) {
+      write(client, "GET /api/stream HTTP/1.0\r\n\r\n");
+      return data(lines(client))
+          .limit(30)
+          .flatMap(overlay -> StreamSupport.stream(overlay.path("events").spliterator(), false))
+          .filter(event -> event.path("id").asText().equals(id))
+          .findFirst()
+          .orElseThrow();
+    }
+  }
+
+  @Test
+  void concurrentRequestsGetTheirOwnIdsAndSequenceNumbers() {
+    var pending =
+        IntStream.range(0, 20).mapToObj(i -> publish("orders%2Feu", "", TRACEPARENT)).toList();
+
+    var results = pending.stream().map(response -> json(response.join())).toList();
+
+    assertThat(results).extracting(result -> result.path("id").asText()).doesNotHaveDuplicates();
+    assertThat(results)
+        .extracting(result -> result.path("sequence").asLong())
+        .doesNotHaveDuplicates();
+  }
+
+  @Test
+  void anUnsignedTopicIgnoresTheTraceContextButRejectsMetadata() {
+    var joined = live.peer().topic("unsigned", TopicRules.unsigned()).join();
+    var remote = neighbour.topic("unsigned", TopicRules.unsigned()).join();
+
+    var plain = publish("unsigned", "", TRACEPARENT).join();
+    var keyed = publish("unsigned", "?key=42", TRACEPARENT).join();
+    joined.close();
+    remote.close();
+
+    assertThat(plain.statusCode()).isEqualTo(200);
+    assertThat(json(plain).path("epoch").isNull()).isTrue();
+    assertThat(json(plain).path("sequence").isNull()).isTrue();
+    assertThat(keyed.statusCode()).isEqualTo(400);
+    assertThat(keyed.body()).contains("the topic is not ordered");
+  }
+
+  private static CompletableFuture<HttpResponse<String>> publish(
+      String topic, String query, String traceparent) {
+    return CLIENT.sendAsync(
+        request(server, "/api/topics/" + topic + "/events" + query)
+            .POST(BodyPublishers.ofString("hello"))
+            .header("Authorization", "Bearer " + TOKEN)
+            .header("traceparent", traceparent)
+            .header("tracestate", "a=1")
+            .header("tracestate", "b=2")
+            .build(),
+        BodyHandlers.ofString());
+  }
+
+  @Test
+  void aClientReceivesTheEventsThatMatchItsSubjectsUntilItDisconnects() throws Exception {
+    var topic = EventBus.of(neighbour).topic("streamed", Codec.utf8());
+    try (var client = connect()) {
+      write(
+          client,
+          "GET /api/topics/streamed/events?subject=eu.%3E&subject=*.paid HTTP/1.0\r\n"
+              + "Authorization: Bearer "
+              + TOKEN
+              + "\r\n\r\n");
+      topic.ready().toCompletableFuture().join();
+      var meta = Meta.key("42").subject("eu.placed").header("note", "a\n\ndata: b");
+      var unused = topic.publish("one\ntwo", meta);
+      unused = topic.publish("filtered", Meta.none().subject("us.placed"));
+      unused = topic.publish("three", Meta.none().subject("us.paid"));
+
+      var events = data(lines(client)).limit(2).toList();
+
+      assertThat(events)
+          .extracting(event -> event.path("sequence") + " " + event.path("data").asText())
+          .containsExactly("1 one\ntwo", "3 three");
+      assertThat(events.getFirst().path("key").asText()).isEqualTo("42");
+      assertThat(events.getFirst().path("headers").path("note").asText()).isEqualTo("a\n\ndata: b");
+    }
+    // The node notices the disconnection when a write fails.
+    while (live.peer().topic("streamed").peers().joined()) {
+      topic.publish("more", Meta.none().subject("us.paid")).toCompletableFuture().join();
+    }
+  }
+
+  private static Stream<String> lines(Socket client) throws IOException {
+    return new BufferedReader(new InputStreamReader(client.getInputStream(), UTF_8)).lines();
+  }
+
+  /** Returns the JSON of each server-sent event. */
+  private static Stream<JsonNode> data(Stream<String> lines) {
+    return lines
+        .filter(line -> line.startsWith("data: "))
+        .map(line -> KaikuProcess.json(line.substring("data: ".length())));
   }
 
   @Test
@@ -274,6 +423,21 @@ class AdminServerTest {
     assertThat(method.headers().firstValue("Allow")).hasValue("GET");
     assertThat(path.statusCode()).isEqualTo(404);
     assertThat(json(path).path("error").asText()).contains("/api/openapi.json");
+    for (var query :
+        Map.of(
+                "POST header=tenant", "write it as NAME=VALUE",
+                "POST header=a%20b=c", "is not a valid header name",
+                "POST subject=eu.*", "has a wildcard",
+                "POST key=1&key=2", "has only one key",
+                "POST key=%ff", "error",
+                "GET subject=%ff", "error",
+                "GET subject=%3E.eu", "has a misplaced wildcard")
+            .entrySet()) {
+      var parts = query.getKey().split(" ", 2);
+      var response = send("/api/topics/t/events?" + parts[1], parts[0], "x", TOKEN);
+      assertThat(response.statusCode()).as(query.getKey()).isEqualTo(400);
+      assertThat(response.body()).contains(query.getValue());
+    }
   }
 
   /** Guards against DNS rebinding. */

@@ -1,0 +1,106 @@
+package io.kaiku.app.admin;
+
+import io.kaiku.app.cli.ErrorReporter;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.peer.EventFormat;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.topic.SingleEventPublisher;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.regex.Pattern;
+import org.eclipse.jetty.server.Request;
+
+/** Publishes the body of a request as an event, and responds with its position and recipients. */
+final class PublishEndpoint {
+  /** The format of W3C Trace Context, section 3.2. A later version may append fields. */
+  private static final Pattern TRACEPARENT =
+      Pattern.compile(
+          "(?!ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}(-.*)?");
+
+  private final Peer peer;
+
+  PublishEndpoint(Peer peer) {
+    this.peer = peer;
+  }
+
+  void serve(HttpCall call) {
+    // A malformed query throws here, where the server responds with 400.
+    boolean traced = Request.extractQueryParameters(call.request()).get("traced") != null;
+    call.respondWith(
+        call.body()
+            .thenCompose(body -> publish(call, Bytes.wrap(body), traced))
+            .thenCompose(this::response));
+  }
+
+  /**
+   * Publishes with the request's trace context if the topic can carry it. Clients and proxies add
+   * that context unasked, so it must not make a publish fail, as it would on an unsigned topic.
+   */
+  private CompletionStage<SingleEventPublisher.Result> publish(
+      HttpCall call, Bytes payload, boolean traced) {
+    var headers = call.query("header");
+    var context = traceContext(call, headers);
+    var all = new ArrayList<>(headers);
+    all.addAll(context);
+    return publish(call, payload, all, traced)
+        .exceptionallyCompose(
+            failure ->
+                !context.isEmpty()
+                        && ErrorReporter.unwrap(failure) instanceof KaikuException.PublishRefused
+                    ? publish(call, payload, headers, traced)
+                    : CompletableFuture.failedFuture(failure));
+  }
+
+  private CompletionStage<SingleEventPublisher.Result> publish(
+      HttpCall call, Bytes payload, List<String> headers, boolean traced) {
+    var meta = EventFormat.parseMeta(single(call, "key"), single(call, "subject"), headers);
+    return SingleEventPublisher.publish(
+        peer.topic(call.variable()), Meta.attach(traced ? meta.traced() : meta, payload));
+  }
+
+  /**
+   * Returns the trace context of a request as event headers. There are none if it is malformed, or
+   * if the headers in the query have a context of their own.
+   */
+  private static List<String> traceContext(HttpCall call, List<String> given) {
+    var fields = call.request().getHeaders();
+    var parents = fields.getValuesList("traceparent");
+    if (parents.size() != 1
+        || !TRACEPARENT.matcher(parents.getFirst()).matches()
+        || given.stream().anyMatch(header -> header.matches("(?is)trace(parent|state)=.*"))) {
+      return List.of();
+    }
+    var parent = "traceparent=" + parents.getFirst();
+    var state = String.join(",", fields.getValuesList("tracestate"));
+    return state.isEmpty() ? List.of(parent) : List.of(parent, "tracestate=" + state);
+  }
+
+  private static String single(HttpCall call, String parameter) {
+    var values = call.query(parameter);
+    if (values.size() > 1) {
+      throw new IllegalArgumentException(
+          "an event has only one " + parameter + "; give that parameter once");
+    }
+    return values.isEmpty() ? "" : values.getFirst();
+  }
+
+  private CompletionStage<JsonFields> response(SingleEventPublisher.Result result) {
+    var handed = result.handed();
+    boolean ordered = result.sequence() > 0;
+    return peer.dataCentres(handed)
+        .thenApply(
+            dataCentres ->
+                JsonFields.document()
+                    .put("id", handed.id().hex())
+                    .put("received", AdminApi.strings(handed.received()))
+                    .put("sent", AdminApi.strings(handed.sent()))
+                    .put("dataCentres", List.copyOf(dataCentres))
+                    .put("epoch", ordered ? result.epoch() : null)
+                    .put("sequence", ordered ? result.sequence() : null));
+  }
+}
