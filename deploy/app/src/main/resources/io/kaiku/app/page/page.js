@@ -189,7 +189,7 @@ const numbers = () =>
   html`<section class="numbers" aria-label="Summary">
     ${number('Delivered', 'of the last minute’s events', percent, 'deliveredPercent')}
     ${number('p99 between data centres', 'delivery latency in the last minute', millis, 'p99Ms')}
-    ${number('Missed', 'by slow subscribers in the last minute', count, 'missed')}
+    ${number('Missed', 'by subscribers in the last minute', count, 'missed')}
   </section>`;
 
 function number(name, meaning, write, field) {

@@ -21,6 +21,7 @@ function topics({ topics }, chosen) {
                 <th scope="col">Topic</th>
                 <th scope="col" colspan="2">Events/s</th>
                 <th scope="col" class="number">Peers</th>
+                <th scope="col" class="number">Repaired</th>
                 <th scope="col" class="number">Missed</th>
               </tr>
             </thead>
@@ -34,10 +35,18 @@ function topics({ topics }, chosen) {
           </table>`
         : html`<p>No peer has subscribed to a topic yet.</p>`
     }
+    ${topics.has(chosen) ? repairs(topics.get(chosen)) : ''}
   </section>`;
 }
 
-function topicRow({ name, peers, missed, events }, chosen) {
+/** Describes the gaps in a topic's ordered streams, at one peer or summed over all. */
+const repairs = ({ name, gaps = 0, repaired = 0, unrecovered = 0 }) =>
+  html`<p class=${unrecovered ? 'repairs serious' : 'repairs'}>
+    <bdi>${name}</bdi>: ${plural(gaps, 'gap')}, ${plural(repaired, 'event')} repaired,
+    ${count(unrecovered)} not recovered
+  </p>`;
+
+function topicRow({ name, peers, repaired, missed, events }, chosen) {
   return html`<tr class=${name === chosen ? 'chosen' : ''}>
     <th scope="row">
       <a href=${link('topic', name)} aria-current=${name === chosen}><bdi>${name}</bdi></a>
@@ -47,6 +56,7 @@ function topicRow({ name, peers, missed, events }, chosen) {
     </td>
     <td class="number">${count(events.rate)}</td>
     <td class="number">${count(peers)}</td>
+    <td class="number">${count(repaired)}</td>
     <td class=${missed ? 'number serious' : 'number'}>${count(missed)}</td>
   </tr>`;
 }
@@ -69,7 +79,8 @@ function events(overlay, topic) {
         (event) =>
           html`<li>
             <a href=${link('event', event.key)}
-              ><time>${time(event.atMs)}</time> <bdi>${event.topic}</bdi> from
+              ><time>${time(event.atMs)}</time> <bdi>${event.topic}</bdi>
+              ${event.metadata?.key ? html`(<bdi>${event.metadata.key}</bdi>)` : ''} from
               <bdi>${overlay.nameOf(event.publisher)}</bdi></a
             >
             <span>${plural(event.arrivals.length, 'peer')} in ${millis(slowest(event))}</span>
@@ -259,7 +270,8 @@ function topicsOf({ topics }) {
             </tr>`,
         )}
       </tbody>
-    </table>`;
+    </table>
+    ${topics.filter(({ gaps, repaired, unrecovered }) => gaps || repaired || unrecovered).map(repairs)}`;
 }
 
 /** What a peer holds of what it may hold; former versions do not tell. */
@@ -297,7 +309,7 @@ export function eventPage(overlay, key) {
       </p>
     </section>`;
   }
-  const { id, topic, publisher, atMs, arrivals } = event;
+  const { id, topic, publisher, atMs, arrivals, metadata } = event;
   const reached = new Set([publisher, ...arrivals.map(({ peer }) => peer)]);
   const silent = overlay.subscribersOf(topic).filter(({ id }) => !reached.has(id));
   return html`<section>
@@ -307,7 +319,7 @@ export function eventPage(overlay, key) {
       <time>${time(atMs)}</time>. It reached ${plural(arrivals.length, 'peer')} in
       ${millis(slowest(event))}.
     </p>
-    ${wayOf(event, overlay)}
+    ${metadata ? metadataOf(metadata) : ''} ${wayOf(event, overlay)}
     ${
       silent.length
         ? html`<p>
@@ -318,6 +330,25 @@ export function eventPage(overlay, key) {
     }
     <p class="code">${id}</p>
   </section>`;
+}
+
+/** Lists what the publisher has reported. It reports no header values except the trace context. */
+function metadataOf({ key, subject, headers, epoch, sequence }) {
+  const header = ([name, value]) =>
+    html`<li><bdi>${name}</bdi>: ${value ? html`<bdi>${value}</bdi>` : html`<i>not reported</i>`}</li>`;
+  const given = Object.entries(headers);
+  return html`<dl class="metadata">
+    <dt>Key</dt>
+    <dd><bdi>${key || '–'}</bdi></dd>
+    <dt>Subject</dt>
+    <dd><bdi>${subject || '–'}</bdi></dd>
+    <dt>Headers</dt>
+    <dd>${given.length ? html`<ul class="code">${given.map(header)}</ul>` : '–'}</dd>
+    <dt>Epoch</dt>
+    <dd class="code"><bdi>${epoch}</bdi></dd>
+    <dt>Sequence</dt>
+    <dd>${count(sequence)}</dd>
+  </dl>`;
 }
 
 /** Who got the event from whom, as a tree, and when, as bars. */

@@ -34,6 +34,12 @@ record SyntheticOverlay(int peersPerDataCentre) {
                         peers() * published(topic, atMs),
                         "received",
                         peers() * published(topic, atMs) * (peers() - 1),
+                        "gaps",
+                        2 * peers(),
+                        "repaired",
+                        30 * peers(),
+                        "unrecovered",
+                        0,
                         "missed",
                         0));
     return JSON.valueToTree(
@@ -100,6 +106,12 @@ record SyntheticOverlay(int peersPerDataCentre) {
         published(topic, atMs),
         "received",
         (peers() - 1) * published(topic, atMs),
+        "gaps",
+        2,
+        "repaired",
+        30,
+        "unrecovered",
+        0,
         "missed",
         0);
   }
@@ -135,6 +147,18 @@ record SyntheticOverlay(int peersPerDataCentre) {
         "topic", TOPICS.get(Math.floorMod(number, TOPICS.size())),
         "publisher", id(publisher),
         "atMs", number * 700,
+        "metadata",
+            object(
+                "epoch",
+                "1884f2a07c3e91005be1d44a90c27f36",
+                "sequence",
+                number % 100_000,
+                "key",
+                "order-" + number % 1_000,
+                "subject",
+                dataCentre(publisher) + ".placed",
+                "headers",
+                object("tenant", "")),
         "arrivals",
             first.values().stream()
                 .map(

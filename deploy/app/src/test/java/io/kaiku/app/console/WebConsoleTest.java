@@ -88,7 +88,7 @@ class WebConsoleTest {
                   numbers: texts('.figure'),
                   peers: texts('overlay-graph a title'),
                   dataCentres: texts('.data-centre'),
-                  topics: texts('#topics + table tbody :is(th, td:nth-last-child(-n + 2))'),
+                  topics: texts('#topics + table tbody :is(th, td:nth-last-child(-n + 3))'),
                   notes: texts('.notes li bdi'),
                 };
               })()\
@@ -118,7 +118,8 @@ class WebConsoleTest {
             "topics",
                 sorted(
                     each(document.path("topics"))
-                        .flatMap(it -> Stream.of("name", "peers", "missed").map(it::path))
+                        .flatMap(
+                            it -> Stream.of("name", "peers", "repaired", "missed").map(it::path))
                         .map(JsonNode::asText)),
             "notes", sorted(each(document.path("notes")).map(note -> text(note, "text")))));
   }
@@ -205,6 +206,9 @@ class WebConsoleTest {
     peer.withArray("addresses").add("javascript:alert(3)");
     ((ObjectNode) overlay.path("topics").path(0)).put("name", markup);
     ((ObjectNode) overlay.path("notes").path(0)).put("text", markup);
+    var event = (ObjectNode) overlay.path("events").path(0);
+    var metadata = event.withObjectProperty("metadata").put("key", markup).put("subject", markup);
+    metadata.withObjectProperty("headers").put(markup, markup);
 
     try (var node = new FakeAdminServer(0, overlay)) {
       browser.open(node.address().resolve("#peer=" + SyntheticOverlay.id(1)));
@@ -221,7 +225,33 @@ class WebConsoleTest {
                       "[...document.links].every((it) => it.href.startsWith(location.origin))")
                   .asBoolean())
           .isTrue();
+      assertThat(innerText(".repairs"))
+          .isEqualTo("orders: 2 gaps, 30 events repaired, 0 not recovered");
+
+      browser.evaluate("location.hash = ''");
+      browser.await("document.querySelector('.events-list a')");
+      assertThat(innerText(".events-list a")).contains("(" + markup + ")");
+      browser.evaluate("document.querySelector('.events-list a').click()");
+      browser.await("document.querySelector('.metadata')");
+      assertThat(innerText(".metadata").lines())
+          .containsSubsequence(
+              "Key",
+              markup,
+              "Subject",
+              markup,
+              "Headers",
+              "tenant: not reported",
+              markup + ": " + markup,
+              "Epoch",
+              text(metadata, "epoch"),
+              "Sequence");
+      assertThat(browser.evaluate("document.querySelectorAll('img, body script').length").asInt())
+          .isEqualTo(1);
     }
+  }
+
+  private static String innerText(String selector) {
+    return browser.evaluate("document.querySelector('" + selector + "').innerText").asText();
   }
 
   @Test
