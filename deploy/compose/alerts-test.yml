@@ -9,6 +9,8 @@ tests:
       - {series: 'kaiku_data_centres', values: 3x20}
       - {series: 'kaiku_topic_peers{topic="orders"}', values: 2x20}
       - {series: 'kaiku_topic_events_total{event="missed"}', values: 7x20}
+      - {series: 'kaiku_ordering_events_total{event="unrecovered"}', values: 7x20}
+      - {series: 'kaiku_ordering_events_total{event="repaired"}', values: 0+9x20}
       - {series: 'kaiku_events_total{event="link.lost.overflow"}', values: 7x20}
       - {series: 'kaiku_events_total{event="link.duplicate_key"}', values: 1x20}
       - {series: 'gossipsub_message_rejected_total{topic="orders"}', values: 7x20}
@@ -30,6 +32,7 @@ tests:
       - {series: 'kaiku_data_centres', values: 3 2x19}
       - {series: 'kaiku_topic_peers{topic="orders"}', values: 0x20}
       - {series: 'kaiku_topic_events_total{event="missed"}', values: 0+1x20}
+      - {series: 'kaiku_ordering_events_total{event="unrecovered"}', values: 0+1x20}
       - {series: 'kaiku_events_total{event="link.lost.overflow"}', values: 0+1x20}
       - {series: 'kaiku_events_total{event="link.duplicate_key"}', values: _x13 1x7}
       - {series: 'gossipsub_message_rejected_total{topic="orders"}', values: 0+1x20}
@@ -47,9 +50,26 @@ tests:
           - {labels: '{alertname="KaikuDataCentreLost"}', value: 1}
           - {labels: '{alertname="KaikuTopicWithoutPeers"}', value: 1}
           - {labels: '{alertname="KaikuEventsMissed"}', value: 1}
+          - {labels: '{alertname="KaikuEventsUnrecovered"}', value: 1}
           - {labels: '{alertname="KaikuSendQueueDrops"}', value: 1}
           - {labels: '{alertname="KaikuDuplicatePeerId"}', value: 1}
           - {labels: '{alertname="KaikuEventsRejected"}', value: 1}
           - {labels: '{alertname="KaikuPeersGraylisted"}', value: 1}
           - {labels: '{alertname="KaikuLimitNearlyReached"}', value: 1}
           - {labels: '{alertname="KaikuBuffersNearlyFull"}', value: 1}
+
+  - name: one loss raises the alert for five minutes, also if its counter is new
+    interval: 1m
+    input_series:
+      - {series: 'kaiku_ordering_events_total{event="unrecovered", instance="us-1", topic="orders"}', values: 0x9 3x10}
+      - {series: 'kaiku_ordering_events_total{event="unrecovered", instance="us-1", topic="other"}', values: _x10 3x10}
+    alert_rule_test:
+      - {alertname: KaikuEventsUnrecovered, eval_time: 9m, exp_alerts: []}
+      - alertname: KaikuEventsUnrecovered
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, event: unrecovered, instance: us-1, topic: orders}
+            exp_annotations: {summary: us-1 could not recover events of orders}
+          - exp_labels: {severity: critical, event: unrecovered, instance: us-1, topic: other}
+            exp_annotations: {summary: us-1 could not recover events of other}
+      - {alertname: KaikuEventsUnrecovered, eval_time: 17m, exp_alerts: []}

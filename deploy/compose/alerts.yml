@@ -37,7 +37,16 @@ groups:
         annotations:
           summary: "Subscribers of {{ $labels.topic }} on {{ $labels.instance }} missed events"
 
-      # These counters appear with their first event, which increase() alone would miss.
+      # These counters can appear with their first event, which increase() alone would miss.
+      - alert: KaikuEventsUnrecovered
+        expr: >-
+          increase(kaiku_ordering_events_total{event="unrecovered"}[5m]) > 0
+          or (kaiku_ordering_events_total{event="unrecovered"} > 0
+          unless kaiku_ordering_events_total{event="unrecovered"} offset 5m)
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} could not recover events of {{ $labels.topic }}"
+
       - alert: KaikuSendQueueDrops
         expr: >-
           increase(kaiku_events_total{event=~"link.lost.(overflow|expired)"}[5m]) > 0
