@@ -5,22 +5,26 @@ FILENAME ~ /marks$/ { at[$1] = $2; phases[++last] = $1; next }
 FILENAME ~ /sent$/ { sent[$1] = $2; published++; next }
 FNR == 1 { places++; if ($3 > first) first = $3 }
 (places, $1) in took { twice++; next }
+$1 < highest[places] { reordered++ }
+$1 > highest[places] { highest[places] = $1 }
 { took[places, $1] = $3 - $2 }
 
 END {
   for (number in sent) if (sent[number] >= at["steady"]) judge(number)
   up = (first - at["up"]) / 1e6
   inTime = up < 20 && whole["crash"] <= 3 && whole["heal"] <= 2
-  ok = places == 2 && published >= 10000 && !missed && !twice && (untimed || inTime)
+  ok = places == 2 && published >= 10000 && recovered && !missed && !twice && !reordered && (untimed || inTime)
   if (json)
     printf "{\"ok\":%s,\"published\":%d,\"delivered\":%d,\"missed\":%d,\"withoutPath\":%d,\"twice\":%d," \
+      "\"reordered\":%d,\"recovered\":%d," \
       "\"firstEventSeconds\":%.1f,\"wholeAfterCrashSeconds\":%.1f,\"wholeAfterHealSeconds\":%.1f}\n", \
-      ok ? "true" : "false", published, delivered, missed, apart, twice, up, whole["crash"], whole["heal"]
+      ok ? "true" : "false", published, delivered, missed, apart, twice, reordered, recovered, up, whole["crash"], whole["heal"]
   else {
     printf "%d events published in eu, %d deliveries in us and ap\n", published, delivered
-    printf "missed: %d, and %d while there was no path\n", missed, apart
+    printf "published while there was no path, and delivered: %d\n", recovered
+    printf "lost: %d, of which %d while there was no path\n", missed, apart
     for (phase in missedIn) printf "  %d from %.1f to %.1f s after \"%s\"\n", missedIn[phase], from[phase], to[phase], phase
-    printf "came twice: %d\n", twice
+    printf "duplicated: %d\nreordered: %d\n", twice, reordered
     printf "first event in both: %.1f s after the start (20 at most)\n", up
     printf "all in time again: %.1f s after the crash (3 at most), %.1f s after the heal (2 at most)\n", \
       whole["crash"], whole["heal"]
@@ -34,10 +38,12 @@ function judge(number,    i, phase, place, since) {
   for (i = 1; i <= last && at[phases[i]] <= sent[number]; i++) phase = phases[i]
   since = (sent[number] - at[phase]) / 1e6
   for (place = 1; place <= places; place++) {
-    if ((place, number) in took) delivered++
-    else if (phase == "alone") apart++
-    else {
+    if ((place, number) in took) {
+      delivered++
+      if (phase == "alone") recovered++
+    } else {
       missed++
+      if (phase == "alone") apart++
       if (!missedIn[phase]++ || since < from[phase]) from[phase] = since
       if (since > to[phase]) to[phase] = since
     }
