@@ -35,13 +35,14 @@ class DemoConsoleTest {
       console.click("us-1", "Disconnect from", "eu-1");
       console.awaitText("Disconnected. Events take another path.");
       console.awaitText(" lost its connection to "); // either end may be named first
-      console.awaitOverlay("peers.every(({ connections }) => connections.length === 5)");
 
       console.click("us-2", "Kill", "eu-1");
       console.awaitText("Killed. The mesh will recover.");
       console.awaitText("us-2 is gone");
       console.awaitOverlay("!peers.some(({ name }) => name === 'us-2')");
       console.awaitText("us-2 joined");
+      // The disconnection has ended in the meantime.
+      console.awaitOverlay("peers.every(({ connections }) => connections.length === 5)");
 
       console.click("eu-1", "Kill", "us-2"); // eu-1 serves the web console
       console.awaitText("Connection to the node lost.");
