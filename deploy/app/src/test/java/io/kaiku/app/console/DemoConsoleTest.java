@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -19,6 +20,8 @@ class DemoConsoleTest {
   @Timeout(value = 10, unit = TimeUnit.MINUTES) // includes starting and restarting JVMs
   void eachFaultButtonWorks() throws Exception {
     try (var console = new DemoConsole("demo", "--input", "-")) {
+      console.demo.write("first\n\nthird with \"quotes\"\n".getBytes(UTF_8));
+      var lines = new AtomicLong(3);
       var stop = new AtomicBoolean();
       var writer =
           Thread.ofVirtual()
@@ -26,6 +29,7 @@ class DemoConsoleTest {
                   () -> {
                     while (!stop.get()) {
                       console.demo.write(EVENT);
+                      lines.incrementAndGet();
                     }
                   });
 
@@ -57,8 +61,14 @@ class DemoConsoleTest {
       writer.join();
       console.demo.closeStdin();
       assertThat(console.demo.exitCode()).isZero();
+      var summary = console.demo.awaitLine(line -> line.contains(" events published, "));
+      assertThat(summary)
+          .startsWith(lines + " events published, ")
+          .contains("; 0 lost, 0 duplicated, 0 reordered;");
+      assertThat(Long.parseLong(summary.split(" ")[3]))
+          .as("deliveries")
+          .isBetween(2 * lines.get(), 5 * lines.get());
       assertThat(console.demo.lines())
-          .anyMatch(line -> line.contains("; 0 lost, 0 duplicated, 0 reordered;"))
           .as("a p99 of at least a second, which the slowdown guarantees")
           .anyMatch(line -> line.matches("  ap-2 .* \\d{4,}\\.\\d\\d"));
       assertThat(console.demo.lines().getLast())

@@ -37,12 +37,7 @@ class DemoCommandTest {
   }
 
   @Test
-  void publishesItsInputAndStopsItsChildrenOnSigterm() {
-    var input = "first\n\nthird with \"quotes\"\n";
-    var ended = KaikuProcess.runWith(input, "demo", "--input", "-", "--json");
-    assertThat(ended.events().getFirst().path("published").asLong()).isEqualTo(3);
-    assertThat(ended.events().getFirst().path("delivered").asLong()).isBetween(6L, 15L);
-
+  void stopsItsChildrenOnSigterm() {
     try (var demo = KaikuProcess.start("demo", "--input", "-")) {
       demo.awaitLine(line -> line.startsWith("the data centres have formed one mesh"));
       demo.write("one\n".getBytes(StandardCharsets.UTF_8));
