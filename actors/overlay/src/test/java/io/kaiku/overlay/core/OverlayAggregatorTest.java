@@ -10,8 +10,8 @@ import io.kaiku.overlay.core.OverlayView.Arrival;
 import io.kaiku.overlay.core.OverlayView.Note;
 import io.kaiku.overlay.core.OverlayView.TopicTotals;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -115,8 +115,8 @@ class OverlayAggregatorTest {
   void sumsRepairsAndTakesMetadataOnlyFromThePublisher() {
     FakeMember eu = new FakeMember("eu", "us");
     FakeMember us = new FakeMember("us");
-    var published = new EventMetadata("00", 7, "42", "eu.placed", Map.of());
-    var forged = new EventMetadata("00", 7, "forged", "", Map.of());
+    var published = new EventMetadata("00", 7, "42", "eu.placed", Collections.emptyMap());
+    var forged = new EventMetadata("00", 7, "forged", "", Collections.emptyMap());
     eu.sightings.add(new TraceEvent("e", TOPIC, "eu", "eu", 1, published));
     us.sightings.add(new TraceEvent("e", TOPIC, "eu", "eu", 2, forged));
     eu.repaired = 10;
