@@ -1,5 +1,6 @@
 package io.kaiku.natlab;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.interop.PeerProcess;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -9,7 +10,7 @@ import picocli.CommandLine.Option;
 
 /**
  * Cases in which services behind NATs exchange events while their network paths change. No event
- * may be lost or duplicated.
+ * may be lost, duplicated or reordered.
  */
 final class EventBusCases {
   private EventBusCases() {}
@@ -99,16 +100,23 @@ final class EventBusCases {
       Lab.step(
           "the NAT does so again and allows only three flows: events flow",
           () -> awaitEventFlow(both));
-      verifyExactlyOnce(both);
 
       Lab.sh("ip -n router2 link set wan down");
       Lab.step(
           "the router's link goes down: both services detect it",
           () -> both.forEach(one -> awaitField(one, "connected", 0)));
+
+      // Renumbering restores the default route, which was deleted with the link.
+      Lab.sh("ip -n router2 link set wan up; \"$LAB\" renumber 2");
+      Lab.step("the link comes back: events flow", () -> awaitEventFlow(both));
+      verifyExactlyOnce(both);
     }
   }
 
-  /** Checks that both ends detect a silent link failure between private addresses. */
+  /**
+   * Checks that both ends detect a silent link failure between private addresses, and recover the
+   * events published during it.
+   */
   @Command(name = "cable", description = "The link between two services on one LAN fails silently.")
   static final class Cable implements Runnable {
     @Override
@@ -144,6 +152,12 @@ final class EventBusCases {
       Lab.step(
           "both services detect it",
           () -> both.forEach(service -> awaitField(service, "connected", 0)));
+
+      for (String end : List.of(host, "neighbour1")) {
+        Lab.sh("ip netns exec " + end + " nft delete table cut");
+      }
+      Lab.step("the link comes back: events flow", () -> awaitEventFlow(both));
+      verifyExactlyOnce(both);
     }
   }
 
@@ -174,12 +188,18 @@ final class EventBusCases {
     services.forEach(service -> service.command("pause"));
     Map<PeerProcess, Integer> expected = expected(services, false);
     Lab.step(
-        "all events were handled, once: " + expected.values(),
+        "all events were handled, once and in order: " + expected.values(),
         () ->
             expected.forEach(
                 (service, count) -> {
-                  awaitField(service, "handled", count);
-                  awaitField(service, "duplicates", 0);
+                  JsonNode state =
+                      Lab.awaitState(
+                          service,
+                          "handled " + count,
+                          latest -> latest.path("handled").asInt() == count);
+                  if (state.path("duplicates").asInt() + state.path("outOfOrder").asInt() > 0) {
+                    throw service.failed("handled events twice or out of order");
+                  }
                 }));
   }
 

@@ -26,6 +26,11 @@ public final class EventBusProcess {
   private final EventTopic<String> topic;
   private final Set<String> handled = ConcurrentHashMap.newKeySet();
   private final AtomicInteger duplicates = new AtomicInteger();
+  private final AtomicInteger outOfOrder = new AtomicInteger();
+
+  /** The highest event number of each publisher. Only the handler uses it. */
+  private final Map<String, Integer> positions = new HashMap<>();
+
   private volatile int requiredSubscribers = Integer.MAX_VALUE;
   private boolean publishing;
   private int published;
@@ -36,7 +41,7 @@ public final class EventBusProcess {
     this.name = name;
     this.bus = EventBus.builder().dataCentre(name).config(settings).seeds(seeds).startBlocking();
     this.topic = bus.topic("news", Codec.json(String.class));
-    var unused = topic.subscribe(event -> duplicates.addAndGet(handled.add(event.value()) ? 0 : 1));
+    var unused = topic.subscribe(event -> onEvent(event.value()));
   }
 
   /** Runs until its input ends. */
@@ -46,6 +51,18 @@ public final class EventBusProcess {
             arguments[0], arguments[1], Arrays.copyOfRange(arguments, 2, arguments.length));
     Lab.every(20, service::tick);
     Lab.handleCommands(service::onCommand);
+  }
+
+  private void onEvent(String event) {
+    String[] words = event.split(" ", 3);
+    int number = Integer.parseInt(words[1]);
+    if (handled.contains(event)) {
+      duplicates.incrementAndGet();
+    } else if (number != positions.getOrDefault(words[0], 0) + 1) {
+      outOfOrder.incrementAndGet();
+    }
+    positions.merge(words[0], number, Math::max);
+    handled.add(event);
   }
 
   private void onCommand(String[] words) {
@@ -72,6 +89,7 @@ public final class EventBusProcess {
     state.put("published", published);
     state.put("handled", handled.stream().filter(event -> !event.startsWith(name)).count());
     state.put("duplicates", duplicates.get());
+    state.put("outOfOrder", outOfOrder.get());
     state.put("relays", peer.reach().relays().size());
     state.put("relayed", peer.reach().relayed().size());
     state.put(
