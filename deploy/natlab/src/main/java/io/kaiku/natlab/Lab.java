@@ -33,6 +33,7 @@ import picocli.CommandLine.Command;
       EventBusCases.DataCentres.class,
       EventBusCases.Faults.class,
       EventBusCases.Cable.class,
+      DeliveryCase.class,
       ThirdPartyCases.Stun.class,
       ThirdPartyCases.Mapping.class,
       DialRankingCase.class
@@ -86,13 +87,18 @@ public final class Lab {
    * Starts a main class in a namespace, in a JVM that is tuned for fast startup and low memory use.
    */
   static PeerProcess java(String namespace, Class<?> main, String... arguments) {
+    List<String> options = List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m");
+    return PeerProcess.start(namespace, javaCommand(namespace, options, main), arguments);
+  }
+
+  /** Returns the command that runs a main class in a namespace, with the given JVM options. */
+  static List<String> javaCommand(String namespace, List<String> options, Class<?> main) {
     List<String> command = new ArrayList<>(List.of("ip", "netns", "exec", namespace));
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(
-        List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx256m"));
-    command.add("--enable-native-access=ALL-UNNAMED");
+    command.addAll(options);
+    command.addAll(List.of("-XX:-UsePerfData", "--enable-native-access=ALL-UNNAMED"));
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
-    return PeerProcess.start(namespace, command, arguments);
+    return command;
   }
 
   /** Waits until the latest {@code state} event of a process matches, and returns that event. */
