@@ -218,7 +218,7 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
       log()
           .warn(
               "this process was paused for {} s (suspended, starved of CPU, or its host slept);"
-                  + " events from that period may be missing",
+                  + " plain events from that period may be missing",
               pauseMs / 1_000);
     }
     lastHousekeepingMs = clock.nowMs();

@@ -71,7 +71,8 @@ public final class LinkCarrier<M> implements Carrier<M> {
   static final long CLOSE_TIMEOUT_MS = 2_000;
 
   private static final String SLOW_PEER_WARNING =
-      "the send queue to this peer is full, so events are being dropped; check the load on that"
+      "the send queue to this peer is full, so messages are being dropped, which only ordered"
+          + " streams recover; check the load on that"
           + " peer and its network";
 
   private static final long FLUSH_POLL_MS = 10;
