@@ -1,6 +1,8 @@
 package io.kaiku.kernel.bytes;
 
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +25,14 @@ public final class FrameDecoder {
   private boolean lengthKnown;
   private byte[] partial = Bytes.EMPTY.array();
   private int partialSize;
+
+  /**
+   * The start of the current frame, ahead of {@link #partial}: large chunks, which are copied only
+   * once.
+   */
+  private final List<Bytes> pieces = new ArrayList<>(0);
+
+  private int piecesSize;
 
   /**
    * Creates a decoder with a fixed limit.
@@ -58,12 +68,20 @@ public final class FrameDecoder {
     if (!lengthKnown && !readLength()) {
       return null;
     }
-    int missing = (int) length - partialSize;
-    if (partialSize == 0 && chunk.size() >= missing) {
+    int missing = (int) length - piecesSize - partialSize;
+    if (missing == length && chunk.size() >= missing) {
       return completeFrame(take(missing));
     }
-    buffer(take(Math.min(missing, chunk.size())));
-    return partialSize == (int) length ? completeFrame(Bytes.wrap(partial, 0, partialSize)) : null;
+    Bytes part = take(Math.min(missing, chunk.size()));
+    boolean last = part.size() == missing;
+    // A chunk is retained only if that wastes no more memory than the growth of the buffer does.
+    boolean large = part.size() >= FIRST_ALLOCATION && part.size() >= part.array().length / 2;
+    if (large || (last && !pieces.isEmpty())) {
+      retain(part);
+      return last ? completeFrame(Bytes.join(pieces.toArray(Bytes[]::new))) : null;
+    }
+    buffer(part);
+    return last ? completeFrame(Bytes.wrap(partial, 0, partialSize)) : null;
   }
 
   /**
@@ -112,11 +130,22 @@ public final class FrameDecoder {
     return taken;
   }
 
+  private void retain(Bytes part) {
+    if (partialSize > 0) {
+      pieces.add(Bytes.wrap(partial, 0, partialSize).compact());
+      piecesSize += partialSize;
+      partial = Bytes.EMPTY.array();
+      partialSize = 0;
+    }
+    pieces.add(part);
+    piecesSize += part.size();
+  }
+
   private void buffer(Bytes part) {
     int needed = partialSize + part.size();
     if (needed > partial.length) {
       long grown = Math.max(needed, Math.max(FIRST_ALLOCATION, 2L * partial.length));
-      partial = Arrays.copyOf(partial, (int) Math.min(grown, length));
+      partial = Arrays.copyOf(partial, (int) Math.min(grown, length - piecesSize));
     }
     part.copyTo(partial, partialSize);
     partialSize = needed;
@@ -126,6 +155,8 @@ public final class FrameDecoder {
     length = 0;
     lengthBytes = 0;
     lengthKnown = false;
+    pieces.clear();
+    piecesSize = 0;
     partial = Bytes.EMPTY.array();
     partialSize = 0;
     return frame;

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -108,6 +109,28 @@ class FrameDecoderTest {
   private static void drain(FrameDecoder decoder, List<Bytes> into) throws MalformedException {
     for (Bytes frame = decoder.poll(); frame != null; frame = decoder.poll()) {
       into.add(frame);
+    }
+  }
+
+  @Test
+  void largeFramesSurviveAnyMixOfLargeAndSmallChunks() throws MalformedException {
+    var random = new SplittableRandom(1);
+    var decoder = new FrameDecoder(1 << 20);
+    for (int round = 0; round < 200; round++) {
+      byte[] frame = new byte[random.nextInt(60_000)];
+      random.nextBytes(frame);
+      Bytes wire = Varint.delimited(Bytes.wrap(frame));
+      Bytes decoded = null;
+      while (!wire.isEmpty()) {
+        assertThat(decoded).isNull();
+        int size = Math.min(wire.size(), random.nextInt(1, random.nextBoolean() ? 100 : 12_000));
+        decoder.feed(random.nextInt(4) == 0 ? wire.slice(0, size) : wire.slice(0, size).compact());
+        wire = wire.slice(size);
+        decoded = decoder.poll();
+      }
+
+      assertThat(decoded).isEqualTo(Bytes.wrap(frame));
+      assertThat(decoder.isMidFrame()).isFalse();
     }
   }
 }

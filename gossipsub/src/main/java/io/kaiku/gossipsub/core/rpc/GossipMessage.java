@@ -95,9 +95,16 @@ public final class GossipMessage {
     return decode(body, false);
   }
 
-  /** Decodes a {@linkplain #isBatch batch message} like {@link #decode(Bytes)}. */
+  /**
+   * Decodes a {@linkplain #isBatch batch message} like {@link #decode(Bytes)}. It keeps {@code
+   * body} as its encoding, and counts as detached if that nearly fills its array.
+   */
   public static GossipMessage decodeBatch(Bytes body) throws MalformedException {
-    return decode(body, true);
+    GossipMessage message = decode(body, true);
+    // A batch is signed by a digest of its fields, so it need not be encoded again.
+    message.encoded = body;
+    message.detached = body.size() >= body.array().length - body.array().length / 32;
+    return message;
   }
 
   private static GossipMessage decode(Bytes body, boolean isBatch) throws MalformedException {
@@ -133,7 +140,7 @@ public final class GossipMessage {
       return this;
     }
     try {
-      Bytes own = encoded();
+      Bytes own = encoded().compact();
       GossipMessage copy = decode(own, isBatch);
       copy.digest = digest;
       copy.encoded = own;
