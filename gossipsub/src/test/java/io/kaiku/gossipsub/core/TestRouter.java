@@ -25,6 +25,7 @@ import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.simkit.SimPeer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.SplittableRandom;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -273,7 +274,8 @@ final class TestRouter {
     try {
       return GossipMessage.decode(
           Bytes.fromHex(
-              "0a%02x%s1a08%016x2201742a00".formatted(author.size(), author.hex(), seqno)));
+              String.format(
+                  Locale.ROOT, "0a%02x%s1a08%016x2201742a00", author.size(), author.hex(), seqno)));
     } catch (MalformedException e) {
       throw new AssertionError(e);
     }
