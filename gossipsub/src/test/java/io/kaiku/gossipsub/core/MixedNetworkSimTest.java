@@ -85,6 +85,18 @@ class MixedNetworkSimTest {
   }
 
   @Test
+  void anOutageAfterOnlyCopiesHaveArrivedIsRepaired() {
+    var world = new StreamNetwork(1).add(1, "").add(1, "", Kind.FOREIGN).add(1, "");
+    world.dialing = false;
+    world.start(Topology.line()).publishFor(1_000, 0).run(100).cutOff(2);
+    world.publishFor(20_000, 0).run(6_000).net.heal();
+
+    world.net.wire(Topology.full());
+
+    world.run(3_000).assertComplete();
+  }
+
+  @Test
   void runningSubscribersLoseAndRepeatNothingDuringARollingUpgrade() {
     SeedRunner.each(
         3,

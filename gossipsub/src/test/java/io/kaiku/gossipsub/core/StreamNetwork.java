@@ -222,6 +222,10 @@ final class StreamNetwork {
     return processes.values().stream().mapToLong(peer -> peer.count(counter)).sum();
   }
 
+  boolean sendsHello(PeerId peer) {
+    return Objects.requireNonNull(processes.get(peer)).kind != Kind.FOREIGN;
+  }
+
   void onReceived(PeerId from, StreamPeer receiver, Rpc rpc) {
     List<GossipMessage> batches =
         new ArrayList<>(rpc.messages().stream().filter(GossipMessage::isBatch).toList());

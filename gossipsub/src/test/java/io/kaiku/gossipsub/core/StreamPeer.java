@@ -22,9 +22,11 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.EnumMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
@@ -70,6 +72,10 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
   private final Deque<In<GossipsubCommand, Rpc, GossipsubTimer>> inputs = new ArrayDeque<>();
   private final Outbox<Rpc, GossipsubTimer, GossipsubEvent> effects = new Outbox<>();
   private final List<Map.Entry<PeerId, Rpc>> injected = new ArrayList<>();
+
+  /** The neighbours whose announcement of extensions is outstanding. */
+  private final Set<PeerId> awaitingHello = new HashSet<>();
+
   private final String name;
   private final StreamWriter writer;
 
@@ -172,7 +178,16 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
         var hello = new Extension.Hello(true, false, dataCentre, kind == Kind.CURRENT);
         out.send(peer, Rpc.ofExtensions(Rpc.Priority.CONTROL, List.of(hello)));
       }
+      if (next instanceof In.PeerUp(var peer, var link) && world.sendsHello(peer)) {
+        awaitingHello.add(peer);
+      }
       if (next instanceof In.Received(var from, Rpc rpc)) {
+        // The announcement opens each substream, so an earlier RPC belongs to one that was reset.
+        if (rpc.extensions().stream().anyMatch(Extension.Hello.class::isInstance)) {
+          awaitingHello.remove(from);
+        } else if (awaitingHello.contains(from)) {
+          continue;
+        }
         world.onReceived(from, this, rpc);
       }
       router.handle(next, nowMs(), effects);

@@ -164,11 +164,13 @@ final class CopyFilter {
   }
 
   /**
-   * Returns how far back a new stream is to be fetched. One that has been arriving as copies needs
-   * only the events that may still be in transit.
+   * Returns how far back a new stream is to be fetched. One that has been arriving as copies is not
+   * traced back beyond the caches, because most of those events were delivered.
    */
   long limitWindow(StreamId stream, long windowMs) {
-    return hasDelivered(stream) ? Math.min(windowMs, HOLD_MS) : windowMs;
+    return hasDelivered(stream)
+        ? Math.min(windowMs, context.config.retentionMs() * 9 / 10)
+        : windowMs;
   }
 
   private @Nullable DeliveredCopies deliveredOf(StreamId stream) {

@@ -41,6 +41,9 @@ final class Recovery {
   /** The neighbours that could not fill the gap in any round. */
   final Set<PeerId> lacking = new HashSet<>(2);
 
+  /** Those of them whose own position is before the end of the gap, so they may still get it. */
+  final Set<PeerId> behind = new HashSet<>(2);
+
   /** The busy responses and failures of each neighbour since the last progress. */
   final Map<PeerId, Integer> strikes = new HashMap<>(2);
 
@@ -88,12 +91,18 @@ final class Recovery {
     progressMs = nowMs;
     tried.clear();
     lacking.clear();
+    behind.clear();
     strikes.clear();
     rounds = 0;
     evictedByAuthor = false;
   }
 
-  void onLacking(PeerId peer) {
+  void onLacking(PeerId peer, boolean isBehind) {
+    if (isBehind) {
+      behind.add(peer);
+    } else {
+      behind.remove(peer);
+    }
     tried.add(peer);
     lacking.add(peer);
   }

@@ -77,7 +77,8 @@ final class RepairClient {
   private long lastTickMs;
   private long lastTicket;
 
-  private record Response(RepairPeer peer, StreamId stream, long head, List<Batch> batches) {}
+  private record Response(
+      RepairPeer peer, StreamId stream, long from, long head, List<Batch> batches) {}
 
   /**
    * Creates a client without recoveries.
@@ -163,7 +164,7 @@ final class RepairClient {
       return;
     }
     List<Batch> batches = decode(response);
-    var decoded = new Response(peer, response.stream(), response.head(), batches);
+    var decoded = new Response(peer, response.stream(), response.from(), response.head(), batches);
     if (batches.stream().allMatch(batch -> batch.message().signature() == null)) {
       apply(decoded);
     } else {
@@ -237,7 +238,8 @@ final class RepairClient {
       response.peer.penalise(RepairPeer.BUSY);
       recovery.tried.add(from);
       removeHint(recovery, from);
-    } else {
+    } else if (stream == null || response.from == stream.head() + 1) {
+      // A response to a request for another range says nothing about the current gap.
       onLacking(recovery, response);
     }
     if (stream != null && progressed) {
@@ -261,7 +263,8 @@ final class RepairClient {
     if (removeHint(recovery, from) && response.batches.isEmpty() && !recovery.proved) {
       response.peer.penalise(RepairPeer.BUSY); // It has announced a position that it cannot prove.
     }
-    recovery.onLacking(from);
+    recovery.onLacking(
+        from, stream != null && response.head > 0 && response.head < stream.gapEnd());
     // Another process with the author's key has no position in this stream.
     recovery.evictedByAuthor |=
         from.equals(recovery.id.author()) && stream != null && response.head >= stream.highest;
@@ -383,10 +386,18 @@ final class RepairClient {
     if (stalledMs >= context.config.retentionMs()) {
       return true;
     }
-    return !recovery.lacking.isEmpty()
-        && candidates.stream()
-            .allMatch(peer -> recovery.isExhausted(peer) || peerOf(peer).isDistrusted())
-        && (isEvicted(recovery, stream) || (!stream.isStarted() && stalledMs >= START_TIMEOUT_MS));
+    if (recovery.lacking.isEmpty() || candidates.isEmpty()) {
+      return false;
+    }
+    if (isEvicted(recovery, stream)) {
+      return candidates.stream()
+          .allMatch(peer -> recovery.isExhausted(peer) || peerOf(peer).isDistrusted());
+    }
+    // The neighbours may all have joined later than this peer, and will then never have the events.
+    return !stream.isStarted()
+        && stalledMs >= START_TIMEOUT_MS
+        && recovery.lacking.containsAll(candidates)
+        && candidates.stream().noneMatch(recovery.behind::contains);
   }
 
   /** Returns whether the gap has probably left all caches, judging only by the author's word. */
@@ -494,6 +505,7 @@ final class RepairClient {
       recovery.awaited.remove(peer);
       recovery.tried.remove(peer);
       recovery.lacking.remove(peer);
+      recovery.behind.remove(peer);
       recovery.strikes.remove(peer);
       recovery.supplier = peer.equals(recovery.supplier) ? null : recovery.supplier;
     }
