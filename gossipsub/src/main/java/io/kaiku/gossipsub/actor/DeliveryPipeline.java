@@ -210,7 +210,9 @@ final class DeliveryPipeline {
   /** Dispatches the next events of an ordered stream. */
   void deliver(OrderingEvent.Deliver events, boolean local) {
     String topic = events.batch().stream().topic();
-    metrics.onDelivered(topic, events.count(), local, pubSub.topics.get(topic).isPublic());
+    if (!events.repeated()) {
+      metrics.onDelivered(topic, events.count(), local, pubSub.topics.get(topic).isPublic());
+    }
     pubSub.events.deliver(events, local);
   }
 

@@ -50,7 +50,7 @@ final class EventDispatcher {
       validation.add(events);
     }
     PubSub.Tracer tracer = pubSub.tracer;
-    if (tracer != null && entry.isPublic() && message.isTraced()) {
+    if (tracer != null && entry.isPublic() && message.isTraced() && !events.repeated()) {
       tracer.onDelivered(
           new Delivered(message.id(MessageIdFunction.ORIGIN), message, events.from()));
     }
@@ -126,7 +126,9 @@ final class EventDispatcher {
     long nowMs = tools.clock().nowMs();
     long missed = 0;
     for (PubSub.Sink sink : entry.sinks) {
-      missed += sink.deliver(events, local, nowMs);
+      if (!events.repeated() || sink.ignoresPlainMessages()) {
+        missed += sink.deliver(events, local, nowMs);
+      }
     }
     pubSub.recordMissed(events.batch().stream().topic(), missed);
   }

@@ -75,6 +75,7 @@ final class EventValidation {
     final @Nullable BitSet included;
     final PeerId from;
     final int count;
+    final boolean repeated;
 
     /** The decoded batch. An item that waits behind another does not retain it. */
     @Nullable Deliver events;
@@ -92,6 +93,7 @@ final class EventValidation {
       this.cached = events == null ? null : events.cached();
       this.included = events == null ? null : events.included();
       this.count = events == null ? 0 : events.count();
+      this.repeated = events != null && events.repeated();
       this.from = from;
       this.missedBefore = missedBefore;
     }
@@ -214,7 +216,9 @@ final class EventValidation {
     if (item.events == null && item.cached != null) {
       Batch batch = item.cached.read();
       item.events =
-          batch == null ? null : new Deliver(batch, item.cached, item.included, item.from);
+          batch == null
+              ? null
+              : new Deliver(batch, item.cached, item.included, item.from, item.repeated);
     }
     if (item.events == null) {
       item.missedBefore += item.count;
@@ -306,7 +310,8 @@ final class EventValidation {
 
   private void passOn(Deliver events, BitSet ready) {
     if (!ready.isEmpty()) {
-      output.accepted(new Deliver(events.batch(), events.cached(), ready, events.from()));
+      output.accepted(
+          new Deliver(events.batch(), events.cached(), ready, events.from(), events.repeated()));
     }
   }
 }

@@ -128,6 +128,11 @@ public final class PubSub {
      */
     void missed(long count);
 
+    /** Returns whether the sink discards all plain messages, because it filters by subject. */
+    default boolean ignoresPlainMessages() {
+      return false;
+    }
+
     /** Signals that no more messages follow. */
     void complete();
   }

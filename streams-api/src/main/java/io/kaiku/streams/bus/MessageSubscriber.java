@@ -81,6 +81,11 @@ final class MessageSubscriber<T> implements Flow.Subscriber<Received>, OrderedEv
     target.onComplete();
   }
 
+  @Override
+  public boolean ignoresPlainMessages() {
+    return !options.subjects.isEmpty();
+  }
+
   private boolean matches(String subject) {
     for (SubjectPattern pattern : options.subjects) {
       if (pattern.matches(subject)) {

@@ -47,6 +47,13 @@ public record OrderedEvent(Origin origin, int index, Bytes attributes, Bytes pay
 
     /** Receives an event, which uses one unit of demand. */
     void onEvent(OrderedEvent event);
+
+    /**
+     * Returns whether the subscriber discards all plain messages, because it filters by subject.
+     */
+    default boolean ignoresPlainMessages() {
+      return false;
+    }
   }
 
   /**

@@ -203,6 +203,11 @@ public final class Subscription implements AutoCloseable {
       }
 
       @Override
+      public boolean ignoresPlainMessages() {
+        return eventReceiver.ignoresPlainMessages();
+      }
+
+      @Override
       public void missed(long count) {
         synchronized (lock) {
           if (!terminated && !closing) {

@@ -16,8 +16,11 @@ public sealed interface OrderingEvent {
    * @param cached the batch in the cache, from which a slow subscriber can read it later
    * @param included the indices of the events to deliver; null for all. It must not be modified.
    * @param from the peer from which the batch was received; the local peer for its own batches
+   * @param repeated whether these events have been delivered as plain copies. They are then only
+   *     for the subscribers that ignore plain messages, which have no subject.
    */
-  record Deliver(Batch batch, CachedBatch cached, @Nullable BitSet included, PeerId from)
+  record Deliver(
+      Batch batch, CachedBatch cached, @Nullable BitSet included, PeerId from, boolean repeated)
       implements OrderingEvent {
 
     /** Returns the number of events to deliver. */

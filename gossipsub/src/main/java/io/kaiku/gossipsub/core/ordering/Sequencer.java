@@ -121,13 +121,28 @@ final class Sequencer {
       stream.pendingBytes -= cached.cost();
       cached.storedMs = context.nowMs();
       stream.advance(batch);
-      BitSet included = withoutOversized(batch, copies.undelivered(batch));
-      if ((included == null || !included.isEmpty())
-          && !context.router.isFromBeforeRestart(batch.message())) {
-        context.router.emit(new OrderingEvent.Deliver(batch, cached, included, cached.from));
+      if (!context.router.isFromBeforeRestart(batch.message())) {
+        deliver(batch, cached);
       }
     }
     streams.trim();
+  }
+
+  private void deliver(Batch batch, CachedBatch cached) {
+    BitSet undelivered = copies.undelivered(batch);
+    if (undelivered != null) {
+      BitSet repeated = new BitSet();
+      for (int i = 0; i < batch.count(); i++) {
+        repeated.set(i, !undelivered.get(i) && !batch.entry(i).attributes().isEmpty());
+      }
+      if (!repeated.isEmpty()) {
+        context.router.emit(new OrderingEvent.Deliver(batch, cached, repeated, cached.from, true));
+      }
+    }
+    BitSet included = withoutOversized(batch, undelivered);
+    if (included == null || !included.isEmpty()) {
+      context.router.emit(new OrderingEvent.Deliver(batch, cached, included, cached.from, false));
+    }
   }
 
   private static Batch decode(CachedBatch cached, @Nullable Batch decoded) {

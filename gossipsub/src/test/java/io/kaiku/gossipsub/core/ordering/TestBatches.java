@@ -54,6 +54,6 @@ public final class TestBatches {
   public OrderingEvent.Deliver next(String... events) {
     List.of(events).forEach(event -> writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.utf8(event))));
     Batch batch = writer.seal(SignaturePolicy.HOP_BY_HOP, false, 0).validBatch();
-    return new OrderingEvent.Deliver(batch, new CachedBatch(batch, author, 0), null, author);
+    return new OrderingEvent.Deliver(batch, new CachedBatch(batch, author, 0), null, author, false);
   }
 }
