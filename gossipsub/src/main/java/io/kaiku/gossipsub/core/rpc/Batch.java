@@ -23,8 +23,11 @@ public final class Batch {
   /** The most events in a batch. */
   public static final int MAX_EVENTS = 4_096;
 
-  /** The most bytes of events in a batch, unless it has only one event. */
-  public static final int MAX_BYTES = 128 << 10;
+  /**
+   * The most bytes of events in a batch, unless it has only one event. Two batches fit into one
+   * repair.
+   */
+  public static final int MAX_BYTES = 240 << 10;
 
   /** The most that the header and the lengths of a single event add to that event's size. */
   public static final int OVERHEAD_BYTES = 256;
