@@ -306,7 +306,10 @@ class OrderedBusTest {
     publish(orders, 0, 1, 0);
     awaitLast(0);
     publish(orders, 1, 2, 0);
-    publish(orders, 2, events, 1_000);
+    // One full batch nearly fills the cache, so short runs keep the last batch from being evicted.
+    for (int from = 2; from < events; from += 20) {
+      publish(orders, from, Math.min(from + 20, events), 1_000);
+    }
     Poll.until("all events have arrived", () -> slow.counts().offered() == events);
 
     blocked.complete(null);
