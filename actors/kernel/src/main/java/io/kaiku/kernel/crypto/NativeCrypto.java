@@ -1,6 +1,7 @@
 package io.kaiku.kernel.crypto;
 
 import java.security.Provider;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,6 +17,7 @@ public final class NativeCrypto {
   private static boolean loaded;
   private static volatile @Nullable Provider ciphers;
   private static volatile @Nullable Provider signatures;
+  private static volatile @Nullable Provider signing;
 
   private NativeCrypto() {}
 
@@ -30,6 +32,14 @@ public final class NativeCrypto {
   }
 
   /**
+   * Returns the fastest loaded provider that creates Ed25519 signatures, or null. Conscrypt signs
+   * twice as fast as BouncyCastle, but verifies no faster.
+   */
+  public static @Nullable Provider signing() {
+    return signing;
+  }
+
+  /**
    * Loads the providers that are on the class path and support this platform. Only the first call
    * has an effect. It can take up to a second, so call it in the background and not during startup.
    */
@@ -38,6 +48,13 @@ public final class NativeCrypto {
       loaded = true;
       ciphers = provider(CONSCRYPT, "Cipher", "ChaCha20-Poly1305");
       signatures = provider(CORRETTO, "Signature", "Ed25519");
+      signing =
+          Stream.of(signatures, ciphers)
+              .filter(
+                  provider ->
+                      provider != null && provider.getService("Signature", "Ed25519") != null)
+              .findFirst()
+              .orElse(null);
     }
   }
 

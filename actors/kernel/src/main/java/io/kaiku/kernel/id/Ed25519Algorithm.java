@@ -2,6 +2,7 @@ package io.kaiku.kernel.id;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.crypto.NativeCrypto;
 import java.security.Provider;
 import java.util.List;
 import java.util.function.UnaryOperator;
@@ -87,8 +88,8 @@ final class Ed25519Algorithm implements SignatureAlgorithm {
       if (signature.size() != SIGNATURE_SIZE) {
         return false;
       }
-      Provider provider = NativeEd25519.providerFor(message);
-      if (provider != null) {
+      Provider provider = NativeCrypto.signatures();
+      if (provider != null && NativeEd25519.accepts(message)) {
         if (nativeVerifier == null) {
           nativeVerifier = NativeEd25519.verifier(provider, data);
         }
@@ -134,8 +135,8 @@ final class Ed25519Algorithm implements SignatureAlgorithm {
 
     @Override
     public Bytes sign(Bytes message) {
-      Provider provider = NativeEd25519.providerFor(message);
-      if (provider != null) {
+      Provider provider = NativeCrypto.signing();
+      if (provider != null && NativeEd25519.accepts(message)) {
         if (nativeSigner == null) {
           nativeSigner = NativeEd25519.signer(provider, seed);
         }

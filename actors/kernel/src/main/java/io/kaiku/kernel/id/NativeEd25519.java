@@ -1,7 +1,6 @@
 package io.kaiku.kernel.id;
 
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.crypto.NativeCrypto;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.PrivateKey;
@@ -11,7 +10,6 @@ import java.security.Signature;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.security.spec.X509EncodedKeySpec;
 import java.util.function.UnaryOperator;
-import org.jspecify.annotations.Nullable;
 
 /** Ed25519 on a JCA provider, for keys that {@link Ed25519Algorithm} has already validated. */
 final class NativeEd25519 {
@@ -24,15 +22,16 @@ final class NativeEd25519 {
 
   private NativeEd25519() {}
 
-  /** Returns the native provider, or null if none is loaded or the message is too long for it. */
-  static @Nullable Provider providerFor(Bytes message) {
-    return message.size() > MAX_MESSAGE_BYTES ? null : NativeCrypto.signatures();
+  /** Returns whether a message is short enough for the native providers. */
+  static boolean accepts(Bytes message) {
+    return message.size() <= MAX_MESSAGE_BYTES;
   }
 
   static SignatureAlgorithm.Verifier verifier(Provider provider, Bytes data) {
     try {
       PublicKey key =
-          keyFactory().generatePublic(new X509EncodedKeySpec(PUBLIC_PREFIX.concat(data).toArray()));
+          keyFactory(provider)
+              .generatePublic(new X509EncodedKeySpec(PUBLIC_PREFIX.concat(data).toArray()));
       return (message, signature) -> verify(provider, key, message, signature);
     } catch (GeneralSecurityException invalidPoint) {
       return (message, signature) -> false;
@@ -42,20 +41,23 @@ final class NativeEd25519 {
   static UnaryOperator<Bytes> signer(Provider provider, Bytes seed) {
     try {
       PrivateKey key =
-          keyFactory()
+          keyFactory(provider)
               .generatePrivate(new PKCS8EncodedKeySpec(PRIVATE_PREFIX.concat(seed).toArray()));
       return message -> sign(provider, key, message);
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("the JDK rejected an Ed25519 seed", e);
+      throw new IllegalStateException(
+          "provider " + provider.getName() + " rejected an Ed25519 seed", e);
     }
   }
 
   /**
-   * Returns the JDK's key factory. Corretto's provider has none for Ed25519, but accepts the JDK's
+   * Returns the key factory of a provider. Corretto's has none for Ed25519, but accepts the JDK's
    * keys.
    */
-  private static KeyFactory keyFactory() throws GeneralSecurityException {
-    return KeyFactory.getInstance(ED25519);
+  private static KeyFactory keyFactory(Provider provider) throws GeneralSecurityException {
+    return provider.getService("KeyFactory", ED25519) == null
+        ? KeyFactory.getInstance(ED25519)
+        : KeyFactory.getInstance(ED25519, provider);
   }
 
   private static boolean verify(Provider provider, PublicKey key, Bytes message, Bytes signature) {

@@ -8,6 +8,7 @@ import io.kaiku.kernel.bytes.Mutator;
 import io.kaiku.kernel.crypto.NativeCrypto;
 import java.security.Provider;
 import java.security.Security;
+import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
 /** JCA providers must sign and verify exactly as BouncyCastle does. */
@@ -31,6 +32,14 @@ class NativeEd25519Test {
             && System.getProperty("os.arch").equals("amd64"));
     String name = "com.amazon.corretto.crypto.provider.AmazonCorrettoCryptoProvider";
     check(Class.forName(name).asSubclass(Provider.class).getDeclaredConstructor().newInstance());
+  }
+
+  @Test
+  void conscryptMatchesBouncyCastleAndSignsIfNothingFasterIsLoaded() {
+    NativeCrypto.load();
+    check(Objects.requireNonNull(NativeCrypto.ciphers()));
+    assertThat(NativeCrypto.signing())
+        .isSameAs(Objects.requireNonNullElse(NativeCrypto.signatures(), NativeCrypto.ciphers()));
   }
 
   @Test
