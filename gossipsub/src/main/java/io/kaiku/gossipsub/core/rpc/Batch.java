@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -131,29 +132,28 @@ public final class Batch {
     this.totalEventBytes = total;
   }
 
-  /** Returns the payload of a batch message. */
-  static Bytes encode(Header header, List<Entry> entries) {
+  /** Returns the fields of the payload of a batch message. */
+  static Consumer<FieldWriter> fields(Header header, List<Entry> entries) {
     int eventsBytes = entries.stream().mapToInt(Entry::encodedSize).sum();
-    return FieldWriter.write(
-        writer -> {
-          writer.bytes(EPOCH, header.epoch);
-          writer.varint(FIRST, header.first);
-          writer.varint(TIME, header.timeMs);
-          writer.varint(SINCE_PREVIOUS, header.timeMs - header.previousTimeMs);
-          writer.varint(SINCE_START, header.timeMs - header.startTimeMs);
-          writer.bytes(PREVIOUS_LINK, header.previousLink);
-          writer.sized(
-              EVENTS,
-              eventsBytes,
-              body -> {
-                for (Entry entry : entries) {
-                  body.varint(entry.attributes.size());
-                  body.raw(entry.attributes);
-                  body.varint(entry.payload.size());
-                  body.raw(entry.payload);
-                }
-              });
-        });
+    return writer -> {
+      writer.bytes(EPOCH, header.epoch);
+      writer.varint(FIRST, header.first);
+      writer.varint(TIME, header.timeMs);
+      writer.varint(SINCE_PREVIOUS, header.timeMs - header.previousTimeMs);
+      writer.varint(SINCE_START, header.timeMs - header.startTimeMs);
+      writer.bytes(PREVIOUS_LINK, header.previousLink);
+      writer.sized(
+          EVENTS,
+          eventsBytes,
+          body -> {
+            for (Entry entry : entries) {
+              body.varint(entry.attributes.size());
+              body.raw(entry.attributes);
+              body.varint(entry.payload.size());
+              body.raw(entry.payload);
+            }
+          });
+    };
   }
 
   /** Decodes the payload of a batch message. It does not verify the signature. */

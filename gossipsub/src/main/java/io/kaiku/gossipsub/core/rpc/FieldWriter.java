@@ -21,9 +21,17 @@ final class FieldWriter {
 
   /** Returns the encoding of the fields. */
   static Bytes write(Consumer<FieldWriter> fields) {
-    byte[] target = new byte[sizeOf(fields)];
-    fields.accept(new FieldWriter(target));
-    return Bytes.wrap(target);
+    return write(0, fields, 0);
+  }
+
+  /** Returns the encoding of the fields, in an array with spare bytes before and after it. */
+  static Bytes write(int spareBefore, Consumer<FieldWriter> fields, int spareAfter) {
+    int size = sizeOf(fields);
+    byte[] target = new byte[spareBefore + size + spareAfter];
+    var writer = new FieldWriter(target);
+    writer.size = spareBefore;
+    fields.accept(writer);
+    return Bytes.wrap(target, spareBefore, size);
   }
 
   /** Returns the encoded size of the fields. */
@@ -94,7 +102,8 @@ final class FieldWriter {
     }
   }
 
-  private void header(int field, int valueSize) {
+  /** Writes the tag and the length of a length-delimited field. */
+  void header(int field, int valueSize) {
     varint((long) field << 3 | WireFormat.WIRETYPE_LENGTH_DELIMITED);
     varint(valueSize);
   }

@@ -8,6 +8,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +31,14 @@ public final class GossipMessage {
   private static final int SIGNATURE = 5;
   private static final int KEY = 6;
 
+  /** The size of an Ed25519 signature with its tag and length. */
+  private static final int ED25519_FIELD_BYTES = 66;
+
+  /** The size from which a local batch has room ahead of it for the start of its RPC. */
+  private static final int MIN_BYTES_FOR_HEADROOM = 64 << 10;
+
+  private static final int HEADROOM_BYTES = 512;
+
   private final String topic;
   private final @Nullable Bytes[] fields;
   private final Bytes unknown;
@@ -38,6 +48,9 @@ public final class GossipMessage {
   private @Nullable CachedId cachedId;
   private @Nullable Bytes digest;
   private @Nullable Batch batch;
+
+  /** The bytes ahead of {@link #encoded} in its array that are still unused. */
+  private int headroom;
 
   private record CachedId(MessageIdFunction function, Bytes id) {}
 
@@ -67,12 +80,59 @@ public final class GossipMessage {
     return message;
   }
 
-  /** Returns a batch message that is not yet {@linkplain #signed signed}. */
+  /**
+   * Returns a batch message. Its events are copied once, into the array of its encoding.
+   *
+   * @param signer signs the {@link #signedBytes}; null if the topic is not signed
+   */
   static GossipMessage batch(
-      Bytes from, Bytes seqno, String topic, Bytes data, @Nullable Bytes key) {
-    @Nullable Bytes[] fields = authored(from, seqno, topic, data).fields;
-    fields[KEY] = key;
-    return new GossipMessage(topic, fields, Bytes.EMPTY, true);
+      Bytes from,
+      Bytes seqno,
+      String topic,
+      Consumer<FieldWriter> payload,
+      @Nullable Bytes key,
+      @Nullable UnaryOperator<Bytes> signer) {
+    Bytes name = Bytes.utf8(topic);
+    int headroom = FieldWriter.sizeOf(payload) >= MIN_BYTES_FOR_HEADROOM ? HEADROOM_BYTES : 0;
+    Bytes body =
+        FieldWriter.write(
+            headroom,
+            writer -> {
+              writer.bytes(FROM, from);
+              writer.message(DATA, payload);
+              writer.bytes(SEQNO, seqno);
+              writer.bytes(TOPIC, name);
+              writer.bytes(KEY, key);
+            },
+            signer == null ? 0 : ED25519_FIELD_BYTES);
+    GossipMessage message = decodeOwn(body, true);
+    if (signer != null) {
+      Bytes signature = signer.apply(message.signedBytes());
+      Bytes field = FieldWriter.write(writer -> writer.bytes(SIGNATURE, signature));
+      int end = headroom + body.size() + field.size();
+      byte[] whole = end == body.array().length ? body.array() : Arrays.copyOf(body.array(), end);
+      field.copyTo(whole, end - field.size());
+      Bytes digest = message.digest;
+      message = decodeOwn(Bytes.wrap(whole, headroom, end - headroom), true);
+      message.digest = digest;
+    }
+    message.headroom = headroom;
+    return message;
+  }
+
+  /**
+   * Returns some bytes followed by the encoding. The first call for a large local batch writes them
+   * into the room ahead of it, instead of copying the batch. Not thread-safe.
+   */
+  Bytes prefixedWith(Bytes prefix) {
+    Bytes own = encoded();
+    if (prefix.size() > headroom) {
+      return prefix.concat(own);
+    }
+    headroom = 0;
+    int start = own.offset() - prefix.size();
+    prefix.copyTo(own.array(), start);
+    return Bytes.wrap(own.array(), start, prefix.size() + own.size());
   }
 
   /** Returns a copy with a signature of {@link #signedBytes} and the key that verifies it. */
@@ -80,9 +140,7 @@ public final class GossipMessage {
     @Nullable Bytes[] all = fields.clone();
     all[SIGNATURE] = signature;
     all[KEY] = key;
-    var signed = new GossipMessage(topic, all, unknown, isBatch);
-    signed.digest = digest;
-    return signed;
+    return new GossipMessage(topic, all, unknown, isBatch);
   }
 
   /**
@@ -139,14 +197,19 @@ public final class GossipMessage {
     if (detached) {
       return this;
     }
+    GossipMessage copy = decodeOwn(encoded().compact(), isBatch);
+    copy.digest = digest;
+    copy.cachedId = cachedId;
+    return copy;
+  }
+
+  /** Decodes an encoding that this class has created in an array of its own. */
+  private static GossipMessage decodeOwn(Bytes own, boolean isBatch) {
     try {
-      Bytes own = encoded().compact();
-      GossipMessage copy = decode(own, isBatch);
-      copy.digest = digest;
-      copy.encoded = own;
-      copy.detached = true;
-      copy.cachedId = cachedId;
-      return copy;
+      GossipMessage message = decode(own, isBatch);
+      message.encoded = own;
+      message.detached = true;
+      return message;
     } catch (MalformedException e) {
       throw new IllegalStateException("the canonical encoding of a message failed to decode", e);
     }

@@ -5,7 +5,6 @@ import io.kaiku.kernel.id.Identity;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.UnaryOperator;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Creates the messages of one peer: adds its PeerId and an increasing sequence number, and signs
@@ -61,8 +60,7 @@ public final class MessageAuthor {
     return switch (policy) {
       case STRICT_NO_SIGN -> GossipMessage.unsigned(topic, data);
       case HOP_BY_HOP -> GossipMessage.authored(from, nextSeqno(traced, 0), topic, data);
-      case STRICT_SIGN ->
-          sign(GossipMessage.authored(from, nextSeqno(traced, 0), topic, data), key);
+      case STRICT_SIGN -> sign(GossipMessage.authored(from, nextSeqno(traced, 0), topic, data));
     };
   }
 
@@ -75,20 +73,19 @@ public final class MessageAuthor {
       boolean traced) {
     boolean signed = policy == SignaturePolicy.STRICT_SIGN;
     Bytes includedKey = signed && from.at(0) != IDENTITY_MULTIHASH ? key : null;
-    GossipMessage message =
-        GossipMessage.batch(
-            from,
-            nextSeqno(traced, entries.size()),
-            topic,
-            Batch.encode(header, entries),
-            includedKey);
-    return (signed ? sign(message, includedKey) : message).detached();
+    return GossipMessage.batch(
+        from,
+        nextSeqno(traced, entries.size()),
+        topic,
+        Batch.fields(header, entries),
+        includedKey,
+        signed ? signer : null);
   }
 
   /** Creates the plain copy of an event in one of this author's batches. */
   public GossipMessage createCopy(Batch batch, int index) {
     GossipMessage copy = batch.unpack(index);
-    return (batch.message().signature() == null ? copy : sign(copy, key)).detached();
+    return (batch.message().signature() == null ? copy : sign(copy)).detached();
   }
 
   /** Returns a sequence number below those of all later messages. */
@@ -100,8 +97,8 @@ public final class MessageAuthor {
     return Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(seqno).array());
   }
 
-  private GossipMessage sign(GossipMessage message, @Nullable Bytes includedKey) {
-    return message.signed(signer.apply(message.signedBytes()), includedKey);
+  private GossipMessage sign(GossipMessage message) {
+    return message.signed(signer.apply(message.signedBytes()), key);
   }
 
   /** Returns the next odd number, and reserves the even numbers after it for some events. */

@@ -268,6 +268,16 @@ public final class RpcCodec {
   /** Returns the length-prefixed encoding of an RPC. */
   static Bytes frame(Rpc rpc) {
     int size = rpc.size();
+    GossipMessage single = rpc.singleMessage();
+    if (single != null && single.isBatch()) {
+      return single.prefixedWith(
+          FieldWriter.write(
+              writer -> {
+                writer.varint(size);
+                rpc.extensions().forEach(item -> write(writer, item));
+                writer.header(BATCH, single.encodedSize());
+              }));
+    }
     return FieldWriter.write(
         writer -> {
           writer.varint(size);

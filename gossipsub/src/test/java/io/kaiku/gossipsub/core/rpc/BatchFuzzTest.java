@@ -11,7 +11,10 @@ import io.kaiku.gossipsub.core.rpc.StreamControl.PlainSubscriber;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Repair;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.KeyType;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -20,6 +23,8 @@ import java.util.SplittableRandom;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** The wire format of ordered streams: round trips, signatures and malformed input. */
 class BatchFuzzTest {
@@ -88,6 +93,34 @@ class BatchFuzzTest {
       next = batch.last() + 1;
       seqno = batch.seqnoOf(batch.count() - 1);
       timeMs = batch.header().timeMs();
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource(KeyType.class)
+  void aLargeBatchIsFramedInPlaceOnceAndEveryFrameStaysIntact(KeyType type)
+      throws MalformedException {
+    var signer = MessageAuthor.of(Identity.generate(type, new SecureRandom()), 1L << 60);
+    var stream = new StreamWriter("t", signer, random);
+    var event = new Batch.Entry(Bytes.EMPTY, bytes(100_000));
+    stream.add(event);
+    GossipMessage sent = stream.seal(SignaturePolicy.STRICT_SIGN, false, nowMs);
+    List<Rpc> rpcs =
+        Stream.of(8, 40)
+            .map(
+                size ->
+                    Rpc.ofMessage(
+                        sent, Bytes.EMPTY, Rpc.Priority.PUBLISH, new Extension.Served(bytes(size))))
+            .toList();
+
+    assertThat(rpcs.getFirst().framed().array()).isSameAs(sent.encoded().array());
+    assertThat(rpcs.getLast().framed().array()).isNotSameAs(sent.encoded().array());
+    for (Rpc rpc : rpcs) {
+      assertThat(rpc.framed()).isEqualTo(Varint.delimited(rpc.encoded()));
+      Rpc received = codec.decode(rpc.encoded());
+      assertThat(received.served()).isEqualTo(rpc.served());
+      assertThat(received.messages().getFirst().batch().entry(0)).isEqualTo(event);
+      assertThat(verifier.verify(received.messages().getFirst())).isTrue();
     }
   }
 
