@@ -29,9 +29,11 @@ public final class CachedBatch {
   long storedMs;
 
   final PeerId from;
-  private volatile @Nullable Bytes encoded;
+  // The encoding of a small batch, and that of a large one. Both are null after the eviction.
+  private @Nullable Bytes encoded;
+  private byte @Nullable [][] pages;
 
-  CachedBatch(Batch batch, PeerId from, long nowMs) {
+  CachedBatch(Batch batch, PeerId from, long nowMs, PagePool pool) {
     Bytes bytes = batch.message().encoded();
     this.first = batch.first();
     this.count = batch.count();
@@ -39,16 +41,20 @@ public final class CachedBatch {
     this.timeMs = batch.header().timeMs();
     this.storedMs = nowMs;
     this.from = from;
-    this.encoded = bytes;
+    if (isPaged()) {
+      this.pages = pool.write(bytes);
+    } else {
+      this.encoded = bytes;
+    }
   }
 
-  public boolean isEvicted() {
-    return encoded == null;
+  public synchronized boolean isEvicted() {
+    return encoded == null && pages == null;
   }
 
   /** Decodes the batch. Returns null if it has been evicted. */
   public @Nullable Batch read() {
-    Bytes bytes = encoded;
+    Bytes bytes = load();
     try {
       return bytes == null ? null : GossipMessage.decodeBatch(bytes).batch();
     } catch (MalformedException e) {
@@ -62,7 +68,7 @@ public final class CachedBatch {
   }
 
   Bytes encoded() {
-    return Objects.requireNonNull(encoded);
+    return Objects.requireNonNull(load());
   }
 
   long last() {
@@ -70,10 +76,22 @@ public final class CachedBatch {
   }
 
   long cost() {
-    return (long) size + OVERHEAD_BYTES;
+    return (isPaged() ? PagePool.capacityFor(size) : size) + OVERHEAD_BYTES;
   }
 
-  void evict() {
+  synchronized void evict(PagePool pool) {
+    if (pages != null) {
+      pool.recycle(pages);
+    }
     encoded = null;
+    pages = null;
+  }
+
+  private boolean isPaged() {
+    return size >= PagePool.MIN_PAGED_BYTES;
+  }
+
+  private synchronized @Nullable Bytes load() {
+    return pages == null ? encoded : PagePool.read(pages, size);
   }
 }

@@ -36,7 +36,7 @@ final class Sequencer {
     if (batch.first() < stream.next || stream.batches.containsKey(batch.first())) {
       return stream;
     }
-    streams.add(stream, new CachedBatch(batch, from, context.nowMs()));
+    streams.add(stream, batch, from, context.nowMs());
     if (!stream.isStarted()) {
       tryStart(stream, batch, context.nowMs() - sealedByMs);
     }
@@ -51,7 +51,7 @@ final class Sequencer {
     if (batch.first() >= stream.next) {
       // Events before it can be missing only if their publish has failed.
       stream.next = batch.first();
-      streams.add(stream, new CachedBatch(batch, context.self, context.nowMs()));
+      streams.add(stream, batch, context.self, context.nowMs());
       drain(stream, batch);
     }
     return stream;

@@ -1,5 +1,6 @@
 package io.kaiku.gossipsub.core.ordering;
 
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -34,6 +35,7 @@ final class StreamTable {
   private final OrderingConfig config;
   private final PeerId self;
   private final ForgetListener onForgotten;
+  private final PagePool pages = new PagePool();
 
   private final Map<StreamId, OrderedStream> streams = new HashMap<>();
   private final Map<String, Map<Bytes, Source>> topics = new LinkedHashMap<>();
@@ -141,7 +143,7 @@ final class StreamTable {
 
   private void forget(OrderedStream stream) {
     onForgotten.onForget(stream, stream.source.streams.size() == 1);
-    stream.batches.values().forEach(CachedBatch::evict);
+    stream.batches.values().forEach(batch -> batch.evict(pages));
     release(stream);
   }
 
@@ -166,7 +168,8 @@ final class StreamTable {
   }
 
   /** Caches a batch at or behind the position. Call {@link #trim} after delivering it. */
-  void add(OrderedStream stream, CachedBatch batch) {
+  void add(OrderedStream stream, Batch added, PeerId from, long nowMs) {
+    var batch = new CachedBatch(added, from, nowMs, pages);
     stream.batches.put(batch.first, batch);
     stream.pendingBytes += batch.cost();
     account(stream, batch.cost());
@@ -177,7 +180,7 @@ final class StreamTable {
     stream.batches.remove(batch.first);
     stream.pendingBytes -= batch.first >= stream.next ? batch.cost() : 0;
     account(stream, -batch.cost());
-    batch.evict();
+    batch.evict(pages);
   }
 
   /** Evicts batches until the cache is within its size. */

@@ -26,7 +26,7 @@ public final class TestBatches {
   }
 
   public static void evict(OrderingEvent.Deliver events) {
-    events.cached().evict();
+    events.cached().evict(new PagePool());
   }
 
   /** Returns the memory that the cache charges for a signed batch with one event. */
@@ -41,7 +41,8 @@ public final class TestBatches {
           new CachedBatch(
                   writer.seal(SignaturePolicy.STRICT_SIGN, false, nowMs).validBatch(),
                   identity.peerId(),
-                  0)
+                  0,
+                  new PagePool())
               .cost();
     }
     return cost;
@@ -54,6 +55,7 @@ public final class TestBatches {
   public OrderingEvent.Deliver next(String... events) {
     List.of(events).forEach(event -> writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.utf8(event))));
     Batch batch = writer.seal(SignaturePolicy.HOP_BY_HOP, false, 0).validBatch();
-    return new OrderingEvent.Deliver(batch, new CachedBatch(batch, author, 0), null, author, false);
+    return new OrderingEvent.Deliver(
+        batch, new CachedBatch(batch, author, 0, new PagePool()), null, author, false);
   }
 }
