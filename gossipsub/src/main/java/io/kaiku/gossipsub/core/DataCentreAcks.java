@@ -85,6 +85,13 @@ final class DataCentreAcks {
   /** Records that a message was sent to some peers, and returns the timeouts by data centre. */
   Map<String, Long> onSent(
       String topic, Bytes id, List<Neighbour> peers, NetworkStatus network, long nowMs) {
+    return hasDataCentres(network, nowMs)
+        ? timeouts(topic, id, peers, nowMs)
+        : Collections.emptyMap();
+  }
+
+  /** Returns whether the network has other data centres. */
+  boolean hasDataCentres(NetworkStatus network, long nowMs) {
     if (nowMs - refreshedMs >= REFRESH_MS) {
       refreshedMs = nowMs;
       connected.clear();
@@ -92,7 +99,7 @@ final class DataCentreAcks {
           .limit(MAX_DATA_CENTRES)
           .forEach(known -> connected.put(known.getKey(), known.getValue()));
     }
-    return connected.isEmpty() ? Collections.emptyMap() : timeouts(topic, id, peers, nowMs);
+    return !connected.isEmpty();
   }
 
   private Map<String, Long> timeouts(String topic, Bytes id, List<Neighbour> peers, long nowMs) {

@@ -288,7 +288,7 @@ final class Publisher {
         context.out.emit(new GossipsubEvent.Delivered(id, message, context.self));
       }
     }
-    return cache(id, message);
+    return cache(topic, id, message);
   }
 
   /** Returns why a topic does not allow a local message, with the remedy, or null if it does. */
@@ -309,12 +309,20 @@ final class Publisher {
   private Entry entryForResend(LocalTopic topic, Bytes id, GossipMessage message) {
     context.topics.markChanged(topic);
     Entry cached = context.cache.get(topic.name, id);
-    return cached != null ? cached : cache(id, message);
+    return cached != null ? cached : cache(topic, id, message);
   }
 
-  private Entry cache(Bytes id, GossipMessage message) {
+  /**
+   * Returns a new entry. A batch is cached only for the IWANTs and acknowledgements of other data
+   * centres: repairs have their own cache, and each retained object lengthens garbage collections.
+   */
+  private Entry cache(LocalTopic topic, Bytes id, GossipMessage message) {
     var entry = new Entry(id, message, context.self, Served.EMPTY, context.nowMs);
-    context.cache.put(entry);
+    if (!message.isBatch()
+        || !topic.bridges.isEmpty()
+        || context.retained.dataCentreAcks.hasDataCentres(context.network, context.nowMs)) {
+      context.cache.put(entry);
+    }
     return entry;
   }
 
