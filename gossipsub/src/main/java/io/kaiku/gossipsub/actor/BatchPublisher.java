@@ -7,6 +7,7 @@ import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.Tools;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -20,16 +21,12 @@ import org.jspecify.annotations.Nullable;
  * the calling thread, and passes them to the {@link PublishQueue}. It outlives the router.
  * Thread-safe.
  *
- * <p>An event is sent at once unless an earlier batch of its topic is unacknowledged and was sealed
- * less than a millisecond ago. Then it waits, with the events that follow, until the earlier
- * batches are acknowledged, the batch is full, or the millisecond has passed. An idle topic
- * therefore adds no delay, and a busy one needs few signatures however long the round trips are.
+ * <p>{@link StreamWriter#lingerNanos} decides when a batch is sealed.
  */
-final class BatchPublisher {
-
-  private static final long LINGER_NANOS = 1_000_000;
+public final class BatchPublisher {
 
   private final PubSub pubSub;
+  private final PeerId self;
   private final MessageAuthor author;
   private final Tools tools;
   private final PublishWindow window;
@@ -38,6 +35,13 @@ final class BatchPublisher {
 
   /** The sealed batches that have no result yet, by the sequence number of their first event. */
   private final Map<Long, OpenBatch> inFlight = new ConcurrentHashMap<>();
+
+  /**
+   * An event that shares its result with no other.
+   *
+   * @param batch the batch that contains only this event; null if it is plain or was rejected
+   */
+  public record SingleEvent(@Nullable Batch batch, CompletionStage<PublishResult> result) {}
 
   /** The events that share one result. */
   private static final class OpenBatch {
@@ -51,9 +55,10 @@ final class BatchPublisher {
     volatile @Nullable CompletionStage<PublishResult> copies;
   }
 
-  BatchPublisher(PubSub pubSub, MessageAuthor author, Tools tools) {
+  BatchPublisher(PubSub pubSub, PeerId self, MessageAuthor author, Tools tools) {
     GossipsubSettings settings = pubSub.settings();
     this.pubSub = pubSub;
+    this.self = self;
     this.author = author;
     this.tools = tools;
     this.window =
@@ -61,9 +66,24 @@ final class BatchPublisher {
     this.copies = new CopyPublisher(author, pubSub.publishQueue, pubSub.executor);
   }
 
-  /** Publishes an event that the topic allows; see {@link PubSub#publishOrdered}. */
-  CompletionStage<PublishResult> publish(
-      String topic, TopicConfig config, Batch.Entry event, long maxBlockMs, boolean trace) {
+  /**
+   * Publishes an event in this peer's ordered stream of a topic, or as a plain message if the
+   * topic's configuration does not allow that. Otherwise it behaves like {@link PubSub#publish}.
+   *
+   * @param trace whether to ask the {@link PubSub.Tracer} to trace the event's batch
+   * @return the same instance for all events of a batch; callers must not complete it
+   */
+  public CompletionStage<PublishResult> publish(
+      String topic, Batch.Entry event, long maxBlockMs, boolean trace) {
+    TopicConfig config = pubSub.publishConfig(topic);
+    String violation = violationOf(config, event);
+    if (violation != null) {
+      return CompletableFuture.failedFuture(new PublishException.Rejected(topic, violation));
+    }
+    if (!config.publishesBatches()) {
+      return pubSub.publishQueue.publish(
+          pubSub.createMessage(topic, event.payload(), trace), maxBlockMs);
+    }
     PublishException refusal = window.acquire(topic, event.size(), maxBlockMs);
     if (refusal != null) {
       return CompletableFuture.failedFuture(refusal);
@@ -75,18 +95,24 @@ final class BatchPublisher {
     return result;
   }
 
-  /** Publishes an event that the topic allows; see {@link PubSub#publishAlone}. */
-  PubSub.SingleEvent publishAlone(
-      String topic, TopicConfig config, Batch.Entry event, boolean trace) {
+  /**
+   * Publishes like {@link #publish} without blocking, but in a batch of its own, so that the caller
+   * learns the event's position. That costs a signature for each event.
+   */
+  public SingleEvent publishAlone(String topic, Batch.Entry event, boolean trace) {
+    TopicConfig config = pubSub.publishConfig(topic);
+    if (!config.publishesBatches() || violationOf(config, event) != null) {
+      return new SingleEvent(null, publish(topic, event, -1, trace));
+    }
     PublishException refusal = window.acquire(topic, event.size(), -1);
     if (refusal != null) {
-      return new PubSub.SingleEvent(null, CompletableFuture.failedFuture(refusal));
+      return new SingleEvent(null, CompletableFuture.failedFuture(refusal));
     }
     OpenBatch batch = null;
     while (batch == null) {
       batch = writerOf(topic).addAlone(config, event, trace);
     }
-    return new PubSub.SingleEvent(batch.sealed, batch.result);
+    return new SingleEvent(batch.sealed, batch.result);
   }
 
   /** Publishes the plain copies of a batch. Its result waits for them, unless it is complete. */
@@ -112,6 +138,17 @@ final class BatchPublisher {
   /** Sends the open batches. */
   void flush() {
     writers.values().forEach(Writer::flush);
+  }
+
+  /** Returns why a topic does not allow an event, with the remedy, or null if it does. */
+  private @Nullable String violationOf(TopicConfig config, Batch.Entry event) {
+    String refusal = config.refusalOf(self, event.size());
+    if (refusal == null && !config.publishesBatches() && !event.attributes().isEmpty()) {
+      return "the topic is not ordered, so its events cannot have a key, a subject or headers:"
+                 + " publish without them, or use the default signature policy, message id and"
+                 + " ordered = on";
+    }
+    return refusal;
   }
 
   private Writer writerOf(String topic) {
@@ -143,7 +180,7 @@ final class BatchPublisher {
     private volatile long sealedNanos = System.nanoTime();
     private @Nullable OpenBatch open;
     private SignaturePolicy policy = SignaturePolicy.STRICT_SIGN;
-    private int unfinished;
+
     private boolean retired;
 
     Writer(String topic) {
@@ -167,8 +204,8 @@ final class BatchPublisher {
       batch.bytes += event.size();
       batch.traceRequested |= trace;
       if (++batch.events == 1) {
-        long waitNanos = unfinished == 0 ? 0 : sealedNanos + LINGER_NANOS - System.nanoTime();
-        if (waitNanos <= 0) {
+        long waitNanos = stream.lingerNanos(System.nanoTime());
+        if (waitNanos == 0) {
           flush();
         } else {
           pubSub.executor.execute(() -> flushAfter(waitNanos, batch));
@@ -208,7 +245,7 @@ final class BatchPublisher {
         return;
       }
       open = null;
-      unfinished++;
+
       GossipMessage message =
           stream.seal(
               policy, pubSub.shouldTrace(topic, batch.traceRequested), tools.clock().nowMs());
@@ -217,6 +254,7 @@ final class BatchPublisher {
       inFlight.put(key, batch);
       CompletionStage<PublishResult> sent = pubSub.publishQueue.publish(message, -1);
       sealedNanos = System.nanoTime();
+      stream.onSent(sealedNanos);
       var unused =
           sent.thenCompose(result -> CopyPublisher.combine(result, batch.copies))
               .whenComplete(
@@ -235,7 +273,8 @@ final class BatchPublisher {
         long key, OpenBatch batch, PublishResult result, @Nullable Throwable failure) {
       inFlight.remove(key);
       synchronized (this) {
-        if (--unfinished == 0) {
+        stream.onFinished();
+        if (stream.isIdle()) {
           flush();
         }
       }
@@ -248,7 +287,7 @@ final class BatchPublisher {
     }
 
     synchronized void retireIfIdle() {
-      if (open == null && unfinished == 0) {
+      if (open == null && stream.isIdle()) {
         retired = true;
         writers.remove(topic);
       }

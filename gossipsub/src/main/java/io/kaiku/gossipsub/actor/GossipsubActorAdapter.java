@@ -472,6 +472,11 @@ final class GossipsubActorAdapter
     }
 
     @Override
+    public int queueCost(int bytes) {
+      return Math.max(LinkCarrier.MIN_FRAME_COST, bytes);
+    }
+
+    @Override
     public boolean hasRoom(List<PeerId> peers) {
       return carrier.hasRoom(peers);
     }

@@ -11,7 +11,6 @@ import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.Score;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
-import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -78,7 +77,7 @@ public final class PubSub {
 
   private final GossipsubSettings settings;
   private final Tools tools;
-  private final PeerId self;
+
   private final MessageAuthor author;
   private final TopicCounters counters = new TopicCounters();
   private final Map<String, BiConsumer<PeerId, Extension.Partial>> partialHandlers =
@@ -171,7 +170,7 @@ public final class PubSub {
   PubSub(GossipsubSettings settings, Identity identity, Tools tools, Executor executor) {
     this.settings = settings;
     this.tools = tools;
-    this.self = identity.peerId();
+
     this.executor = executor;
     this.author = MessageAuthor.of(identity, TimeUnit.MILLISECONDS.toNanos(tools.clock().nowMs()));
     this.topics = new TopicTable(settings, this::wakeRouter);
@@ -179,7 +178,7 @@ public final class PubSub {
     this.publishQueue =
         new PublishQueue(
             settings.maxWaiting(), settings.maxWaitingBytes(), executor, this::wakeRouter);
-    this.batches = new BatchPublisher(this, author, tools);
+    this.batches = new BatchPublisher(this, identity.peerId(), author, tools);
     this.events = new EventDispatcher(this, tools);
   }
 
@@ -263,48 +262,9 @@ public final class PubSub {
     return publishQueue.publish(createMessage(topic, data, false), maxBlockMs);
   }
 
-  /**
-   * Publishes an event in this peer's ordered stream of a topic, or as a plain message if the
-   * topic's configuration does not allow that. Otherwise it behaves like {@link #publish}.
-   *
-   * @param trace whether to ask the {@link Tracer} to trace the event's batch
-   * @return the same instance for all events of a batch; callers must not complete it
-   */
-  public CompletionStage<PublishResult> publishOrdered(
-      String topic, Batch.Entry event, long maxBlockMs, boolean trace) {
-    TopicConfig config =
-        Objects.requireNonNullElse(topics.get(checkName(topic)).config, defaults());
-    String refusal = config.refusalOf(self, event.size());
-    if (refusal == null && !config.publishesBatches() && !event.attributes().isEmpty()) {
-      refusal =
-          "the topic is not ordered, so its events cannot have a key, a subject or headers: publish"
-              + " without them, or use the default signature policy, message id and ordered = on";
-    }
-    if (refusal != null) {
-      return CompletableFuture.failedFuture(new PublishException.Rejected(topic, refusal));
-    }
-    return config.publishesBatches()
-        ? batches.publish(topic, config, event, maxBlockMs, trace)
-        : publishQueue.publish(createMessage(topic, event.payload(), trace), maxBlockMs);
-  }
-
-  /**
-   * An event that shares its result with no other.
-   *
-   * @param batch the batch that contains only this event; null if it is plain or was rejected
-   */
-  public record SingleEvent(@Nullable Batch batch, CompletionStage<PublishResult> result) {}
-
-  /**
-   * Publishes like {@link #publishOrdered} without blocking, but in a batch of its own, so that the
-   * caller learns the event's position. That costs a signature for each event.
-   */
-  public SingleEvent publishAlone(String topic, Batch.Entry event, boolean trace) {
-    TopicConfig config =
-        Objects.requireNonNullElse(topics.get(checkName(topic)).config, defaults());
-    return config.publishesBatches() && config.refusalOf(self, event.size()) == null
-        ? batches.publishAlone(topic, config, event, trace)
-        : new SingleEvent(null, publishOrdered(topic, event, -1, trace));
+  /** Returns the publisher of this peer's ordered streams. */
+  public BatchPublisher batches() {
+    return batches;
   }
 
   /** Publishes messages consecutively, without blocking. */
@@ -569,10 +529,13 @@ public final class PubSub {
     completeSubscribers();
   }
 
-  private GossipMessage createMessage(String topic, Bytes data, boolean traceRequested) {
-    TopicConfig config =
-        Objects.requireNonNullElse(topics.get(checkName(topic)).config, defaults());
-    return author.create(topic, data, config.policy(), shouldTrace(topic, traceRequested));
+  GossipMessage createMessage(String topic, Bytes data, boolean traceRequested) {
+    return author.create(
+        topic, data, publishConfig(topic).policy(), shouldTrace(topic, traceRequested));
+  }
+
+  TopicConfig publishConfig(String topic) {
+    return Objects.requireNonNullElse(topics.get(checkName(topic)).config, defaults());
   }
 
   boolean shouldTrace(String topic, boolean requested) {

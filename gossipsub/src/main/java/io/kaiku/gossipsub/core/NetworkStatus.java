@@ -28,10 +28,15 @@ public interface NetworkStatus {
 
   /**
    * Returns the size of the RPCs with this {@code messageId} in the send queue of a peer. Each
-   * counts as at least 2 KiB.
+   * counts as its {@link #queueCost}.
    */
   default long queuedBytes(PeerId peer, Bytes messageId) {
     return 0;
+  }
+
+  /** Returns what a send queue charges for an RPC of this size. */
+  default int queueCost(int bytes) {
+    return bytes;
   }
 
   /** Returns whether a batch of messages may be queued for these peers now. */

@@ -30,9 +30,6 @@ final class OrderingAdapter implements RouterView {
   /** An upper bound for the encoding of one head. */
   private static final int HEAD_BYTES = 90;
 
-  /** The least that a send queue charges for a repair; see {@link NetworkStatus#queuedBytes}. */
-  private static final int MIN_REPAIR_COST = 2 << 10;
-
   private final RouterContext context;
   private final Map<PeerId, List<StreamControl.Heads>> heads = new LinkedHashMap<>();
 
@@ -82,7 +79,7 @@ final class OrderingAdapter implements RouterView {
           heads.computeIfAbsent(to, unused -> new ArrayList<>()).add(positions);
       case StreamControl.Repair repair -> {
         Rpc rpc = Rpc.ofRepair(repair);
-        unqueuedRepairBytes += Math.max(MIN_REPAIR_COST, rpc.size());
+        unqueuedRepairBytes += context.network.queueCost(rpc.size());
         context.out.send(to, rpc);
       }
       case StreamControl.Fetch request ->

@@ -3,7 +3,6 @@ package io.kaiku.streams.bus;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.internal.OutgoingEvent;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -128,9 +127,19 @@ public final class Meta {
     return new Meta(attributes, true);
   }
 
-  /** Internal: combines metadata with a payload. Applications call {@link EventTopic#publish}. */
-  public static OutgoingEvent attach(Meta meta, Bytes payload) {
-    return new OutgoingEvent(meta.encoded, payload, meta.traced);
+  /** Returns the key; empty if there is none. */
+  public String key() {
+    return attributes.key();
+  }
+
+  /** Returns the subject; empty if there is none. */
+  public String subject() {
+    return attributes.subject();
+  }
+
+  /** Returns the headers, whose names are in lower case. */
+  public Map<String, String> headers() {
+    return attributes.headers();
   }
 
   Bytes encoded() {

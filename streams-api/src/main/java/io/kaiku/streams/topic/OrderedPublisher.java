@@ -58,7 +58,8 @@ public final class OrderedPublisher<R> {
       CompletionStage<PublishResult> batch =
           manager
               .pubSub()
-              .publishOrdered(topic.name(), event, blocking ? manager.maxBlockMs() : -1, traced);
+              .batches()
+              .publish(topic.name(), event, blocking ? manager.maxBlockMs() : -1, traced);
       if (completion != null && completion.batch.equals(batch)) {
         return completion.newFuture();
       }

@@ -1,12 +1,13 @@
 package io.kaiku.streams.topic;
 
-import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.actor.BatchPublisher;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.OutgoingEvent;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -31,7 +32,8 @@ public final class SingleEventPublisher {
   private SingleEventPublisher() {}
 
   /** Publishes an event without blocking. The stage fails as that of {@link Topic#publish} does. */
-  public static CompletionStage<Result> publish(Topic topic, OutgoingEvent event) {
+  public static CompletionStage<Result> publish(
+      Topic topic, EventAttributes attributes, Bytes payload, boolean traced) {
     Registration use;
     try {
       use = topic.manager().registry().use(topic, true);
@@ -39,9 +41,9 @@ public final class SingleEventPublisher {
       return CompletableFuture.failedFuture(conflict);
     }
     try {
-      var entry = new Batch.Entry(event.attributes(), event.payload());
-      PubSub.SingleEvent sent =
-          topic.manager().pubSub().publishAlone(topic.name(), entry, event.traced());
+      var entry = new Batch.Entry(attributes.encode(), payload);
+      BatchPublisher.SingleEvent sent =
+          topic.manager().pubSub().batches().publishAlone(topic.name(), entry, traced);
       return sent.result()
           .handle(
               (result, failure) -> {

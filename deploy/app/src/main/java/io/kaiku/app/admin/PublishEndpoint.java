@@ -3,10 +3,10 @@ package io.kaiku.app.admin;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.EventFormat;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.topic.SingleEventPublisher;
 import java.util.ArrayList;
 import java.util.List;
@@ -59,8 +59,8 @@ final class PublishEndpoint {
   private CompletionStage<SingleEventPublisher.Result> publish(
       HttpCall call, Bytes payload, List<String> headers, boolean traced) {
     var meta = EventFormat.parseMeta(single(call, "key"), single(call, "subject"), headers);
-    return SingleEventPublisher.publish(
-        peer.topic(call.variable()), Meta.attach(traced ? meta.traced() : meta, payload));
+    var attributes = new EventAttributes(meta.key(), meta.subject(), meta.headers());
+    return SingleEventPublisher.publish(peer.topic(call.variable()), attributes, payload, traced);
   }
 
   /**

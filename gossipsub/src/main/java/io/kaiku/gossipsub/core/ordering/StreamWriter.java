@@ -16,6 +16,7 @@ import java.util.random.RandomGenerator;
  * are numbered when they are sealed. Not thread-safe.
  */
 public final class StreamWriter {
+  private static final long LINGER_NANOS = 1_000_000;
 
   private final String topic;
   private final MessageAuthor author;
@@ -27,6 +28,8 @@ public final class StreamWriter {
   private long startTimeMs;
   private long previousTimeMs;
   private Bytes previousLink = Bytes.EMPTY;
+  private int unfinished;
+  private long sentNanos;
 
   /** Starts a stream with a new epoch. */
   public StreamWriter(String topic, MessageAuthor author, RandomGenerator random) {
@@ -59,6 +62,33 @@ public final class StreamWriter {
 
   public boolean isEmpty() {
     return entries.isEmpty();
+  }
+
+  /**
+   * Returns how long the open batch should wait for further events; 0 if it is due.
+   *
+   * <p>It waits only while an earlier batch has no result, and for at most a millisecond after the
+   * last one was sent. An idle topic therefore adds no delay, and a busy one needs few signatures
+   * however long the round trips are.
+   */
+  public long lingerNanos(long nowNanos) {
+    return unfinished == 0 ? 0 : Math.max(0, sentNanos + LINGER_NANOS - nowNanos);
+  }
+
+  /** Records that a sealed batch has been passed to the router. */
+  public void onSent(long nowNanos) {
+    unfinished++;
+    sentNanos = nowNanos;
+  }
+
+  /** Records the result of a batch. */
+  public void onFinished() {
+    unfinished--;
+  }
+
+  /** Returns whether every sent batch has its result. */
+  public boolean isIdle() {
+    return unfinished == 0;
   }
 
   /** Numbers and signs the open batch, which must not be empty, and opens the next. */
