@@ -117,10 +117,11 @@ public final class BatchPublisher {
 
   /** Publishes the plain copies of a batch. Its result waits for them, unless it is complete. */
   void sendCopies(Batch batch) {
-    CompletionStage<PublishResult> sent = copies.publish(batch);
     OpenBatch pending = inFlight.get(batch.seqnoOf(0));
     if (pending != null) {
-      pending.copies = sent;
+      pending.copies = copies.publish(batch);
+    } else if (!copies.publishLate(batch)) {
+      tools.counters().count("publish.lost", batch.count());
     }
   }
 
@@ -145,8 +146,8 @@ public final class BatchPublisher {
     String refusal = config.refusalOf(self, event.size());
     if (refusal == null && !config.publishesBatches() && !event.attributes().isEmpty()) {
       return "the topic is not ordered, so its events cannot have a key, a subject or headers:"
-                 + " publish without them, or use the default signature policy, message id and"
-                 + " ordered = on";
+          + " publish without them, or use the default signature policy, message id and"
+          + " ordered = on";
     }
     return refusal;
   }

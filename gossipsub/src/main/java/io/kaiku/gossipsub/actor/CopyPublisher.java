@@ -21,12 +21,21 @@ import org.jspecify.annotations.Nullable;
  * support streams. Thread-safe.
  */
 final class CopyPublisher {
+  /**
+   * The limits for the batches that wait for their copies although their publish is complete. The
+   * {@link PublishWindow} bounds the other batches.
+   */
+  static final int MAX_LATE_EVENTS = 65_536;
+
+  static final long MAX_LATE_BYTES = 64L << 20;
 
   private final MessageAuthor author;
   private final PublishQueue queue;
   private final Executor executor;
   private final Queue<Task> tasks = new ConcurrentLinkedQueue<>();
   private final DrainLoop loop = new DrainLoop(this::drain);
+  private int lateEvents;
+  private long lateBytes;
 
   /** The copies of a batch, or a marker without a batch. */
   private record Task(
@@ -52,6 +61,21 @@ final class CopyPublisher {
             results.stream()
                 .reduce((earlier, next) -> earlier.thenCombine(next, CopyPublisher::merge))
                 .orElseThrow());
+  }
+
+  /**
+   * Publishes the copies of a batch whose publish is complete. Returns false, and publishes
+   * nothing, if too many such copies are waiting.
+   */
+  synchronized boolean publishLate(Batch batch) {
+    int events = batch.count();
+    int bytes = batch.message().encodedSize();
+    if (lateEvents + events > MAX_LATE_EVENTS || lateBytes + bytes > MAX_LATE_BYTES) {
+      return false;
+    }
+    countLate(events, bytes);
+    submit(new Task(batch, results -> countLate(-events, -bytes)));
+    return true;
   }
 
   /** Returns a future that completes when all earlier copies are in the publish queue. */
@@ -101,6 +125,11 @@ final class CopyPublisher {
 
   private static <T> List<T> concat(List<T> first, List<T> second) {
     return Stream.concat(first.stream(), second.stream()).distinct().toList();
+  }
+
+  private synchronized void countLate(int events, long bytes) {
+    lateEvents += events;
+    lateBytes += bytes;
   }
 
   private void submit(Task task) {
