@@ -3,6 +3,7 @@ package io.kaiku.gossipsub.actor;
 import io.kaiku.gossipsub.core.GossipsubCommand;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent.Deliver;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -161,6 +162,16 @@ final class EventDispatcher {
     @Override
     public void rejected(PeerId author) {
       pubSub.execute(new GossipsubCommand.RejectEvent(topic, author), () -> {});
+    }
+
+    @Override
+    public void batchAccepted(Batch batch) {
+      pubSub.execute(new GossipsubCommand.AcceptBatch(batch), () -> {});
+    }
+
+    @Override
+    public void batchRejected(Batch batch) {
+      pubSub.execute(new GossipsubCommand.RejectBatch(batch), () -> {});
     }
 
     @Override

@@ -56,6 +56,12 @@ final class EventValidation {
 
     void rejected(PeerId author);
 
+    /** Reports the first accepted event of a batch, in the order of the stream. */
+    void batchAccepted(Batch batch);
+
+    /** Reports that all events of a batch were rejected. */
+    void batchRejected(Batch batch);
+
     /** Reports an ignored event, with the validator's failure if there was one. */
     void ignored(@Nullable Throwable failure);
 
@@ -83,6 +89,8 @@ final class EventValidation {
     final BitSet finished = new BitSet();
     final BitSet accepted = new BitSet();
     final BitSet timedOut = new BitSet();
+    int rejected;
+    boolean anyPassedOn;
 
     /** The next index to validate, and the next to release; -1 after the last. */
     int nextToStart = -1;
@@ -268,6 +276,10 @@ final class EventValidation {
       item.accepted.set(index);
     } else if (result == ValidationResult.REJECT) {
       output.rejected(author);
+      Batch batch = Objects.requireNonNull(item.events).batch();
+      if (++item.rejected == batch.count()) {
+        output.batchRejected(batch);
+      }
     } else {
       output.ignored(failure);
     }
@@ -300,16 +312,20 @@ final class EventValidation {
       item.nextToRelease = events.next(i + 1);
       ready.set(i, item.accepted.get(i));
       if (item.timedOut.get(i)) {
-        passOn(events, ready);
+        passOn(item, events, ready);
         ready = new BitSet();
         output.missed(1);
       }
     }
-    passOn(events, ready);
+    passOn(item, events, ready);
   }
 
-  private void passOn(Deliver events, BitSet ready) {
+  private void passOn(Item item, Deliver events, BitSet ready) {
     if (!ready.isEmpty()) {
+      if (!item.anyPassedOn) {
+        item.anyPassedOn = true;
+        output.batchAccepted(events.batch());
+      }
       output.accepted(
           new Deliver(events.batch(), events.cached(), ready, events.from(), events.repeated()));
     }

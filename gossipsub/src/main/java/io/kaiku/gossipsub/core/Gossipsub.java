@@ -219,6 +219,8 @@ public final class Gossipsub
           ordering.onVerified(ticket, authentic);
       case GossipsubCommand.RejectEvent(var topic, var author) ->
           messages.onEventRejected(topic, author);
+      case GossipsubCommand.AcceptBatch(var batch) -> messages.onBatchAccepted(batch);
+      case GossipsubCommand.RejectBatch(var batch) -> messages.onBatchRejected(batch);
       case GossipsubCommand.Publish publish -> publisher.publish(publish);
       case GossipsubCommand.SendCompleted send -> publisher.onSendCompleted(send);
       case GossipsubCommand.ExpectPeers(boolean expected) -> publisher.expectPeers(expected);

@@ -1,5 +1,6 @@
 package io.kaiku.gossipsub.core;
 
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
@@ -97,9 +98,21 @@ public sealed interface GossipsubCommand {
 
   /**
    * Reports that the validator has rejected an event of an ordered stream. Its author is penalised
-   * if it is a neighbour. Other peers are not, because they cannot remove an event from its batch.
+   * if it is a neighbour.
    */
   record RejectEvent(String topic, PeerId author) implements GossipsubCommand {}
+
+  /**
+   * Reports that the validator has accepted an event of a batch, which may now be forwarded and
+   * announced.
+   */
+  record AcceptBatch(Batch batch) implements GossipsubCommand {}
+
+  /**
+   * Reports that the validator has rejected every event of a batch. The neighbours that have pushed
+   * it are penalised. They are not for fewer events, because they cannot remove one from its batch.
+   */
+  record RejectBatch(Batch batch) implements GossipsubCommand {}
 
   /** The result of validating a message (gossipsub v1.1, "Extended Validators"). */
   enum ValidationResult {

@@ -41,6 +41,9 @@ final class MessageCache {
      */
     @Nullable Entry nextWithSameId;
 
+    /** The peers that have sent a batch which is forwarded once it is accepted; otherwise null. */
+    @Nullable List<PeerId> unvalidatedFrom;
+
     private int window;
     private @Nullable Map<Object, Integer> counts;
 

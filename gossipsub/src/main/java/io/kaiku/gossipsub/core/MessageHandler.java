@@ -7,8 +7,10 @@ import io.kaiku.gossipsub.core.MessageCache.Entry;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.gossipsub.core.ValidationQueue.Pending;
 import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -44,6 +46,11 @@ final class MessageHandler {
   private final PeerGater gater;
   private final ValidationReorderBuffer reorderBuffer;
   private boolean stopping;
+
+  /** What happens to a cached batch when its validation has a result. */
+  private interface Resolution {
+    void apply(LocalTopic topic, Entry entry, List<PeerId> sources);
+  }
 
   MessageHandler(
       RouterContext context,
@@ -292,6 +299,42 @@ final class MessageHandler {
     }
   }
 
+  /**
+   * Forwards a batch that has waited for the validator. Repairs carry it if it has left the cache.
+   */
+  void onBatchAccepted(Batch batch) {
+    ordering.onAccepted(batch);
+    resolve(
+        batch,
+        (topic, entry, sources) ->
+            forwarder.forward(topic, entry, context.peers.get(entry.from), sources));
+  }
+
+  /** Penalises the neighbours that have pushed another author's batch without a valid event. */
+  void onBatchRejected(Batch batch) {
+    resolve(
+        batch,
+        (topic, entry, sources) -> {
+          for (PeerId source : sources) {
+            Neighbour peer = context.peers.get(source);
+            if (peer != null && !source.equals(batch.stream().author())) {
+              context.scorer.markInvalidDelivery(peer, topic, 1);
+            }
+          }
+        });
+  }
+
+  private void resolve(Batch batch, Resolution resolution) {
+    LocalTopic topic = context.topics.joined(batch.stream().topic());
+    Entry entry =
+        context.cache.get(batch.stream().topic(), batch.message().id(MessageIdFunction.ORIGIN));
+    List<PeerId> sources = entry == null ? null : entry.unvalidatedFrom;
+    if (topic != null && entry != null && sources != null) {
+      entry.unvalidatedFrom = null;
+      resolution.apply(topic, entry, sources);
+    }
+  }
+
   private void penalise(LocalTopic topic, Pending pending, DropReason reason, int weight) {
     for (PeerId source : pending.sources()) {
       context.reportDrop(source, reason, 1, topic.name);
@@ -305,7 +348,11 @@ final class MessageHandler {
   private void accept(LocalTopic topic, Entry entry, List<PeerId> sources, boolean pulled) {
     context.cache.put(entry);
     deliver(topic, entry, sources, pulled);
-    forwarder.forward(topic, entry, context.peers.get(entry.from), sources);
+    if (entry.message.isBatch() && topic.config.validated()) {
+      entry.unvalidatedFrom = sources;
+    } else {
+      forwarder.forward(topic, entry, context.peers.get(entry.from), sources);
+    }
   }
 
   /** Passes a message on towards the local subscribers, and credits the peers that sent it. */

@@ -156,6 +156,11 @@ final class OrderingAdapter implements RouterView {
   }
 
   @Override
+  public boolean isValidated(String topic) {
+    return context.topics.configOf(topic).validated();
+  }
+
+  @Override
   public int maxEventBytes(String topic) {
     return context.topics.configOf(topic).maxDataBytes();
   }

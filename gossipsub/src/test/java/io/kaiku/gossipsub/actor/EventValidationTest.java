@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent.Deliver;
 import io.kaiku.gossipsub.core.ordering.TestBatches;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -28,6 +29,7 @@ class EventValidationTest implements EventValidation.Output {
   private final List<Runnable> timeouts = new ArrayList<>();
   private final Map<String, CompletableFuture<ValidationResult>> open = new LinkedHashMap<>();
   private final List<String> log = new ArrayList<>();
+  private final List<String> batches = new ArrayList<>();
   private final TestBatches a = new TestBatches(1);
   private final TestBatches b = new TestBatches(2);
 
@@ -76,6 +78,19 @@ class EventValidationTest implements EventValidation.Output {
     assertThat(log).containsExactly("b1");
     accept("a1");
     assertThat(log).containsExactly("b1", "a1", "a2");
+  }
+
+  @Test
+  void aBatchIsAcceptedOnceWithAnyEventAndRejectedOnlyWithAll() {
+    add(a, "a1", "a2", "a3");
+    add(a, "a4", "a5");
+    add(a, "a6", "a7");
+    accept("a2", "a3");
+    assertThat(batches).isEmpty();
+
+    List.of("a1", "a4", "a5", "a6").forEach(event -> complete(event, ValidationResult.REJECT));
+    complete("a7", ValidationResult.IGNORE);
+    assertThat(batches).containsExactly("accepted 1", "rejected 4");
   }
 
   @Test
@@ -173,6 +188,16 @@ class EventValidationTest implements EventValidation.Output {
   @Override
   public void rejected(PeerId author) {
     log.add("rejected");
+  }
+
+  @Override
+  public void batchAccepted(Batch batch) {
+    batches.add("accepted " + batch.first());
+  }
+
+  @Override
+  public void batchRejected(Batch batch) {
+    batches.add("rejected " + batch.first());
   }
 
   @Override

@@ -2,6 +2,7 @@ package io.kaiku.gossipsub.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.StreamPeer.Kind;
 import io.kaiku.gossipsub.core.ordering.OrderingConfig;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
@@ -310,6 +311,42 @@ class OrderedDeliverySimTest {
 
     world.run(1).assertCorrect();
     assertThat(world.verdict(1).missed()).isEqualTo(6);
+  }
+
+  /** Returns a line of peers that cannot dial, in which the third has a validator. */
+  private static StreamNetwork lineWithValidator(ValidationResult verdict) {
+    var world = new StreamNetwork(1).add(4, "");
+    world.dialing = false;
+    world.peer(2).verdict = verdict;
+    world.command(
+        2,
+        new GossipsubCommand.Configure(
+            StreamNetwork.TOPIC, world.config.topicDefaults().withValidation(true)));
+    return world.start(Topology.line());
+  }
+
+  @Test
+  void aValidatingPeerPushesAcceptedBatches() {
+    var world = lineWithValidator(ValidationResult.ACCEPT).publishFor(1_000, 0);
+    world.assertComplete();
+    assertThat(world.total(Counter.REPAIR_REQUESTS)).isZero();
+  }
+
+  @Test
+  void rejectedBatchesAreNeitherForwardedNorAnnouncedUntilAnAcceptedOneFollows() {
+    var world = lineWithValidator(ValidationResult.REJECT).publishFor(500, 0).run(10_000);
+    assertThat(world.peer(3).received).isZero();
+    assertThat(world.peer(3).count(Counter.REPAIR_REQUESTS)).isZero();
+
+    world.peer(2).verdict = ValidationResult.ACCEPT;
+    world.publishFor(100, 0).run(1_000);
+    assertThat(world.verdict(3).isComplete()).isTrue();
+  }
+
+  @Test
+  void aNeighbourThatPushesRejectedBatchesIsPenalised() {
+    var world = lineWithValidator(ValidationResult.REJECT).publishFor(3_000, 0).run(1_000);
+    assertThat(world.peer(2).router.meshOf(StreamNetwork.TOPIC)).containsExactly(world.peer(3).id);
   }
 
   static Stream<Arguments> plantedBugs() {

@@ -63,6 +63,9 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
   /** Replaces what the router passes to the subscriber, in order to plant a bug. */
   Function<OrderingEvent, List<OrderingEvent>> bug = List::of;
 
+  /** What the validator returns for every event; null if the topic has no validator. */
+  @Nullable ValidationResult verdict;
+
   /** Whether the peer receives only subscriptions and mesh changes. */
   boolean deaf;
 
@@ -234,7 +237,12 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
 
   private void onOrdering(OrderingEvent event) {
     switch (event) {
+      case OrderingEvent.Deliver events when verdict == ValidationResult.REJECT ->
+          command(new GossipsubCommand.RejectBatch(events.batch()));
       case OrderingEvent.Deliver events -> {
+        if (verdict != null) {
+          command(new GossipsubCommand.AcceptBatch(events.batch()));
+        }
         for (int i = events.next(0); i >= 0; i = events.next(i + 1)) {
           record(events.batch().entry(i).payload());
         }

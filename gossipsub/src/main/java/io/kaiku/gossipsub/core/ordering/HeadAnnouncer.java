@@ -105,15 +105,24 @@ final class HeadAnnouncer {
     }
   }
 
-  /** Returns the positions that this peer can prove with a batch, and those of its own streams. */
+  /**
+   * Returns the positions of this peer's own streams, and those that it can prove with a batch.
+   * Events that the validator has not accepted are announced only when an accepted one follows.
+   */
   private List<Head> heads(Stream<OrderedStream> streams) {
     long nowMs = context.nowMs();
     return streams
-        .filter(stream -> isOwn(stream) || stream.batches.lowerKey(stream.next) != null)
+        .filter(stream -> isOwn(stream) || stream.batches.floorKey(headOf(stream).last()) != null)
         .sorted(Comparator.comparingLong(stream -> nowMs - stream.receivedMs))
         .limit(MAX_HEADS)
-        .map(stream -> stream.toHead(nowMs))
+        .map(this::headOf)
         .toList();
+  }
+
+  private Head headOf(OrderedStream stream) {
+    return !isOwn(stream) && router.isValidated(stream.id.topic())
+        ? stream.toAcceptedHead(context.nowMs())
+        : stream.toHead(context.nowMs());
   }
 
   private boolean isOwn(OrderedStream stream) {

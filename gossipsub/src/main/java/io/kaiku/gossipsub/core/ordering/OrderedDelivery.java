@@ -114,6 +114,14 @@ public final class OrderedDelivery {
     client.onBatch(batch, from);
   }
 
+  /** Handles a batch in which the topic's validator has accepted an event. */
+  public void onAccepted(Batch batch) {
+    OrderedStream stream = context.streams.get(batch.stream());
+    if (stream != null) {
+      stream.accept(batch);
+    }
+  }
+
   /** Handles a batch that this peer publishes. */
   public void onLocalBatch(Batch batch) {
     OrderedStream stream = sequencer.addLocal(batch);

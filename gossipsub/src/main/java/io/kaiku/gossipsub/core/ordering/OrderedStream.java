@@ -59,6 +59,13 @@ final class OrderedStream {
 
   private long headTimeMs;
 
+  /**
+   * The end of the last batch in which the validator has accepted an event, and that batch's time.
+   */
+  private long accepted;
+
+  private long acceptedTimeMs;
+
   OrderedStream(StreamId id, StreamTable.Source source) {
     this.id = id;
     this.source = source;
@@ -113,6 +120,19 @@ final class OrderedStream {
   /** Returns a lower bound for the time since the publisher's clock showed {@code timeMs}. */
   long ageMs(long timeMs, long nowMs) {
     return Math.max(0, nowMs - clockOffsetMs - timeMs);
+  }
+
+  void accept(Batch batch) {
+    if (batch.last() > accepted) {
+      accepted = batch.last();
+      acceptedTimeMs = batch.header().timeMs();
+      quietHeartbeats = 0;
+    }
+  }
+
+  /** Returns the position without the batches at its end in which no event has been accepted. */
+  StreamControl.Head toAcceptedHead(long nowMs) {
+    return new StreamControl.Head(id, accepted, ageMs(acceptedTimeMs, nowMs));
   }
 
   StreamControl.Head toHead(long nowMs) {

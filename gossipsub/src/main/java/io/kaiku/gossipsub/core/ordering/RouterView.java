@@ -42,6 +42,9 @@ public interface RouterView {
   /** Returns the bytes of repairs in the send queue of a peer. */
   long queuedRepairBytes(PeerId peer);
 
+  /** Returns whether a topic has a validator. */
+  boolean isValidated(String topic);
+
   /** Returns the size limit for an event of a topic. */
   int maxEventBytes(String topic);
 
