@@ -334,7 +334,7 @@ class OrderedDeliverySimTest {
 
   @Test
   void rejectedBatchesAreNeitherForwardedNorAnnouncedUntilAnAcceptedOneFollows() {
-    var world = lineWithValidator(ValidationResult.REJECT).publishFor(500, 0).run(10_000);
+    var world = lineWithValidator(ValidationResult.REJECT).publishFor(500, 0).run(130_000);
     assertThat(world.peer(3).received).isZero();
     assertThat(world.peer(3).count(Counter.REPAIR_REQUESTS)).isZero();
 

@@ -118,7 +118,7 @@ public final class OrderedDelivery {
   public void onAccepted(Batch batch) {
     OrderedStream stream = context.streams.get(batch.stream());
     if (stream != null) {
-      stream.accept(batch);
+      stream.accept(batch, context.nowMs());
     }
   }
 
@@ -222,7 +222,7 @@ public final class OrderedDelivery {
   }
 
   public void heartbeat() {
-    context.streams.expire(context.nowMs());
+    context.streams.expire(context.nowMs(), context.router::isValidated);
     copies.heartbeat();
     demand.heartbeat();
     client.heartbeat();

@@ -62,7 +62,7 @@ final class OrderedStream {
   /**
    * The end of the last batch in which the validator has accepted an event, and that batch's time.
    */
-  private long accepted;
+  long accepted;
 
   private long acceptedTimeMs;
 
@@ -122,8 +122,13 @@ final class OrderedStream {
     return Math.max(0, nowMs - clockOffsetMs - timeMs);
   }
 
-  void accept(Batch batch) {
-    if (batch.last() > accepted) {
+  /** Records a batch with an accepted event, and starts the retention of all up to it. */
+  void accept(Batch batch, long nowMs) {
+    if (batch.first() > accepted) {
+      batches
+          .subMap(accepted, false, batch.first(), true)
+          .values()
+          .forEach(cached -> cached.storedMs = nowMs);
       accepted = batch.last();
       acceptedTimeMs = batch.header().timeMs();
       quietHeartbeats = 0;

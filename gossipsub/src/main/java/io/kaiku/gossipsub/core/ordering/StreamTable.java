@@ -17,6 +17,7 @@ import java.util.Objects;
 import java.util.SequencedSet;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -195,15 +196,24 @@ final class StreamTable {
     }
   }
 
-  /** Evicts the delivered batches whose retention has ended. */
-  void expire(long nowMs) {
+  /**
+   * Evicts the delivered batches whose retention has ended.
+   *
+   * @param validated whether a topic has a validator. The retention of its remote batches starts
+   *     only when they are announced, because the neighbours need them with the next accepted one.
+   */
+  void expire(long nowMs, Predicate<String> validated) {
     for (SequencedSet<OrderedStream> all : List.of(local, remote)) {
       for (OrderedStream stream : all) {
+        long announced =
+            !stream.id.author().equals(self) && validated.test(stream.id.topic())
+                ? stream.accepted
+                : stream.head();
         while (!stream.batches.isEmpty()) {
           CachedBatch oldest = stream.batches.firstEntry().getValue();
           long retentionMs =
-              oldest.last() == stream.head() ? config.lastBatchRetentionMs() : config.retentionMs();
-          if (oldest.first >= stream.next || nowMs - oldest.storedMs <= retentionMs) {
+              oldest.last() == announced ? config.lastBatchRetentionMs() : config.retentionMs();
+          if (oldest.first > announced || nowMs - oldest.storedMs <= retentionMs) {
             break;
           }
           evict(stream, oldest);
