@@ -3,6 +3,7 @@ package io.kaiku.gossipsub.core.ordering;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamControl.PlainSubscriber;
 import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -33,6 +34,8 @@ final class CopyDemand {
 
   /** The most events that are copied in retrospect; each needs a signature. */
   private static final int MAX_LATE_COPIES = 16_384;
+
+  private static final long MAX_LATE_BYTES = 32L << 20;
 
   private final OrderingContext context;
   private final Map<String, Demand> topics = new LinkedHashMap<>();
@@ -134,14 +137,20 @@ final class CopyDemand {
     return demand;
   }
 
+  /** Copies the latest batches. The limits drop the oldest, which the subscriber is least due. */
   private void copyRecent(OrderedStream stream, Demand demand) {
-    List<CachedBatch> recent =
-        stream.batches.descendingMap().values().stream()
-            .takeWhile(
-                batch ->
-                    batch.storedMs >= demand.sinceMs - TRANSIT_MS
-                        && stream.head() - batch.last() < MAX_LATE_COPIES)
-            .toList();
+    List<CachedBatch> recent = new ArrayList<>();
+    long bytes = 0;
+    for (CachedBatch batch : stream.batches.descendingMap().values()) {
+      if (batch.storedMs < demand.sinceMs - TRANSIT_MS
+          || batch.last() <= stream.copied
+          || stream.head() - batch.last() >= MAX_LATE_COPIES
+          || bytes >= MAX_LATE_BYTES) {
+        break;
+      }
+      recent.add(batch);
+      bytes += batch.size;
+    }
     recent.reversed().forEach(batch -> copy(stream, demand, batch.batch()));
   }
 
