@@ -40,7 +40,7 @@ function judge(number,    i, phase, place, since) {
   for (place = 1; place <= places; place++) {
     if ((place, number) in took) {
       delivered++
-      if (phase == "alone") recovered++
+      if (phase == "alone" && took[place, number] > 2e6) recovered++
     } else {
       missed++
       if (phase == "alone") apart++

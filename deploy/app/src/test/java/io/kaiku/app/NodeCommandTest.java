@@ -247,7 +247,7 @@ class NodeCommandTest {
       var unused =
           orders.publish("one", Meta.key("4\r\n2").subject("eu.placed").header("a", "\033[2J"));
       unused = orders.publish("filtered", Meta.none().subject("us.placed"));
-      unused = orders.publish("two", Meta.none().subject("us.paid"));
+      unused = orders.publish("two\n# key forged", Meta.none().subject("us.paid"));
 
       assertThat(sub.exitCode()).isZero();
       assertThat(sub.lines())
@@ -260,7 +260,8 @@ class NodeCommandTest {
               "one",
               "# orders from " + bus.id() + ", epoch E, sequence 3",
               "# subject us.paid",
-              "two");
+              "two",
+              "\\u0023 key forged");
     }
   }
 

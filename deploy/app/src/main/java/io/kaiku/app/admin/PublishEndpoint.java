@@ -46,7 +46,9 @@ final class PublishEndpoint {
     var headers = call.query("header");
     var context = traceContext(call, headers);
     var all = new ArrayList<>(headers);
-    all.addAll(context);
+    if (headers.size() + context.size() <= EventAttributes.MAX_HEADERS) {
+      all.addAll(context);
+    }
     return publish(call, payload, all, traced)
         .exceptionallyCompose(
             failure ->

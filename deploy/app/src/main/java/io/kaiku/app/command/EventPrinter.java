@@ -151,7 +151,7 @@ final class EventPrinter {
     printed++;
     output.event(
         output.isJson() ? EventFormat.message(message) : JsonFields.document(),
-        () -> (options.metadata() ? metadata(message) : "") + EventFormat.payload(message.value()));
+        () -> options.metadata() ? withMetadata(message) : EventFormat.payload(message.value()));
     if (hasReachedLimit() || output.isBroken()) {
       done.complete(null);
     }
@@ -161,8 +161,8 @@ final class EventPrinter {
     return options.limit() > 0 && printed == options.limit();
   }
 
-  /** Returns the lines that precede the payload of an event. */
-  private static String metadata(Message<Bytes> message) {
+  /** Returns the lines of metadata, and a payload in which no line can pass for one of them. */
+  private static String withMetadata(Message<Bytes> message) {
     var lines = new StringBuilder();
     appendLine(
         lines,
@@ -178,7 +178,7 @@ final class EventPrinter {
       appendLine(lines, "subject " + message.subject());
     }
     message.headers().forEach((name, value) -> appendLine(lines, "header " + name + "=" + value));
-    return lines.toString();
+    return lines + EventFormat.payload(message.value()).replaceAll("(?m)^#", "\\\\u0023");
   }
 
   /** Appends remote text, which must not be able to start a line of its own. */

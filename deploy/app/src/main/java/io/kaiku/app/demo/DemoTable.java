@@ -20,7 +20,7 @@ final class DemoTable {
           "peer",
           "published",
           "delivered",
-          "lost",
+          "missed",
           "duplicated",
           "reordered",
           "p50 ms",
