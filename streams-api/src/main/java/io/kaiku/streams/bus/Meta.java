@@ -26,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Meta {
 
+  /** The most headers of an event. */
+  public static final int MAX_HEADERS = EventAttributes.MAX_HEADERS;
+
   private static final Meta NONE = new Meta(EventAttributes.NONE, false);
 
   /** The characters of an HTTP field name (RFC 9110, "Tokens"). */

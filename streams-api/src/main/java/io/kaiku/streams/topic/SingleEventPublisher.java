@@ -9,6 +9,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +34,12 @@ public final class SingleEventPublisher {
 
   /** Publishes an event without blocking. The stage fails as that of {@link Topic#publish} does. */
   public static CompletionStage<Result> publish(
-      Topic topic, EventAttributes attributes, Bytes payload, boolean traced) {
+      Topic topic,
+      String key,
+      String subject,
+      Map<String, String> headers,
+      Bytes payload,
+      boolean traced) {
     Registration use;
     try {
       use = topic.manager().registry().use(topic, true);
@@ -41,7 +47,7 @@ public final class SingleEventPublisher {
       return CompletableFuture.failedFuture(conflict);
     }
     try {
-      var entry = new Batch.Entry(attributes.encode(), payload);
+      var entry = new Batch.Entry(new EventAttributes(key, subject, headers).encode(), payload);
       BatchPublisher.SingleEvent sent =
           topic.manager().pubSub().batches().publishAlone(topic.name(), entry, traced);
       return sent.result()

@@ -3,10 +3,10 @@ package io.kaiku.app.admin;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.EventFormat;
-import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.topic.SingleEventPublisher;
 import java.util.ArrayList;
 import java.util.List;
@@ -46,7 +46,7 @@ final class PublishEndpoint {
     var headers = call.query("header");
     var context = traceContext(call, headers);
     var all = new ArrayList<>(headers);
-    if (headers.size() + context.size() <= EventAttributes.MAX_HEADERS) {
+    if (headers.size() + context.size() <= Meta.MAX_HEADERS) {
       all.addAll(context);
     }
     return publish(call, payload, all, traced)
@@ -61,8 +61,9 @@ final class PublishEndpoint {
   private CompletionStage<SingleEventPublisher.Result> publish(
       HttpCall call, Bytes payload, List<String> headers, boolean traced) {
     var meta = EventFormat.parseMeta(single(call, "key"), single(call, "subject"), headers);
-    var attributes = new EventAttributes(meta.key(), meta.subject(), meta.headers());
-    return SingleEventPublisher.publish(peer.topic(call.variable()), attributes, payload, traced);
+
+    return SingleEventPublisher.publish(
+        peer.topic(call.variable()), meta.key(), meta.subject(), meta.headers(), payload, traced);
   }
 
   /**
