@@ -23,14 +23,16 @@ public final class Main {
                 .startBlocking()) {
       var received = new CompletableFuture<Order>();
       first.topic("orders", Codec.json(Order.class)).subscribe(e -> received.complete(e.value()));
+      // QUIC sends several packets at once only for a large event.
+      var order = new Order("42".repeat(50_000));
       var orders = second.topic("orders", Codec.json(Order.class));
       orders
           .ready()
-          .thenCompose(peers -> orders.publish(new Order("42")))
+          .thenCompose(peers -> orders.publish(order))
           .toCompletableFuture()
           .join();
-      if (!received.get(1, TimeUnit.MINUTES).equals(new Order("42"))) {
-        throw new AssertionError("received " + received.get());
+      if (!received.get(1, TimeUnit.MINUTES).equals(order)) {
+        throw new AssertionError("received another order");
       }
     }
   }

@@ -21,6 +21,7 @@ import io.kaiku.netty.engine.NativeLibrary;
 import io.kaiku.netty.engine.NettyVersion;
 import io.kaiku.wire.yamux.YamuxConfig;
 import io.netty.bootstrap.Bootstrap;
+import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelOption;
@@ -29,9 +30,11 @@ import io.netty.channel.EventLoopGroup;
 import io.netty.channel.FixedRecvByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.EpollChannelOption;
+import io.netty.channel.epoll.EpollDatagramChannel;
 import io.netty.channel.socket.DatagramChannelConfig;
+import io.netty.channel.socket.DatagramPacket;
 import io.netty.channel.socket.SocketProtocolFamily;
-import io.netty.handler.codec.quic.EpollQuicUtils;
+import io.netty.channel.unix.SegmentedDatagramPacket;
 import io.netty.handler.codec.quic.FlushStrategy;
 import io.netty.handler.codec.quic.Quic;
 import io.netty.handler.codec.quic.QuicCodecBuilder;
@@ -170,9 +173,21 @@ public final class QuicTransport extends AbstractTransport {
   }
 
   SegmentedDatagramPacketAllocator segmentAllocator() {
-    return engine == IoEngine.EPOLL
-        ? EpollQuicUtils.newSegmentedAllocator(GSO_SEGMENTS)
-        : SegmentedDatagramPacketAllocator.NONE;
+    if (engine != IoEngine.EPOLL || !EpollDatagramChannel.isSegmentedDatagramPacketSupported()) {
+      return SegmentedDatagramPacketAllocator.NONE;
+    }
+    // Netty's own allocator fails on the module path, where its module cannot read the packet's.
+    return new SegmentedDatagramPacketAllocator() {
+      @Override
+      public int maxNumSegments() {
+        return GSO_SEGMENTS;
+      }
+
+      @Override
+      public DatagramPacket newPacket(ByteBuf buffer, int segmentSize, InetSocketAddress remote) {
+        return new SegmentedDatagramPacket(buffer, segmentSize, remote);
+      }
+    };
   }
 
   List<Multiaddr> listenAddresses(InetSocketAddress bound) {
