@@ -76,10 +76,12 @@ final class InboundNegotiation implements MuxStream.Receiver {
     } catch (WireException e) {
       responses.forEach(stream::write);
       connection.raw().reportIncident("substream", e);
-      reject(e.code());
+      // Also for malformed input, as in go-libp2p: the data that a lazy initiator sends after a
+      // rejected proposal is parsed as the next one, and it must learn that nothing was accepted.
+      reject();
     } catch (RuntimeException thrown) {
       connection.raw().reportIncident("substream.callback_threw", thrown.toString());
-      reject(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
+      reject();
     }
   }
 
@@ -91,7 +93,7 @@ final class InboundNegotiation implements MuxStream.Receiver {
           .raw()
           .reportIncident(
               "substream.ended_early", "the substream ended before a protocol was negotiated");
-      reject(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
+      reject();
     }
   }
 
@@ -118,12 +120,12 @@ final class InboundNegotiation implements MuxStream.Receiver {
         .reportIncident(
             "substream.negotiation_timeout",
             "no protocol was negotiated within " + timeoutMs + " ms");
-    reject(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
+    reject();
   }
 
-  private void reject(ErrorCode code) {
+  private void reject() {
     markDone();
-    stream.reset(code);
+    stream.reset(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
     connection.scheduleFlush();
   }
 

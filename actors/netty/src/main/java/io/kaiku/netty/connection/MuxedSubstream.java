@@ -67,7 +67,9 @@ final class MuxedSubstream
                 timeoutMs,
                 () ->
                     substream.failNegotiation(
-                        "no response to the proposal within " + timeoutMs + " ms", "lazy_timeout"));
+                        End.By.US,
+                        "no response to the proposal within " + timeoutMs + " ms",
+                        "lazy_timeout"));
     return substream;
   }
 
@@ -136,7 +138,7 @@ final class MuxedSubstream
     try {
       selected = lazy.receive(data, List.of()); // there is no fallback protocol to propose
     } catch (WireException e) {
-      failNegotiation(String.valueOf(e.getMessage()), "lazy_refused");
+      failNegotiation(End.By.PEER, String.valueOf(e.getMessage()), "lazy_refused");
       return;
     }
     if (selected == null) {
@@ -156,7 +158,9 @@ final class MuxedSubstream
       inbound.finish();
     } else {
       failNegotiation(
-          "the substream ended before the remote peer accepted " + protocol, "lazy_refused");
+          End.By.PEER,
+          "the substream ended before the remote peer accepted " + protocol,
+          "lazy_refused");
     }
   }
 
@@ -257,10 +261,10 @@ final class MuxedSubstream
     }
   }
 
-  private void failNegotiation(String detail, String incident) {
+  private void failNegotiation(End.By by, String detail, String incident) {
     endNegotiation();
     connection.raw().reportIncident("substream." + incident, protocol + ": " + detail);
-    End reason = new End(End.By.PEER, ErrorCode.PROTOCOL_NEGOTIATION_FAILED, detail);
+    End reason = new End(by, ErrorCode.PROTOCOL_NEGOTIATION_FAILED, detail);
     inbound.fail(new SubstreamResetException(reason));
     closed.complete(reason);
     stream.reset(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
