@@ -1,6 +1,7 @@
 package io.kaiku.node.carrier;
 
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /** A limit on the bytes that a set of substreams may buffer together. Thread-safe. */
 public final class ByteBudget {
@@ -22,12 +23,23 @@ public final class ByteBudget {
     }
   }
 
+  private final @Nullable ByteBudget parent;
   private volatile long maxBytes;
   private final AtomicLong used = new AtomicLong();
 
   /** Creates an unused budget of this many bytes. */
   public ByteBudget(long maxBytes) {
+    this(maxBytes, null);
+  }
+
+  private ByteBudget(long maxBytes, @Nullable ByteBudget parent) {
     this.maxBytes = maxBytes;
+    this.parent = parent;
+  }
+
+  /** Returns a budget of at most this many bytes, whose reservations also count in this one. */
+  public ByteBudget share(long shareBytes) {
+    return new ByteBudget(shareBytes, this);
   }
 
   /** Replaces the limit. Bytes that are already reserved stay reserved. */
@@ -36,7 +48,10 @@ public final class ByteBudget {
   }
 
   /** Reserves all of the given bytes, or none if they exceed the budget. */
-  void reserve(long bytes) throws ExhaustedException {
+  public void reserve(long bytes) throws ExhaustedException {
+    if (parent != null) {
+      parent.reserve(bytes);
+    }
     if (used.addAndGet(bytes) > maxBytes) {
       release(bytes);
       throw new ExhaustedException(maxBytes);
@@ -44,8 +59,11 @@ public final class ByteBudget {
   }
 
   /** Releases reserved bytes. */
-  void release(long bytes) {
+  public void release(long bytes) {
     used.addAndGet(-bytes);
+    if (parent != null) {
+      parent.release(bytes);
+    }
   }
 
   /** Returns the number of reserved bytes. */

@@ -134,6 +134,9 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
       return;
     }
     subscription = s;
+    if (cancelled) {
+      s.cancel();
+    }
     loop.signal();
   }
 

@@ -39,7 +39,8 @@ public final class UnknownSettings {
   private static final Pattern ITEM = Pattern.compile("\\.\\d+$");
 
   /** Matches the settings of user-named topics, which are checked where they are parsed. */
-  private static final Pattern TOPIC = Pattern.compile("streams\\.topics\\..+");
+  private static final Pattern NAMED =
+      Pattern.compile("(streams\\.topics|services\\.(address-book|access|groups))\\..+");
 
   /**
    * Matches the prefix of an additional, user-named DHT, which has the same settings as the default
@@ -68,7 +69,7 @@ public final class UnknownSettings {
       boolean valid =
           known.contains(ITEM.matcher(key).replaceFirst(""))
               || LIMIT.matcher(key).matches()
-              || TOPIC.matcher(key).matches();
+              || NAMED.matcher(key).matches();
       if (!valid
           && (sections.contains(section(key))
               || Spelling.closestMatch(section(key), sections).isPresent())) {
