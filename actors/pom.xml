@@ -25,6 +25,7 @@
     <module>discovery</module>
     <module>nat</module>
     <module>overlay</module>
+    <module>services</module>
     <module>relocations/peers</module>
     <module>relocations/reach</module>
     <module>relocations/traversal</module>

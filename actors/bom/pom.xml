@@ -108,7 +108,22 @@
       </dependency>
       <dependency>
         <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-services</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
         <artifactId>kaiku-streams-api</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-testkit</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-spring-boot-starter</artifactId>
         <version>${project.version}</version>
       </dependency>
       <!-- Released names; see actors/relocations. -->

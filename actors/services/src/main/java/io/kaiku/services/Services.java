@@ -1,0 +1,280 @@
+package io.kaiku.services;
+
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.node.carrier.ByteBudget;
+import io.kaiku.node.metrics.Counters;
+import io.kaiku.node.protocol.Registration;
+import io.kaiku.services.actor.DirectoryModule;
+import io.kaiku.services.call.CallEnvironment;
+import io.kaiku.services.call.CallLimits;
+import io.kaiku.services.call.Endpoint;
+import io.kaiku.services.call.ReplicaDialer;
+import io.kaiku.services.call.ServerCall;
+import io.kaiku.services.call.ServiceClient;
+import io.kaiku.services.core.Offer;
+import io.kaiku.swarm.peers.Provenance;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The services that one peer provides and calls. Thread-safe, and no method blocks. */
+public final class Services {
+  private static final Logger LOG = LoggerFactory.getLogger(Services.class);
+
+  private static final long SWEEP_MS = 10_000;
+
+  /**
+   * How long a stopping server stays reachable for the calls that were sent before its withdrawal
+   * arrived.
+   */
+  private static final long LINGER_MS = 50;
+
+  private final ServicesSettings settings;
+  private final PeerHandle peer;
+  private final CallEnvironment environment;
+  private final PeerNames names;
+  private final Map<String, ServiceClient> clients = new ConcurrentHashMap<>();
+
+  /** The local services, each with what it does when the peer begins to stop. */
+  private final Map<Served, Supplier<CompletionStage<Void>>> served = new ConcurrentHashMap<>();
+
+  private final AtomicBoolean sweeping = new AtomicBoolean();
+  private final Supplier<CompletionStage<?>> bootstrap;
+  private volatile @Nullable CompletableFuture<?> bootstrapped;
+  private volatile boolean stopping;
+  private volatile boolean stopped;
+
+  /** A service of this peer. */
+  public final class Served {
+    private final String protocol;
+    private final Endpoint endpoint;
+    private final Registration handler;
+    private @Nullable CompletionStage<Void> closed;
+
+    private Served(String protocol, Endpoint endpoint) {
+      this.protocol = protocol;
+      this.endpoint = endpoint;
+      this.handler = peer.swarm().handle(List.of(protocol), endpoint::accept);
+    }
+
+    /**
+     * Withdraws the service. The stage completes when the neighbours know that and the running
+     * calls have ended.
+     */
+    public CompletionStage<Void> close() {
+      synchronized (Services.this) {
+        if (closed == null) {
+          environment.endpoints().remove(protocol);
+          handler.close();
+          CompletionStage<Void> withdrawn = environment.directory().offer(peer, protocol, null);
+          closed =
+              withdrawn
+                  .thenCombine(endpoint.close(), (announced, drained) -> served.remove(this))
+                  .thenRun(() -> {});
+        }
+        return closed;
+      }
+    }
+  }
+
+  /**
+   * Creates the services of a running peer.
+   *
+   * @param dial connects to a peer, and looks it up if its known addresses fail
+   * @param bootstrap returns a stage that completes when the peer has joined its network, or has
+   *     failed to
+   */
+  public Services(
+      ServicesSettings settings,
+      PeerHandle peer,
+      DirectoryModule directory,
+      Counters counters,
+      Function<PeerId, CompletionStage<?>> dial,
+      Supplier<CompletionStage<?>> bootstrap) {
+    this.bootstrap = bootstrap;
+    this.settings = settings;
+    this.peer = peer;
+    this.names = new PeerNames(settings.addressBook());
+    this.environment =
+        new CallEnvironment(
+            peer,
+            directory,
+            new ReplicaDialer(peer.peerstore(), dial),
+            new ConcurrentHashMap<>(),
+            new ByteBudget(settings.limits().maxBufferedBytes()),
+            counters,
+            this::bootstrapped);
+  }
+
+  public ServicesSettings settings() {
+    return settings;
+  }
+
+  public PeerNames names() {
+    return names;
+  }
+
+  public CallEnvironment environment() {
+    return environment;
+  }
+
+  /** Returns whether the peer has begun to stop, so that it serves nothing new. */
+  public boolean isStopping() {
+    return stopping;
+  }
+
+  /** Returns whether the peer can no longer call. */
+  public boolean isStopped() {
+    return stopped;
+  }
+
+  /**
+   * Returns the peers of a name, a PeerId or an address, and makes their addresses known for
+   * dialing.
+   */
+  public List<PeerId> locate(String nameOrPeer) {
+    List<PeerNames.Entry> entries = names.resolve(nameOrPeer);
+    for (PeerNames.Entry entry : entries) {
+      if (!entry.addresses().isEmpty() && peer.swarm().peer(entry.peer()).isEmpty()) {
+        peer.peerstore()
+            .update(
+                (store, nowMs) ->
+                    store.add(entry.peer(), entry.addresses(), Provenance.PEER_EXCHANGE, nowMs));
+      }
+    }
+    return entries.stream().map(PeerNames.Entry::peer).toList();
+  }
+
+  /**
+   * Serves and offers a protocol.
+   *
+   * @throws IllegalStateException if it is served already
+   * @throws IllegalArgumentException if too many are
+   */
+  public Served serve(
+      String protocol, int version, Predicate<PeerId> callers, ServerCall.Handler handler) {
+    return serve(protocol, version, callers, handler, settings.limits(), null);
+  }
+
+  /**
+   * Serves a protocol.
+   *
+   * @param onDrain called by {@link #drain} in place of withdrawing the service, or null
+   */
+  synchronized Served serve(
+      String protocol,
+      int version,
+      Predicate<PeerId> callers,
+      ServerCall.Handler handler,
+      CallLimits limits,
+      @Nullable Supplier<CompletionStage<Void>> onDrain) {
+    if (environment.endpoints().size() >= Offer.MAX_SERVICES) {
+      throw new IllegalArgumentException(
+          "a peer can have at most " + Offer.MAX_SERVICES + " services and queue groups");
+    }
+    var service =
+        new Served(
+            protocol,
+            new Endpoint(
+                version,
+                callers,
+                handler,
+                limits,
+                environment.budget(),
+                environment.counters(),
+                peer.tools().alarms()));
+    environment.endpoints().put(protocol, service.endpoint);
+    served.put(service, onDrain == null ? service::close : onDrain);
+    var unused = environment.directory().offer(peer, protocol, version);
+    return service;
+  }
+
+  /** Returns the client of a protocol. Do not keep it, because an unused one is discarded. */
+  public ServiceClient client(String protocol) {
+    return client(protocol, settings.limits());
+  }
+
+  ServiceClient client(String protocol, CallLimits limits) {
+    ServiceClient client = clients.get(protocol);
+    if (client == null) {
+      client =
+          clients.computeIfAbsent(
+              protocol, same -> new ServiceClient(protocol, environment, limits));
+      scheduleSweep();
+    }
+    return client;
+  }
+
+  /**
+   * Withdraws the services, so that callers move to other replicas. Queue groups pass their work
+   * on. Outbound calls continue.
+   *
+   * @return completes when the running calls have ended; never fails
+   */
+  public CompletableFuture<Void> drain() {
+    stopping = true;
+    CompletableFuture<?>[] closed =
+        served.values().stream()
+            .map(onDrain -> onDrain.get().toCompletableFuture())
+            .toArray(CompletableFuture[]::new);
+    CompletableFuture<Void> all = CompletableFuture.allOf(closed);
+    return closed.length == 0
+        ? all
+        : all.thenRunAsync(
+            () -> {},
+            CompletableFuture.delayedExecutor(LINGER_MS, TimeUnit.MILLISECONDS, Runnable::run));
+  }
+
+  /** Cancels what is still running, and closes all idle substreams. */
+  public void stop() {
+    stopped = true;
+    for (Served service : served.keySet()) {
+      var unused = service.close();
+      int running = service.endpoint.abort();
+      if (running > 0) {
+        LOG.warn(
+            "cancelled {} calls of {} because the peer closed before they had ended; end streams"
+                + " first, or raise kaiku.streams.shutdown-timeout",
+            running,
+            service.protocol);
+      }
+    }
+    clients.values().forEach(client -> client.closeIdle(true));
+  }
+
+  /** Starts the wait at the first use, so that a peer without services does no work for it. */
+  private CompletableFuture<?> bootstrapped() {
+    CompletableFuture<?> known = bootstrapped;
+    if (known == null) {
+      known = bootstrap.get().handle((joined, failure) -> true).toCompletableFuture();
+      bootstrapped = known;
+    }
+    return known;
+  }
+
+  private void scheduleSweep() {
+    if (!stopped && sweeping.compareAndSet(false, true)) {
+      var unused = peer.tools().alarms().in(SWEEP_MS, this::sweep);
+    }
+  }
+
+  private void sweep() {
+    clients.values().removeIf(client -> client.closeIdle(false));
+    environment.dialer().expire();
+    sweeping.set(false);
+    if (!clients.isEmpty()) {
+      scheduleSweep();
+    }
+  }
+}

@@ -1,0 +1,150 @@
+package io.kaiku.services.actor;
+
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.node.carrier.PeerQuota;
+import io.kaiku.node.carrier.Requests;
+import io.kaiku.node.carrier.UnaryProtocol;
+import io.kaiku.node.protocol.Carrier;
+import io.kaiku.node.protocol.MachineModule;
+import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.protocol.Tools;
+import io.kaiku.node.swarm.LocalPeer;
+import io.kaiku.services.core.DirectoryMessage;
+import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.ServiceDirectory;
+import io.kaiku.services.core.ServiceDirectory.Command;
+import io.kaiku.services.core.ServiceDirectory.Event;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs the {@link ServiceDirectory} of one peer as an actor. The local services are kept here, so a
+ * restarted actor offers them again. The public methods are thread-safe. Their stages never fail,
+ * and complete in the actor or on a timer thread.
+ */
+public final class DirectoryModule
+    extends MachineModule<Command, DirectoryMessage, ServiceDirectory.Timer, Event> {
+  /**
+   * The longest wait for the neighbours. It also ends the waits that a restart of the actor has
+   * lost.
+   */
+  private static final long TIMEOUT_MS = 1_000;
+
+  private static final Requests.Bounds BOUNDS =
+      new Requests.Bounds(5_000, new PeerQuota.Bounds(32, 1_024));
+
+  private final String dataCentre;
+  private final OfferIndex index = new OfferIndex();
+  private final Map<String, Integer> services = new TreeMap<>();
+  private final NavigableMap<Long, CompletableFuture<Void>> announcements =
+      new ConcurrentSkipListMap<>();
+  private final Map<String, CompletableFuture<Void>> lookups = new ConcurrentHashMap<>();
+  private long token;
+
+  /** Creates the module of a peer in a data centre. */
+  public DirectoryModule(String dataCentre) {
+    // The name of an application's module cannot contain an underscore.
+    super("service_directory", Command.class, List.of(ServiceDirectory.PROTOCOL));
+    this.dataCentre = dataCentre;
+  }
+
+  public String dataCentre() {
+    return dataCentre;
+  }
+
+  public OfferIndex index() {
+    return index;
+  }
+
+  /**
+   * Offers or withdraws a service.
+   *
+   * @param version its minor version, or null to withdraw it
+   * @return completes when the neighbours have received the change
+   */
+  public synchronized CompletionStage<Void> offer(
+      PeerHandle peer, String protocol, @Nullable Integer version) {
+    services.compute(protocol, (same, previous) -> version);
+    CompletableFuture<Void> announced = await(announcements, ++token);
+    peer.protocol(this).tell(localState(peer.self()));
+    return announced;
+  }
+
+  /**
+   * Asks the neighbours for the providers of a service, and completes when they are in the {@link
+   * #index}.
+   */
+  public CompletionStage<Void> lookUp(PeerHandle peer, String protocol) {
+    CompletableFuture<Void> done = await(lookups, protocol);
+    peer.protocol(this).tell(new ServiceDirectory.Lookup(protocol));
+    return done;
+  }
+
+  private static <K> CompletableFuture<Void> await(Map<K, CompletableFuture<Void>> waits, K key) {
+    var created = new CompletableFuture<Void>();
+    CompletableFuture<Void> existing = waits.putIfAbsent(key, created);
+    if (existing != null) {
+      return existing;
+    }
+    var unused =
+        created
+            .completeOnTimeout(null, TIMEOUT_MS, TimeUnit.MILLISECONDS)
+            .thenRun(() -> waits.remove(key, created));
+    return created;
+  }
+
+  private synchronized Command localState(LocalPeer self) {
+    return new ServiceDirectory.SetLocal(
+        token,
+        services.isEmpty() ? List.of() : self.advertisedAddresses(),
+        new TreeMap<>(services));
+  }
+
+  @Override
+  protected ServiceDirectory machine(ProtocolContext context) {
+    index.clear();
+    return new ServiceDirectory(context.self().identity(), dataCentre);
+  }
+
+  @Override
+  protected Carrier<DirectoryMessage> carrier() {
+    return UnaryProtocol.of(
+            ServiceDirectory.PROTOCOL,
+            DirectoryMessage.MAX_BYTES,
+            DirectoryMessage::encode,
+            (connection, bytes) -> DirectoryMessage.decode(bytes))
+        .carrier(BOUNDS);
+  }
+
+  @Override
+  protected Command whenSelfChanges(ProtocolContext context) {
+    return localState(context.self());
+  }
+
+  @Override
+  protected void happened(Event event, Life<Command, DirectoryMessage> incarnation) {
+    switch (event) {
+      case ServiceDirectory.Updated(Offer offer) -> index.set(offer.peer(), offer);
+      case ServiceDirectory.Removed(PeerId peer) -> index.set(peer, null);
+      case ServiceDirectory.Announced(long upTo) ->
+          announcements.headMap(upTo, true).values().forEach(announced -> announced.complete(null));
+      case ServiceDirectory.LookedUp(String protocol) ->
+          Optional.ofNullable(lookups.remove(protocol)).ifPresent(done -> done.complete(null));
+      case ServiceDirectory.Ignored(PeerId from, String cause) -> {
+        Tools tools = incarnation.context().tools();
+        tools.counters().count("offer.ignored." + cause);
+        tools.log().note("offer.ignored", from, () -> "ignored service offers: " + cause);
+      }
+    }
+  }
+}

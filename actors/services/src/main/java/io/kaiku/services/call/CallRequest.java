@@ -1,0 +1,46 @@
+package io.kaiku.services.call;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/**
+ * The start of a call.
+ *
+ * @param minVersion the least minor version that the replica must have
+ * @param context headers that are sent only if they differ from those of the previous call on a
+ *     substream
+ * @param end whether {@code messages} are all that the caller sends
+ * @param idempotent whether another replica may be tried although one may have taken the call
+ * @param servers the peers that may be called; it must not block
+ * @param targets the peers to call whether or not they are known to offer the service; empty for
+ *     any
+ */
+public record CallRequest(
+    String method,
+    int minVersion,
+    Map<String, String> context,
+    Map<String, String> headers,
+    List<Bytes> messages,
+    boolean end,
+    Deadline deadline,
+    boolean idempotent,
+    Predicate<PeerId> servers,
+    List<PeerId> targets) {
+  /** Returns this request for one peer. */
+  public CallRequest to(PeerId peer) {
+    return new CallRequest(
+        method,
+        minVersion,
+        context,
+        headers,
+        messages,
+        end,
+        deadline,
+        idempotent,
+        servers,
+        List.of(peer));
+  }
+}

@@ -1,0 +1,286 @@
+package io.kaiku.services.call;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.services.core.CallFrame;
+import io.kaiku.services.core.Status;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One call as its caller sees it. After {@link #start}, one thread may receive while another sends,
+ * and any thread may cancel. The caller must receive until the call has ended, or cancel it.
+ */
+public final class ClientCall {
+  /** The most replicas that one call tries. */
+  private static final int MAX_ATTEMPTS = 16;
+
+  private static final Status CANCELLED =
+      Status.of(Status.CANCELLED, "the caller has cancelled the call");
+
+  private final ServiceClient client;
+  private final CallRequest request;
+  private final Deque<Bytes> messages = new ArrayDeque<>(1);
+  private final AtomicReference<@Nullable Attempt> current = new AtomicReference<>();
+  private volatile @Nullable Status cancellation;
+  private volatile @Nullable PeerId server;
+  private @Nullable Status status;
+
+  /** Whether an attempt that has failed may have reached a handler. */
+  private boolean mayHaveRun;
+
+  /**
+   * The resources of the call at one replica. Whoever takes it from {@link #current} releases them.
+   */
+  private record Attempt(Replica replica, CallChannel channel) {}
+
+  ClientCall(ServiceClient client, CallRequest request) {
+    this.client = client;
+    this.request = request;
+  }
+
+  /** Returns the replica that was tried last, or null. */
+  public @Nullable PeerId server() {
+    return server;
+  }
+
+  /** Makes a call that has one response, and returns that. */
+  public Bytes call() throws CallFailure {
+    start();
+    return receiveOnly();
+  }
+
+  /** Sends the request, and waits until a replica has responded to it or has accepted it. */
+  public void start() throws CallFailure {
+    try {
+      client.limits.check(new CallFrame(null, null, request.messages(), request.end(), null));
+      client.enter();
+      try {
+        tryReplicas();
+      } finally {
+        client.leave();
+      }
+    } catch (CallFailure failure) {
+      client
+          .environment
+          .counters()
+          .count(failure.isNoResponders() ? "call.no_responders" : "call.failed");
+      Status failed = failure.status();
+      throw mayHaveRun && failed.notTaken()
+          ? new CallFailure(Status.of(failed.code(), failed.description()))
+          : failure;
+    }
+  }
+
+  /** Returns the next message, or null if the call has ended with OK. */
+  public @Nullable Bytes receive() throws CallFailure {
+    while (messages.isEmpty() && status == null) {
+      try {
+        accept(read(channel()), false);
+      } catch (CallFailure failure) {
+        abort(failure.status());
+        status = failure.status();
+      }
+      if (status != null && !status.isOk()) {
+        client.environment.counters().count("call.failed");
+      }
+    }
+    if (messages.isEmpty() && status != null && !status.isOk()) {
+      throw new CallFailure(status);
+    }
+    return messages.poll();
+  }
+
+  /** Returns the only message of the response, once the call has ended with OK. */
+  public Bytes receiveOnly() throws CallFailure {
+    Bytes message = receive();
+    if (message == null || receive() != null) {
+      Status violation =
+          Status.of(Status.INTERNAL, "the response does not have exactly one message");
+      abort(violation);
+      throw new CallFailure(violation);
+    }
+    return message;
+  }
+
+  /** Sends a further message. It fails once the call has ended. */
+  public void send(Bytes message) throws CallFailure {
+    CallFrame frame = CallFrame.of(message);
+    try {
+      client.limits.check(frame);
+    } catch (CallFailure tooLarge) {
+      cancel(tooLarge.status());
+      throw tooLarge;
+    }
+    channel().write(frame, request.deadline());
+  }
+
+  /** Ends the caller's messages. */
+  public void end() throws CallFailure {
+    channel().write(CallFrame.END, request.deadline());
+  }
+
+  /** Aborts the call, unless it has ended. */
+  public void cancel() {
+    cancel(CANCELLED);
+  }
+
+  /** Aborts the call, which then fails with a status. */
+  public void cancel(Status cause) {
+    cancellation = cause;
+    abort(cause);
+  }
+
+  private void tryReplicas() throws CallFailure {
+    Set<PeerId> tried = new HashSet<>(2);
+    Set<PeerId> triedOnce = new HashSet<>(2);
+    CallFailure last = null;
+    for (int i = 0; i < MAX_ATTEMPTS; i++) {
+      Replica replica = client.select(request, tried, () -> cancellation != null);
+      if (replica == null) {
+        requireNotCancelled();
+        break;
+      }
+      try {
+        attempt(replica);
+        return;
+      } catch (CallFailure failure) {
+        Status failed = failure.status();
+        mayHaveRun |= !failed.notTaken();
+        boolean unavailable = failed.code() == Status.UNAVAILABLE;
+        if (unavailable || failed.code() == Status.DEADLINE_EXCEEDED) {
+          replica.suspect();
+        }
+        if (cancellation != null
+            || request.deadline().hasPassed()
+            || !(failed.notTaken() || (unavailable && request.idempotent()))) {
+          throw failure;
+        }
+        // A replica gets a second turn if it may only have closed an idle substream.
+        if (!(unavailable && failed.notTaken() && triedOnce.add(replica.peer))) {
+          tried.add(replica.peer);
+        }
+        last = failure;
+        client.environment.counters().count("call.retried");
+      }
+    }
+    if (last == null || (!mayHaveRun && last.status().code() == Status.UNAVAILABLE)) {
+      throw CallFailure.noResponders(
+          last == null ? client.whyNone(request) : last.status().description());
+    }
+    throw last;
+  }
+
+  /** Sends the request to one replica. It fails only if no message has been received. */
+  private void attempt(Replica replica) throws CallFailure {
+    server = replica.peer;
+    CallChannel channel = open(replica);
+    current.set(new Attempt(replica, channel));
+    try {
+      requireNotCancelled();
+      Map<String, String> context =
+          request.context().equals(channel.context) ? null : request.context();
+      channel.context = request.context();
+      var call =
+          new CallFrame.Call(request.method(), request.deadline().toTimeoutMs(), request.headers());
+      channel.enqueue(new CallFrame(context, call, request.messages(), request.end(), null));
+      CallFrame first = read(channel);
+      Status result = first.status();
+      accept(first, request.end() && result != null && !result.notTaken() && channel.isReusable());
+      if (result == null) {
+        // The permit must be returned at the deadline, even if nobody is receiving then.
+        channel.at(
+            request.deadline(),
+            client.environment.peer().tools().alarms(),
+            () -> cancel(CallFailure.deadlineExceeded().status()));
+      } else if (!result.isOk() && messages.isEmpty()) {
+        status = null;
+        throw new CallFailure(result);
+      }
+    } catch (CallFailure failure) {
+      abort(failure.status());
+      throw failure;
+    }
+  }
+
+  /** Takes a permit and a channel of a replica that counts this call as open. */
+  private CallChannel open(Replica replica) throws CallFailure {
+    boolean acquired = false;
+    try {
+      while (!acquired) {
+        acquired = replica.tryAcquire(request.deadline());
+        requireNotCancelled();
+      }
+      return client.open(replica, request.deadline());
+    } catch (CallFailure failure) {
+      if (acquired) {
+        replica.release(null);
+      }
+      replica.openCalls.decrementAndGet();
+      throw failure;
+    }
+  }
+
+  private CallFrame read(CallChannel channel) throws CallFailure {
+    CallFrame frame;
+    try {
+      frame = channel.read(request.deadline());
+    } catch (CallFailure failure) {
+      // The server resets a stream at its deadline too.
+      throw request.deadline().hasPassed() ? CallFailure.deadlineExceeded() : failure;
+    }
+    if (frame == null) {
+      throw new CallFailure(
+          Status.of(Status.UNAVAILABLE, "the server has closed the substream without a status"));
+    }
+    return frame;
+  }
+
+  private void accept(CallFrame frame, boolean reusable) {
+    messages.addAll(frame.messages());
+    status = frame.status();
+    Attempt ended = status == null ? null : current.getAndSet(null);
+    if (ended != null) {
+      if (!reusable) {
+        ended.channel.close();
+        ended.channel.onFailure(Status.of(Status.CANCELLED, "the call has ended")); // for a sender
+      }
+      release(ended, reusable);
+    }
+  }
+
+  private void abort(Status cause) {
+    Attempt aborted = current.getAndSet(null);
+    if (aborted != null) {
+      aborted.channel.abort(cause, ErrorCode.NO_ERROR);
+      release(aborted, false);
+    }
+  }
+
+  private static void release(Attempt attempt, boolean reusable) {
+    attempt.replica.release(reusable ? attempt.channel : null);
+    attempt.replica.openCalls.decrementAndGet();
+  }
+
+  private CallChannel channel() throws CallFailure {
+    Attempt attempt = current.get();
+    if (attempt == null) {
+      throw new CallFailure(Objects.requireNonNullElse(cancellation, CANCELLED));
+    }
+    return attempt.channel;
+  }
+
+  private void requireNotCancelled() throws CallFailure {
+    Status cause = cancellation;
+    if (cause != null) {
+      throw new CallFailure(cause);
+    }
+  }
+}

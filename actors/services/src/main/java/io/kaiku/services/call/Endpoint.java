@@ -1,0 +1,326 @@
+package io.kaiku.services.call;
+
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.Substream;
+import io.kaiku.node.carrier.ByteBudget;
+import io.kaiku.node.metrics.Counters;
+import io.kaiku.node.protocol.Alarms;
+import io.kaiku.services.core.CallFrame;
+import io.kaiku.services.core.Status;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The serving side of one service. Each call runs on a virtual thread of its own. Thread-safe.
+ *
+ * <p>A channel without a call is always closed with a refusal. A caller that has just sent a call
+ * on it thereby knows that it may try another replica.
+ */
+public final class Endpoint {
+  /** How long a channel may have no call. Callers close theirs earlier. */
+  private static final long IDLE_MS = 60_000;
+
+  /** How long a caller may take to close a channel after a refusal. */
+  private static final long CLOSE_MS = 10_000;
+
+  private static final Status CLOSED =
+      Status.refusal(Status.UNAVAILABLE, "the server has closed the substream or is stopping");
+  private static final ThreadFactory THREADS = Thread.ofVirtual().name("kaiku-call").factory();
+
+  private final int version;
+  private final Predicate<PeerId> callers;
+  private final ServerCall.Handler handler;
+  private final CallLimits limits;
+  private final ByteBudget budget;
+  private final Counters counters;
+  private final Alarms alarms;
+  private final Map<PeerId, Caller> byPeer = new HashMap<>();
+  private final Set<Session> sessions = new HashSet<>();
+  private final CompletableFuture<Void> drained = new CompletableFuture<>();
+  private boolean closing;
+
+  /** The resources of one remote peer. A permit is held until the handler has returned. */
+  private final class Caller {
+    final ByteBudget share = limits.shareOf(budget);
+    int channels;
+  }
+
+  /**
+   * Creates the endpoint of a service.
+   *
+   * @param version its minor version
+   * @param callers tested for each call; it must not block
+   */
+  public Endpoint(
+      int version,
+      Predicate<PeerId> callers,
+      ServerCall.Handler handler,
+      CallLimits limits,
+      ByteBudget budget,
+      Counters counters,
+      Alarms alarms) {
+    this.version = version;
+    this.callers = callers;
+    this.handler = handler;
+    this.limits = limits;
+    this.budget = budget;
+    this.counters = counters;
+    this.alarms = alarms;
+  }
+
+  int version() {
+    return version;
+  }
+
+  /** Serves an inbound substream. It does not block. */
+  public void accept(Substream substream) {
+    admit(
+        substream.connection().remotePeer(),
+        share -> NetworkChannel.start(substream, limits.maxMessageBytes(), share));
+  }
+
+  /** Returns a channel for calls of the local peer. */
+  CallChannel connectLocally(PeerId self) {
+    var channel = new LocalChannel();
+    admit(self, share -> channel.otherEnd());
+    return channel;
+  }
+
+  /** Refuses further calls. The stage completes when the running ones have ended. */
+  public CompletionStage<Void> close() {
+    List<Session> open;
+    synchronized (this) {
+      closing = true;
+      open = List.copyOf(sessions);
+    }
+    open.forEach(session -> session.refuseIfIdle(CLOSED));
+    completeIfDrained();
+    return drained;
+  }
+
+  /** Cancels the running calls, and returns their number. */
+  public int abort() {
+    List<Session> open;
+    synchronized (this) {
+      open = List.copyOf(sessions);
+    }
+    int running = (int) open.stream().filter(session -> session.state.get() == State.BUSY).count();
+    open.forEach(
+        session ->
+            session.channel.abort(
+                Status.of(Status.CANCELLED, "the server is stopping"), ErrorCode.SHUTDOWN));
+    return running;
+  }
+
+  private void admit(PeerId peer, Function<@Nullable ByteBudget, CallChannel> start) {
+    Caller caller;
+    Status refusal;
+    Session displaced;
+    synchronized (this) {
+      displaced =
+          sessions.size() < limits.maxCalls()
+              ? null
+              : sessions.stream()
+                  .filter(each -> each.state.get() == State.IDLE)
+                  .findAny()
+                  .orElse(null);
+      caller = Objects.requireNonNullElseGet(byPeer.get(peer), Caller::new);
+      refusal =
+          closing
+              ? CLOSED
+              : refusalOf(peer, caller, sessions.size() >= limits.maxCalls() && displaced == null);
+      if (refusal == null) {
+        caller.channels++;
+        byPeer.put(peer, caller);
+      }
+    }
+    if (refusal != null) {
+      refuse(start.apply(null), refusal);
+      return;
+    }
+    if (displaced != null) {
+      displaced.refuseIfIdle(CLOSED);
+    }
+    var session = new Session(peer, caller, start.apply(caller.share));
+    boolean closed;
+    synchronized (this) {
+      sessions.add(session);
+      closed = closing;
+    }
+    if (closed) {
+      session.refuseIfIdle(CLOSED);
+    }
+    THREADS.newThread(session).start();
+  }
+
+  private @Nullable Status refusalOf(PeerId peer, Caller caller, boolean full) {
+    if (!callers.test(peer)) {
+      return denied(peer);
+    }
+    if (caller.channels >= 2 * limits.maxCallsPerPeer() || full) {
+      counters.count("call.refused.busy");
+      return Status.refusal(
+          Status.RESOURCE_EXHAUSTED,
+          "the server runs as many calls as kaiku.services.max-calls-per-peer and max-calls allow");
+    }
+    return null;
+  }
+
+  private Status denied(PeerId peer) {
+    counters.count("call.refused.denied");
+    return Status.refusal(Status.PERMISSION_DENIED, peer + " is not among the service's callers");
+  }
+
+  private void refuse(CallChannel channel, Status refusal) {
+    channel.enqueue(CallFrame.of(List.of(), refusal));
+    channel.close();
+    channel.at(Deadline.inMs(CLOSE_MS), alarms, () -> channel.abort(refusal, ErrorCode.NO_ERROR));
+  }
+
+  private void completeIfDrained() {
+    boolean done;
+    synchronized (this) {
+      done = closing && sessions.isEmpty();
+    }
+    if (done) {
+      drained.complete(null);
+    }
+  }
+
+  private enum State {
+    IDLE,
+    BUSY,
+    CLOSED
+  }
+
+  /** Serves the calls on one channel. */
+  private final class Session implements Runnable {
+    final CallChannel channel;
+    final AtomicReference<State> state = new AtomicReference<>(State.IDLE);
+
+    private final PeerId peer;
+    private final Caller caller;
+    private Map<String, String> context = Map.of();
+
+    Session(PeerId peer, Caller caller, CallChannel channel) {
+      this.peer = peer;
+      this.caller = caller;
+      this.channel = channel;
+    }
+
+    /** Serves one call. The next gets a new thread, so that no thread-local value reaches it. */
+    @Override
+    public void run() {
+      boolean continues = false;
+      try {
+        continues = serveOne();
+      } catch (CallFailure failure) {
+        // The caller has reset the substream, or has neither read nor called in time.
+        refuseIfIdle(CLOSED);
+      } catch (RuntimeException | Error e) {
+        channel.abort(Status.of(Status.INTERNAL, e.toString()), ErrorCode.NO_ERROR);
+        throw e;
+      } finally {
+        if (continues) {
+          THREADS.newThread(this).start();
+        } else {
+          end();
+        }
+      }
+    }
+
+    void refuseIfIdle(Status refusal) {
+      if (state.compareAndSet(State.IDLE, State.CLOSED)) {
+        refuse(channel, refusal);
+        channel.onEnd();
+      }
+    }
+
+    private void end() {
+      // A channel that was refused is closed by the thread that sends the refusal.
+      if (state.getAndSet(State.CLOSED) != State.CLOSED) {
+        channel.close();
+      }
+      synchronized (Endpoint.this) {
+        sessions.remove(this);
+        if (--caller.channels == 0) {
+          byPeer.remove(peer);
+        }
+      }
+      completeIfDrained();
+    }
+
+    /** Returns whether the channel can carry another call. */
+    private boolean serveOne() throws CallFailure {
+      Deadline idle = Deadline.inMs(IDLE_MS);
+      channel.awaitRoom(idle); // A caller that does not read its responses gets no more.
+      CallFrame first = channel.read(idle);
+      if (first == null) {
+        return false;
+      }
+      context = Objects.requireNonNullElse(first.context(), context);
+      if (first.call() == null) {
+        counters.count("call.malformed");
+        channel.abort(
+            Status.of(Status.INTERNAL, "a frame belongs to no call"), ErrorCode.PROTOCOL_VIOLATION);
+        return false;
+      }
+      if (!callers.test(peer)) {
+        refuseIfIdle(denied(peer));
+      }
+      if (!state.compareAndSet(State.IDLE, State.BUSY)) {
+        return false;
+      }
+      if (!handle(new ServerCall(channel, limits, alarms, peer, first, context))) {
+        awaitClose();
+        return false;
+      }
+      state.set(State.IDLE);
+      synchronized (Endpoint.this) {
+        if (!closing) {
+          return true;
+        }
+      }
+      refuseIfIdle(CLOSED);
+      return false;
+    }
+
+    /** Runs the handler, and returns whether the channel can carry another call. */
+    private boolean handle(ServerCall call) {
+      Status status = Status.OK;
+      try {
+        if (!call.hasAllInput()) {
+          call.accept();
+        }
+        handler.handle(call);
+      } catch (CallFailure failure) {
+        Status thrown = failure.status();
+        status = new Status(thrown.code(), thrown.description(), thrown.details(), false);
+      }
+      var unused = Thread.interrupted(); // The flag would end the wait for the caller.
+
+      counters.count(status.isOk() ? "call.served" : "call.served.failed");
+      return call.finish(status);
+    }
+
+    /** Keeps the permit until the caller has read the stream, however slowly. */
+    private void awaitClose() throws CallFailure {
+      channel.finish();
+      while (channel.read(Deadline.NONE) != null) {
+        counters.count("call.unread");
+      }
+    }
+  }
+}

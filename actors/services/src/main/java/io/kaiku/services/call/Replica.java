@@ -1,0 +1,108 @@
+package io.kaiku.services.call;
+
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.carrier.ByteBudget;
+import io.kaiku.services.core.Status;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+
+/** The calls of this peer to one replica of a service, and the idle channels to it. Thread-safe. */
+final class Replica {
+  /** How long an idle channel is kept. It is less than the server's limit. */
+  static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+  private static final long SUSPECT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  final PeerId peer;
+  final ByteBudget budget;
+
+  /** The calls that are open, or that wait for a permit. */
+  final AtomicInteger openCalls = new AtomicInteger();
+
+  private final Semaphore permits;
+  private final Deque<Idle> idle = new ArrayDeque<>();
+  private volatile long suspectUntilNanos = System.nanoTime();
+
+  private record Idle(CallChannel channel, long sinceNanos) {}
+
+  Replica(PeerId peer, CallLimits limits, ByteBudget shared) {
+    this.peer = peer;
+    this.budget = limits.shareOf(shared);
+    this.permits = new Semaphore(limits.maxCallsPerPeer(), true);
+  }
+
+  /** Waits up to a second for a permit, so that the caller can notice a cancellation. */
+  boolean tryAcquire(Deadline deadline) throws CallFailure {
+    try {
+      if (permits.tryAcquire(
+          Math.min(deadline.remainingNanos(), TimeUnit.SECONDS.toNanos(1)), TimeUnit.NANOSECONDS)) {
+        return true;
+      }
+    } catch (InterruptedException e) {
+      throw CallFailure.interrupted();
+    }
+    if (deadline.hasPassed()) {
+      throw new CallFailure(
+          Status.refusal(
+              Status.DEADLINE_EXCEEDED,
+              "the call was not sent before its deadline, because kaiku.services.max-calls-per-peer"
+                  + " earlier ones were open"));
+    }
+    return false;
+  }
+
+  /** Returns a permit, and the channel of its call if that can carry another. */
+  void release(@Nullable CallChannel reusable) {
+    if (reusable != null) {
+      synchronized (this) {
+        idle.push(new Idle(reusable, System.nanoTime()));
+      }
+    }
+    permits.release();
+  }
+
+  /** Returns the most recently used channel that is still open, or null. */
+  @Nullable CallChannel pollIdle() {
+    while (true) {
+      Idle next;
+      synchronized (this) {
+        next = idle.poll();
+      }
+      if (next == null || next.channel.isIdle()) {
+        return next == null ? null : next.channel;
+      }
+      next.channel.close();
+    }
+  }
+
+  /**
+   * Closes the channels that have been idle for a time. Returns whether the replica is now unused.
+   */
+  boolean closeIdle(long idleNanos) {
+    List<CallChannel> closed = new ArrayList<>();
+    boolean unused;
+    synchronized (this) {
+      while (!idle.isEmpty() && System.nanoTime() - idle.getLast().sinceNanos >= idleNanos) {
+        closed.add(idle.removeLast().channel);
+      }
+      unused = idle.isEmpty() && openCalls.get() == 0;
+    }
+    closed.forEach(CallChannel::close);
+    return unused && !isSuspect();
+  }
+
+  /** Makes callers prefer other replicas for a few seconds. */
+  void suspect() {
+    suspectUntilNanos = System.nanoTime() + SUSPECT_NANOS;
+  }
+
+  boolean isSuspect() {
+    return suspectUntilNanos - System.nanoTime() > 0;
+  }
+}

@@ -1,0 +1,113 @@
+package io.kaiku.services.call;
+
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.protocol.SwarmException;
+import io.kaiku.node.swarm.Peerbook;
+import io.kaiku.services.core.ReplicaSelector.Link;
+import io.kaiku.swarm.peers.Provenance;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Connects to replicas, and remembers the dials that are in progress or have failed. Thread-safe.
+ */
+public final class ReplicaDialer {
+  /** How long a call waits for a near replica before it accepts a more distant one. */
+  static final long PATIENCE_MS = 250;
+
+  private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final long FORGET_NANOS = TimeUnit.MINUTES.toNanos(2);
+
+  private final Peerbook peerstore;
+  private final Function<PeerId, CompletionStage<?>> dial;
+  private final Map<PeerId, Attempt> attempts = new ConcurrentHashMap<>();
+  private final AtomicReference<CompletableFuture<Void>> nextResult =
+      new AtomicReference<>(new CompletableFuture<>());
+
+  /** A dial in progress, or one that has failed with a cause. */
+  private record Attempt(long sinceNanos, boolean repeated, @Nullable String failure) {}
+
+  /**
+   * Creates a dialer.
+   *
+   * @param dial connects to a peer, and looks it up if its known addresses fail
+   */
+  public ReplicaDialer(Peerbook peerstore, Function<PeerId, CompletionStage<?>> dial) {
+    this.peerstore = peerstore;
+    this.dial = dial;
+  }
+
+  /** Returns the state of a peer that is not connected. */
+  Link linkOf(PeerId peer) {
+    Attempt attempt = attempts.get(peer);
+    if (attempt == null) {
+      return Link.IDLE;
+    }
+    long ageNanos = System.nanoTime() - attempt.sinceNanos;
+    if (attempt.failure != null) {
+      return ageNanos < RETRY_NANOS ? Link.DOWN : Link.RETRY;
+    }
+    return !attempt.repeated && ageNanos < TimeUnit.MILLISECONDS.toNanos(PATIENCE_MS)
+        ? Link.DIALING
+        : Link.OVERDUE;
+  }
+
+  /** Returns why the last dial of a peer has failed, or null. */
+  @Nullable String failureOf(PeerId peer) {
+    Attempt attempt = attempts.get(peer);
+    return attempt == null ? null : attempt.failure;
+  }
+
+  /** Returns a future that completes when the next dial ends. */
+  CompletableFuture<Void> nextResult() {
+    return Objects.requireNonNull(nextResult.get());
+  }
+
+  /** Starts a dial, unless one is in progress. */
+  void dial(PeerId peer, List<Multiaddr> addresses) {
+    Attempt previous = attempts.get(peer);
+    var attempt = new Attempt(System.nanoTime(), previous != null, null);
+    if (previous == null
+        ? attempts.putIfAbsent(peer, attempt) != null
+        : previous.failure == null || !attempts.replace(peer, previous, attempt)) {
+      return;
+    }
+    if (!addresses.isEmpty()) {
+      peerstore.update(
+          (store, nowMs) -> store.add(peer, addresses, Provenance.PEER_EXCHANGE, nowMs));
+    }
+    var unused =
+        dial.apply(peer)
+            .whenComplete(
+                (connection, failure) -> {
+                  attempts.compute(
+                      peer,
+                      (same, old) ->
+                          failure == null
+                              ? null
+                              : new Attempt(
+                                  System.nanoTime(),
+                                  true,
+                                  String.valueOf(SwarmException.causeOf(failure).getMessage())));
+                  nextResult.getAndSet(new CompletableFuture<>()).complete(null);
+                });
+  }
+
+  /** Forgets old failures. */
+  public void expire() {
+    attempts
+        .values()
+        .removeIf(
+            attempt ->
+                attempt.failure != null && System.nanoTime() - attempt.sinceNanos > FORGET_NANOS);
+  }
+}

@@ -1,0 +1,304 @@
+package io.kaiku.services.call;
+
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.Connection;
+import io.kaiku.node.protocol.PeerState;
+import io.kaiku.node.protocol.SwarmException;
+import io.kaiku.node.swarm.Swarm;
+import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.ReplicaSelector;
+import io.kaiku.services.core.ReplicaSelector.Candidate;
+import io.kaiku.services.core.ReplicaSelector.Choice;
+import io.kaiku.services.core.ReplicaSelector.Link;
+import io.kaiku.services.core.ServiceDirectory;
+import io.kaiku.services.core.Status;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The calling side of one service: finds its replicas, chooses one, and opens channels to it.
+ * Thread-safe.
+ */
+public final class ServiceClient {
+  /** How long the answer of the neighbours that there is no provider stays valid. */
+  private static final long LOOKUP_VALID_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  final CallEnvironment environment;
+  final CallLimits limits;
+
+  private final String protocol;
+  private final PeerId self;
+  private final Swarm swarm;
+  private final Map<PeerId, Replica> replicas = new ConcurrentHashMap<>();
+  private final AtomicInteger pending = new AtomicInteger();
+  private final AtomicInteger turn = new AtomicInteger();
+  private volatile long lookedUpNanos = System.nanoTime() - LOOKUP_VALID_NANOS;
+
+  /** A peer that may be called. Its data centre is empty if it has sent no offer. */
+  private record Provider(PeerId peer, String dataCentre, List<Multiaddr> addresses) {}
+
+  /** Creates the client of a protocol. */
+  public ServiceClient(String protocol, CallEnvironment environment, CallLimits limits) {
+    this.protocol = protocol;
+    this.environment = environment;
+    this.limits = limits;
+    this.self = environment.peer().id();
+    this.swarm = environment.peer().swarm();
+  }
+
+  /** Returns a call that has not been started. */
+  public ClientCall newCall(CallRequest request) {
+    return new ClientCall(this, request);
+  }
+
+  /**
+   * Returns the peers that a request could go to, after asking the neighbours.
+   *
+   * @throws CallFailure if there are none
+   */
+  public List<PeerId> discover(CallRequest request) throws CallFailure {
+    lookUp(request.deadline());
+    List<PeerId> found = providers(request, true).stream().map(Provider::peer).toList();
+    if (found.isEmpty()) {
+      throw CallFailure.noResponders(whyNone(request));
+    }
+    return found;
+  }
+
+  /**
+   * Closes the channels that have long been idle, or all idle ones. Returns whether the client is
+   * now unused.
+   */
+  public boolean closeIdle(boolean all) {
+    for (PeerId peer : replicas.keySet()) {
+      replicas.computeIfPresent(
+          peer,
+          (same, replica) -> replica.closeIdle(all ? 0 : Replica.IDLE_NANOS) ? null : replica);
+    }
+    return replicas.isEmpty() && pending.get() == 0;
+  }
+
+  /** Counts a call as pending until {@link #leave}. */
+  void enter() throws CallFailure {
+    if (pending.incrementAndGet() > limits.maxCalls()) {
+      leave();
+      throw new CallFailure(
+          Status.refusal(
+              Status.RESOURCE_EXHAUSTED,
+              limits.maxCalls() + " calls are pending, which is kaiku.services.max-calls"));
+    }
+  }
+
+  void leave() {
+    pending.decrementAndGet();
+  }
+
+  /**
+   * Waits for a connected replica, and counts a call as open there.
+   *
+   * @return null if no replica other than the tried ones can be reached, or the call is cancelled
+   */
+  @Nullable Replica select(CallRequest request, Set<PeerId> tried, BooleanSupplier cancelled)
+      throws CallFailure {
+    ReplicaDialer dialer = environment.dialer();
+    for (boolean lookedUp = false; ; ) {
+      CompletableFuture<Void> dialed = dialer.nextResult();
+      Map<PeerId, Provider> providers = new HashMap<>();
+      List<Candidate> candidates = new ArrayList<>();
+      for (Provider provider : providers(request, false)) {
+        if (!tried.contains(provider.peer)) {
+          providers.put(provider.peer, provider);
+          candidates.add(candidateOf(provider));
+        }
+      }
+      Choice choice =
+          ReplicaSelector.choose(
+              candidates, environment.directory().dataCentre(), turn.getAndIncrement());
+      choice
+          .dial()
+          .forEach(
+              peer -> dialer.dial(peer, Objects.requireNonNull(providers.get(peer)).addresses));
+      if (choice.chosen() != null) {
+        return replicas.compute(
+            choice.chosen(),
+            (peer, known) -> {
+              Replica replica =
+                  known == null ? new Replica(peer, limits, environment.budget()) : known;
+              replica.openCalls.incrementAndGet();
+              return replica;
+            });
+      }
+      if (request.deadline().hasPassed()) {
+        throw new CallFailure(
+            Status.refusal(
+                Status.DEADLINE_EXCEEDED, "no replica could be reached before the deadline"));
+      }
+      if (cancelled.getAsBoolean()) {
+        return null;
+      }
+      if (choice.pending()) {
+        var unused = request.deadline().min(Deadline.inMs(ReplicaDialer.PATIENCE_MS)).await(dialed);
+      } else if (lookedUp) {
+        return null;
+      } else {
+        lookedUp = true;
+        lookUp(request.deadline());
+      }
+    }
+  }
+
+  /** Returns an idle channel to a replica, or a new one. Nothing has been sent if this fails. */
+  CallChannel open(Replica replica, Deadline deadline) throws CallFailure {
+    CallChannel idle = replica.pollIdle();
+    if (idle != null) {
+      return idle;
+    }
+    if (replica.peer.equals(self)) {
+      Endpoint local = environment.endpoints().get(protocol);
+      if (local == null) {
+        throw new CallFailure(Status.refusal(Status.UNAVAILABLE, "this peer does not serve it"));
+      }
+      return local.connectLocally(self);
+    }
+    CompletableFuture<CallChannel> opened =
+        swarm
+            .open(replica.peer, List.of(protocol))
+            .thenApply(
+                substream ->
+                    NetworkChannel.start(substream, limits.maxMessageBytes(), replica.budget))
+            .toCompletableFuture();
+    boolean inTime = false;
+    try {
+      inTime = deadline.await(opened);
+    } finally {
+      if (!inTime) {
+        var unused =
+            opened.thenAccept(
+                late ->
+                    late.abort(Status.of(Status.CANCELLED, "opened too late"), ErrorCode.NO_ERROR));
+      }
+    }
+    if (!inTime) {
+      throw new CallFailure(
+          Status.refusal(
+              Status.DEADLINE_EXCEEDED, "no substream could be opened before the deadline"));
+    }
+    if (opened.isCompletedExceptionally()) {
+      throw new CallFailure(
+          Status.refusal(
+              Status.UNAVAILABLE,
+              String.valueOf(SwarmException.causeOf(opened.exceptionNow()).getMessage())));
+    }
+    return opened.resultNow();
+  }
+
+  /** Explains why a request has no replica. */
+  String whyNone(CallRequest request) {
+    for (Provider provider : providers(request, true)) {
+      String failure = environment.dialer().failureOf(provider.peer);
+      if (failure != null) {
+        return "no replica can be reached: " + failure;
+      }
+    }
+    List<Offer> offers = environment.directory().index().providersOf(protocol);
+    if (!request.targets().isEmpty()
+        || (!offers.isEmpty()
+            && offers.stream().noneMatch(offer -> request.servers().test(offer.peer())))) {
+      return "no peer among the service's permitted servers offers it";
+    }
+    if (!offers.isEmpty()) {
+      return "no replica has the minor version " + request.minVersion() + " or a later one";
+    }
+    return swarm.peers().isEmpty()
+        ? "this peer is not connected to any other"
+        : "no peer offers " + protocol;
+  }
+
+  /** Waits until the peer has a neighbour to ask or expects none, and then asks its neighbours. */
+  private void lookUp(Deadline deadline) throws CallFailure {
+    var unusedJoin = deadline.await(environment.bootstrapped().get());
+    if (System.nanoTime() - lookedUpNanos >= LOOKUP_VALID_NANOS) {
+      var unused =
+          deadline.await(
+              environment.directory().lookUp(environment.peer(), protocol).toCompletableFuture());
+      lookedUpNanos = System.nanoTime();
+    }
+  }
+
+  /**
+   * Returns the peers that a request may go to.
+   *
+   * @param all whether to include the peers without a directory even if others offer the service
+   */
+  private List<Provider> providers(CallRequest request, boolean all) {
+    List<Provider> found = new ArrayList<>();
+    Endpoint local = environment.endpoints().get(protocol);
+    if (local != null && local.version() >= request.minVersion()) {
+      found.add(new Provider(self, environment.directory().dataCentre(), List.of()));
+    }
+    for (Offer offer : environment.directory().index().providersOf(protocol)) {
+      if (offer.services().getOrDefault(protocol, 0) >= request.minVersion()) {
+        found.add(new Provider(offer.peer(), offer.dataCentre(), offer.addresses()));
+      }
+    }
+    if (!request.targets().isEmpty()) {
+      found.removeIf(provider -> !request.targets().contains(provider.peer));
+      if (found.isEmpty()) {
+        request.targets().forEach(peer -> found.add(new Provider(peer, "", List.of())));
+      }
+    } else if (all || found.stream().noneMatch(provider -> request.servers().test(provider.peer))) {
+      // Other libp2p implementations announce their protocols only by identify.
+      for (PeerState peer : swarm.peers()) {
+        if (peer.protocols().contains(protocol)
+            && !peer.protocols().contains(ServiceDirectory.PROTOCOL)) {
+          found.add(new Provider(peer.peer(), "", List.of()));
+        }
+      }
+    }
+    found.removeIf(provider -> !request.servers().test(provider.peer));
+    return found;
+  }
+
+  private Candidate candidateOf(Provider provider) {
+    Replica replica = replicas.get(provider.peer);
+    Connection connection =
+        swarm
+            .peer(provider.peer)
+            .filter(PeerState::connected)
+            .map(state -> state.connections().getFirst())
+            .orElse(null);
+    long roundTripNanos = Long.MAX_VALUE;
+    if (connection != null && !provider.dataCentre.equals(environment.directory().dataCentre())) {
+      long measured = connection.stats().rttNanos();
+      roundTripNanos = measured < 0 ? Long.MAX_VALUE : measured;
+      if (measured < 0) {
+        var unused = connection.ping();
+      }
+    }
+    Link link =
+        connection != null || provider.peer.equals(self)
+            ? Link.CONNECTED
+            : environment.dialer().linkOf(provider.peer);
+    boolean suspect =
+        (replica != null && replica.isSuspect()) || (connection != null && connection.limited());
+    return new Candidate(
+        provider.peer,
+        provider.dataCentre,
+        link,
+        roundTripNanos,
+        replica == null ? 0 : replica.openCalls.get(),
+        suspect);
+  }
+}

@@ -1,0 +1,40 @@
+package io.kaiku.services.call;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.crypto.Sha256;
+
+/** The protocol IDs of services. */
+public final class ServiceProtocols {
+  private static final String REQUEST = "/kaiku/request/";
+  private static final String RPC = "/kaiku/rpc/";
+  private static final String GROUP = "/kaiku/group/";
+
+  private ServiceProtocols() {}
+
+  /** Returns the protocol of a request topic. A name that starts with a slash is one itself. */
+  public static String request(String name) {
+    return name.startsWith("/") ? name : REQUEST + name;
+  }
+
+  /** Returns the protocol of an RPC service. */
+  public static String rpc(String name, int major) {
+    return RPC + name + "/" + major;
+  }
+
+  /**
+   * Returns the protocol of a queue group. It is a hash, because a topic's name may be long or
+   * private.
+   */
+  public static String group(String topic, String group) {
+    return GROUP
+        + Sha256.of(Varint.delimited(Bytes.utf8(topic)).concat(Bytes.utf8(group)))
+            .slice(0, 16)
+            .hex();
+  }
+
+  /** Returns whether a protocol has Kaiku's frames, and so headers, deadlines and status codes. */
+  public static boolean isFramed(String protocol) {
+    return protocol.startsWith(REQUEST) || protocol.startsWith(RPC) || protocol.startsWith(GROUP);
+  }
+}

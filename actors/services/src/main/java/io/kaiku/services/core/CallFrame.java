@@ -1,0 +1,181 @@
+package io.kaiku.services.core;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.proto.ProtoBytes;
+import io.kaiku.kernel.proto.ProtoLimits;
+import io.kaiku.services.proto.Wire;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One frame on the substream of a call. Its parts apply in the order of the components, so a unary
+ * call needs one frame in each direction.
+ *
+ * @param context replaces the headers that apply to this and all later calls on the substream
+ * @param call starts a call
+ * @param end whether the caller has sent its last message
+ * @param status ends the call
+ */
+public record CallFrame(
+    @Nullable Map<String, String> context,
+    @Nullable Call call,
+    List<Bytes> messages,
+    boolean end,
+    @Nullable Status status) {
+  /** The most headers in a context, a call or a status. */
+  public static final int MAX_HEADERS = 64;
+
+  /** The most bytes of names and values in a context, a call or a status. */
+  public static final int MAX_HEADER_BYTES = 16 << 10;
+
+  /** The most messages in a frame, and so the most arguments of a method. */
+  public static final int MAX_MESSAGES = 256;
+
+  /** The most that a frame adds to its messages. */
+  public static final int OVERHEAD_BYTES = 48 << 10;
+
+  /** Accepts a call whose caller has more to send. */
+  public static final CallFrame ACCEPTED = new CallFrame(null, null, List.of(), false, null);
+
+  /** Ends the messages of the caller. */
+  public static final CallFrame END = new CallFrame(null, null, List.of(), true, null);
+
+  private static final int MAX_METHOD_BYTES = 256;
+  private static final int MAX_SECTION_BYTES = MAX_HEADER_BYTES + 4 * Status.MAX_DESCRIPTION_CHARS;
+  private static final ProtoLimits HEADER =
+      ProtoLimits.message("Header")
+          .maxBytes(MAX_SECTION_BYTES)
+          .bytes(1, MAX_HEADER_BYTES)
+          .bytes(2, MAX_HEADER_BYTES)
+          .build();
+
+  /**
+   * The start of a call.
+   *
+   * @param timeoutMs the time that remains until the caller's deadline; 0 if there is none
+   */
+  public record Call(String method, long timeoutMs, Map<String, String> headers) {}
+
+  /** Returns a frame with one message. */
+  public static CallFrame of(Bytes message) {
+    return new CallFrame(null, null, List.of(message), false, null);
+  }
+
+  /** Returns the last frame of a response. */
+  public static CallFrame of(List<Bytes> messages, Status status) {
+    return new CallFrame(null, null, messages, false, status);
+  }
+
+  /** Returns the limits of a frame whose messages have at most this size together. */
+  public static ProtoLimits limits(int maxMessageBytes) {
+    return ProtoLimits.message("Frame")
+        .maxBytes(maxMessageBytes + OVERHEAD_BYTES)
+        .maxFields(MAX_MESSAGES + 12 * MAX_HEADERS)
+        .nested(1, section("Headers").repeated(1, MAX_HEADERS, HEADER).build())
+        .nested(
+            2,
+            section("Call")
+                .bytes(1, MAX_METHOD_BYTES)
+                .scalar(2)
+                .repeated(3, MAX_HEADERS, HEADER)
+                .build())
+        .repeatedBytes(3, MAX_MESSAGES, maxMessageBytes)
+        .scalar(4)
+        .nested(
+            5,
+            section("Status")
+                .scalar(1)
+                .bytes(2, 3 * Status.MAX_DESCRIPTION_CHARS)
+                .repeated(3, MAX_HEADERS, HEADER)
+                .scalar(4)
+                .build())
+        .build();
+  }
+
+  /** Returns the size of the messages. */
+  public long messageBytes() {
+    long bytes = 0;
+    for (Bytes message : messages) {
+      bytes += message.size();
+    }
+    return bytes;
+  }
+
+  /** Returns the protobuf encoding, without a length prefix. */
+  public Bytes encode() {
+    var frame = Wire.Frame.newBuilder().setEnd(end);
+    if (context != null) {
+      frame.setContext(Wire.Headers.newBuilder().addAllHeaders(toWire(context)));
+    }
+    if (call != null) {
+      frame.setCall(
+          Wire.Call.newBuilder()
+              .setMethod(call.method)
+              .setTimeoutMs(call.timeoutMs)
+              .addAllHeaders(toWire(call.headers)));
+    }
+    messages.forEach(message -> frame.addMessages(ProtoBytes.toByteString(message)));
+    if (status != null) {
+      String text = status.description();
+      frame.setStatus(
+          Wire.Status.newBuilder()
+              .setCode(status.code())
+              .setDescription(
+                  text.substring(0, Math.min(text.length(), Status.MAX_DESCRIPTION_CHARS)))
+              .addAllDetails(toWire(status.details()))
+              .setNotTaken(status.notTaken()));
+    }
+    return ProtoBytes.encode(frame.build());
+  }
+
+  /** Decodes a frame within its {@link #limits}. */
+  public static CallFrame decode(Bytes encoded, ProtoLimits limits) throws MalformedException {
+    Wire.Frame frame = limits.parse(encoded, Wire.Frame.parser());
+    List<Bytes> messages = new ArrayList<>(frame.getMessagesCount());
+    frame.getMessagesList().forEach(message -> messages.add(ProtoBytes.fromByteString(message)));
+    Wire.Call call = frame.getCall();
+    Wire.Status status = frame.getStatus();
+    return new CallFrame(
+        frame.hasContext() ? fromWire(frame.getContext().getHeadersList()) : null,
+        frame.hasCall()
+            ? new Call(call.getMethod(), call.getTimeoutMs(), fromWire(call.getHeadersList()))
+            : null,
+        messages,
+        frame.getEnd(),
+        frame.hasStatus()
+            ? new Status(
+                status.getCode(),
+                status.getDescription(),
+                fromWire(status.getDetailsList()),
+                status.getNotTaken())
+            : null);
+  }
+
+  private static ProtoLimits.Builder section(String name) {
+    return ProtoLimits.message(name).maxBytes(MAX_SECTION_BYTES).maxFields(4 * MAX_HEADERS);
+  }
+
+  private static List<Wire.Header> toWire(Map<String, String> headers) {
+    List<Wire.Header> encoded = new ArrayList<>(headers.size());
+    headers.forEach(
+        (name, value) ->
+            encoded.add(Wire.Header.newBuilder().setName(name).setValue(value).build()));
+    return encoded;
+  }
+
+  private static Map<String, String> fromWire(List<Wire.Header> encoded) {
+    if (encoded.isEmpty()) {
+      return Collections.emptyMap();
+    }
+    Map<String, String> headers = new LinkedHashMap<>();
+    encoded.forEach(
+        header -> headers.put(header.getName().toLowerCase(Locale.ROOT), header.getValue()));
+    return Collections.unmodifiableMap(headers);
+  }
+}

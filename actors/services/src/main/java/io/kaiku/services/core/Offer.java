@@ -1,0 +1,125 @@
+package io.kaiku.services.core;
+
+import com.google.protobuf.ByteString;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.proto.ProtoBytes;
+import io.kaiku.kernel.proto.ProtoLimits;
+import io.kaiku.kernel.record.SignedEnvelope;
+import io.kaiku.services.proto.Wire;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/**
+ * The signed list of the services that one peer provides.
+ *
+ * @param seq increases with each version
+ * @param services the minor version of each service, by protocol ID; empty once all are withdrawn
+ * @param envelope a signed envelope with the hash of the encoding, which may be too large for one,
+ *     followed by that encoding
+ */
+public record Offer(
+    PeerId peer,
+    long seq,
+    String dataCentre,
+    List<Multiaddr> addresses,
+    Map<String, Integer> services,
+    Bytes envelope) {
+  /** The most services of one peer. */
+  public static final int MAX_SERVICES = 256;
+
+  /** The most bytes in the protocol ID of a service. */
+  public static final int MAX_PROTOCOL_BYTES = 160;
+
+  static final int MAX_BYTES = 56 << 10;
+
+  private static final int MAX_ADDRESSES = 8;
+  private static final int MAX_ADDRESS_BYTES = 512;
+  private static final String DOMAIN = "kaiku-service-offer";
+  private static final Bytes PAYLOAD_TYPE = Bytes.utf8("kaiku/offer");
+  private static final ProtoLimits LIMITS =
+      ProtoLimits.message("Offer")
+          .maxBytes(MAX_BYTES)
+          .maxFields(4 * MAX_SERVICES)
+          .scalar(1)
+          .bytes(2, 64)
+          .repeatedBytes(3, MAX_ADDRESSES, MAX_ADDRESS_BYTES)
+          .repeated(
+              4,
+              MAX_SERVICES,
+              ProtoLimits.message("Service").bytes(1, MAX_PROTOCOL_BYTES).scalar(2).build())
+          .build();
+
+  /** Signs an offer. It has the first eight of the addresses. */
+  static Offer sign(
+      Identity identity,
+      long seq,
+      String dataCentre,
+      List<Multiaddr> addresses,
+      Map<String, Integer> services) {
+    List<Multiaddr> included =
+        addresses.stream()
+            .filter(address -> address.bytes().size() <= MAX_ADDRESS_BYTES)
+            .limit(MAX_ADDRESSES)
+            .toList();
+    var payload = Wire.Offer.newBuilder().setSeq(seq).setDataCentre(dataCentre);
+    included.forEach(address -> payload.addAddresses(ProtoBytes.toByteString(address.bytes())));
+    services.forEach(
+        (protocol, version) ->
+            payload.addServices(
+                Wire.Service.newBuilder().setProtocol(protocol).setVersion(version)));
+    Bytes body = ProtoBytes.encode(payload.build());
+    Bytes envelope =
+        Varint.delimited(
+                SignedEnvelope.seal(identity, DOMAIN, PAYLOAD_TYPE, Sha256.of(body)).encoded())
+            .concat(body);
+    return new Offer(identity.peerId(), seq, dataCentre, included, services, envelope);
+  }
+
+  /** Verifies and decodes an offer. Addresses of unknown transports are skipped. */
+  static Offer open(Bytes envelope) throws MalformedException {
+    long length = Varint.get(envelope, 0);
+    int start = Varint.size(length);
+    if (length < 0 || length > envelope.size() - start) {
+      throw new MalformedException("an offer is truncated");
+    }
+    Bytes body = envelope.slice(start + (int) length);
+    SignedEnvelope opened =
+        SignedEnvelope.open(envelope.slice(start, start + (int) length), DOMAIN);
+    Wire.Offer payload = LIMITS.parse(body, Wire.Offer.parser());
+    if (!opened.payloadType().equals(PAYLOAD_TYPE)
+        || !opened.payload().equals(Sha256.of(body))
+        || payload.getSeq() < 0) {
+      throw new MalformedException("the envelope does not contain an offer");
+    }
+    Map<String, Integer> services = new TreeMap<>();
+    payload
+        .getServicesList()
+        .forEach(service -> services.put(service.getProtocol(), service.getVersion()));
+    List<Multiaddr> addresses =
+        payload.getAddressesList().stream().flatMap(Offer::decodeAddress).toList();
+    return new Offer(
+        opened.signer(),
+        payload.getSeq(),
+        payload.getDataCentre(),
+        addresses,
+        Collections.unmodifiableMap(services),
+        envelope);
+  }
+
+  private static Stream<Multiaddr> decodeAddress(ByteString encoded) {
+    try {
+      return Stream.of(Multiaddr.fromBytes(ProtoBytes.fromByteString(encoded)));
+    } catch (MalformedException unknownTransport) {
+      return Stream.empty();
+    }
+  }
+}

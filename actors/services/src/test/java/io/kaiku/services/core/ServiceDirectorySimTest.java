@@ -1,0 +1,196 @@
+package io.kaiku.services.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Out;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.machine.PeerLink;
+import io.kaiku.services.core.ServiceDirectory.Command;
+import io.kaiku.services.core.ServiceDirectory.Event;
+import io.kaiku.services.core.ServiceDirectory.Timer;
+import io.kaiku.simkit.SimNetwork;
+import io.kaiku.simkit.Topology;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class ServiceDirectorySimTest {
+  private static final String PRICES = "/kaiku/request/prices";
+
+  private final Map<PeerId, Identity> identities = new HashMap<>();
+  private final Map<PeerId, Map<PeerId, Offer>> views = new HashMap<>();
+  private final List<Event> events = new ArrayList<>();
+  private final SimNetwork<Command, DirectoryMessage, Timer, Event> net =
+      SimNetwork.seeded(
+          1,
+          (id, random) -> {
+            views.put(id, new HashMap<>());
+            return new ServiceDirectory(Objects.requireNonNull(identities.get(id)), "eu");
+          });
+  private long token;
+
+  private static Identity identity(int number) {
+    return Identity.ed25519(Sha256.of(Bytes.utf8("peer " + number)));
+  }
+
+  private void start(int peers, Topology topology) {
+    net.protocol(ServiceDirectory.PROTOCOL)
+        .told(
+            (peer, event) -> {
+              Map<PeerId, Offer> view = Objects.requireNonNull(views.get(peer.id()));
+              switch (event) {
+                case ServiceDirectory.Updated(Offer offer) -> view.put(offer.peer(), offer);
+                case ServiceDirectory.Removed(PeerId gone) -> view.remove(gone);
+                default -> events.add(event);
+              }
+            });
+    IntStream.range(0, peers).forEach(i -> add());
+    net.wire(topology).runForMs(1_000);
+  }
+
+  private void add() {
+    Identity identity = identity(identities.size());
+    identities.put(identity.peerId(), identity);
+    net.add(identity.peerId());
+  }
+
+  private void offer(int index, Map<String, Integer> services) {
+    net.command(net.peer(index), new ServiceDirectory.SetLocal(++token, List.of(), services));
+    net.runForMs(2_000);
+  }
+
+  private long providersKnownTo(int index) {
+    return Objects.requireNonNull(views.get(net.peer(index).id())).values().stream()
+        .filter(offer -> offer.services().containsKey(PRICES))
+        .count();
+  }
+
+  @Test
+  void anOfferAndItsWithdrawalReachEveryPeerAndThenTheNetworkIsSilent() {
+    start(12, Topology.randomRegular(4));
+    assertThat(net.stats().sent()).isZero();
+
+    offer(0, Map.of(PRICES, 1));
+    net.runForMs(2 * ServiceDirectory.TTL_MS);
+    assertThat(IntStream.range(1, 12)).allMatch(index -> providersKnownTo(index) == 1);
+
+    offer(0, Map.of());
+    assertThat(IntStream.range(1, 12)).allMatch(index -> providersKnownTo(index) == 0);
+    assertThat(events)
+        .containsExactly(new ServiceDirectory.Announced(1), new ServiceDirectory.Announced(2));
+    long sent = net.stats().sent();
+    net.runForMs(2 * ServiceDirectory.TTL_MS);
+    assertThat(net.stats().sent()).isEqualTo(sent);
+    assertThat(views.values()).allMatch(Map::isEmpty);
+  }
+
+  @Test
+  void theOfferOfAKilledPeerExpiresAlsoWhereItArrivesLate() {
+    start(3, Topology.line());
+    offer(0, Map.of(PRICES, 1));
+    net.kill(net.peer(0));
+    net.runForMs(ServiceDirectory.TTL_MS / 2);
+    add();
+    net.connect(net.peer(3), net.peer(2));
+    net.runForMs(1_000);
+    assertThat(providersKnownTo(3)).isOne();
+
+    net.runForMs(ServiceDirectory.TTL_MS / 2);
+    assertThat(providersKnownTo(3) + providersKnownTo(1)).isZero();
+  }
+
+  @Test
+  void aRestartedPeerWithdrawsTheOfferOfItsEarlierProcess() {
+    start(3, Topology.line());
+    offer(0, Map.of(PRICES, 1));
+    net.kill(net.peer(0));
+    net.restart(net.peer(0));
+    net.wire(Topology.line()).runForMs(5_000);
+
+    assertThat(providersKnownTo(2)).isZero();
+  }
+
+  @Test
+  void aLookupFindsAnOfferWhosePushWasLostAndEndsIfThereIsNone() {
+    start(2, Topology.line());
+    net.loss((message, random) -> !message.offers().isEmpty());
+    offer(0, Map.of(PRICES, 1));
+    assertThat(providersKnownTo(1)).isZero();
+    net.loss((message, random) -> false);
+
+    net.command(net.peer(1), new ServiceDirectory.Lookup(PRICES));
+    net.command(net.peer(1), new ServiceDirectory.Lookup("/other"));
+    net.runForMs(500);
+
+    assertThat(providersKnownTo(1)).isOne();
+    assertThat(events)
+        .contains(new ServiceDirectory.LookedUp(PRICES), new ServiceDirectory.LookedUp("/other"));
+  }
+
+  @Test
+  void forgedOffersAreIgnoredAndLargeOnesCannotDisplaceANeighbour() throws MalformedException {
+    var directory = new ServiceDirectory(identity(0), "");
+    var out = new Outbox<DirectoryMessage, Timer, Event>();
+    Identity neighbour = identity(1);
+    directory.handle(
+        new In.PeerUp<>(
+            neighbour.peerId(),
+            new PeerLink(
+                Direction.INBOUND, ServiceDirectory.PROTOCOL, false, Multiaddr.parse("/memory/1"))),
+        0,
+        out);
+    Map<String, Integer> many =
+        IntStream.range(0, Offer.MAX_SERVICES)
+            .boxed()
+            .collect(Collectors.toMap(i -> i + "x".repeat(150), i -> i));
+    byte[] forged =
+        Offer.sign(identity(2), 1, "", List.of(), Map.of(PRICES, 1)).envelope().toArray();
+    forged[forged.length - 1] ^= 1;
+    Stream<Bytes> flood =
+        Stream.concat(
+                IntStream.range(2, 220).mapToObj(ServiceDirectorySimTest::identity),
+                Stream.of(neighbour))
+            .map(signer -> Offer.sign(signer, 1, "", List.of(), many).envelope());
+
+    Stream.concat(Stream.of(Bytes.wrap(forged)), flood)
+        .forEach(
+            envelope ->
+                directory.handle(
+                    new In.Asked<>(
+                        neighbour.peerId(),
+                        1,
+                        new DirectoryMessage(
+                            List.of(new DirectoryMessage.AgedOffer(envelope, 0)), "")),
+                    0,
+                    out));
+    out.drain(
+        effect -> {
+          if (effect instanceof Out.Emit(Event event)) {
+            events.add(event);
+          }
+        });
+
+    assertThat(events.getFirst())
+        .isEqualTo(new ServiceDirectory.Ignored(neighbour.peerId(), "malformed"));
+    assertThat(events).contains(new ServiceDirectory.Ignored(neighbour.peerId(), "full"));
+    assertThat(events.getLast())
+        .matches(
+            event ->
+                event instanceof ServiceDirectory.Updated(Offer offer)
+                    && offer.peer().equals(neighbour.peerId()));
+  }
+}

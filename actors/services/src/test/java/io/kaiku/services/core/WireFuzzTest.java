@@ -1,0 +1,130 @@
+package io.kaiku.services.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.proto.ProtoLimits;
+import io.kaiku.simkit.SimPeer;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Messages survive the wire, and a mutated one is either rejected or harmless. */
+class WireFuzzTest {
+  private static final int ROUNDS = 5_000;
+
+  private final SplittableRandom random = new SplittableRandom(1);
+
+  private interface Decoder {
+    void decode(Bytes encoded) throws MalformedException;
+  }
+
+  private void fuzz(Bytes valid, Decoder decoder) {
+    int rejected = 0;
+    for (int round = 0; round < ROUNDS; round++) {
+      byte[] changed = valid.toArray();
+      changed[random.nextInt(changed.length)] ^= (byte) random.nextInt(1, 256);
+      try {
+        decoder.decode(
+            Bytes.wrap(
+                changed,
+                0,
+                random.nextInt(8) == 0 ? random.nextInt(changed.length) : changed.length));
+      } catch (MalformedException expected) {
+        rejected++;
+      }
+    }
+    assertThat(rejected).isBetween(ROUNDS / 50, ROUNDS - ROUNDS / 50);
+  }
+
+  @Test
+  void callFrames() throws MalformedException {
+    ProtoLimits limits = CallFrame.limits(1_024);
+    var frame =
+        new CallFrame(
+            Map.of("tenant", "é"),
+            new CallFrame.Call("reserve", 900, Map.of("a", "")),
+            List.of(Bytes.utf8("one"), Bytes.EMPTY),
+            true,
+            new Status(5, "none", Map.of("sku", "7"), true));
+
+    assertThat(CallFrame.decode(frame.encode(), limits)).isEqualTo(frame);
+    assertThat(CallFrame.decode(Bytes.EMPTY, limits)).isEqualTo(CallFrame.ACCEPTED);
+    assertThatThrownBy(
+            () -> CallFrame.decode(CallFrame.of(Bytes.wrap(new byte[1_025])).encode(), limits))
+        .isInstanceOf(MalformedException.class);
+    fuzz(frame.encode(), encoded -> CallFrame.decode(encoded, limits));
+  }
+
+  @Test
+  void theLargestFrameThatAPeerSendsIsAccepted() throws MalformedException {
+    Map<String, String> headers =
+        IntStream.range(100, 100 + CallFrame.MAX_HEADERS)
+            .boxed()
+            .collect(
+                Collectors.toMap(
+                    String::valueOf,
+                    i -> "v".repeat(CallFrame.MAX_HEADER_BYTES / CallFrame.MAX_HEADERS - 3)));
+    List<Bytes> messages = Collections.nCopies(CallFrame.MAX_MESSAGES, Bytes.wrap(new byte[4]));
+    ProtoLimits limits = CallFrame.limits(1_024);
+    var request =
+        new CallFrame(
+            headers,
+            new CallFrame.Call("m".repeat(128), Long.MAX_VALUE, headers),
+            messages,
+            true,
+            null);
+    var response = CallFrame.of(messages, new Status(3, "€".repeat(10_000), headers, false));
+
+    assertThat(CallFrame.decode(request.encode(), limits)).isEqualTo(request);
+    assertThat(CallFrame.decode(response.encode(), limits).messages()).isEqualTo(messages);
+  }
+
+  @Test
+  void directoryMessages() throws MalformedException {
+    Offer offer =
+        Offer.sign(
+            Identity.ed25519(Bytes.wrap(new byte[32])),
+            7,
+            "eu",
+            List.of(Multiaddr.parse("/ip4/10.0.0.1/tcp/1")),
+            Map.of("/a", 2));
+    var message =
+        new DirectoryMessage(List.of(new DirectoryMessage.AgedOffer(offer.envelope(), 5)), "/a");
+
+    assertThat(Offer.open(offer.envelope())).isEqualTo(offer);
+    assertThat(DirectoryMessage.decode(message.encode())).isEqualTo(message);
+    fuzz(message.encode(), DirectoryMessage::decode);
+  }
+
+  @Test
+  void noGroupStatusBreaksAMember() {
+    GroupSimulation group = new GroupSimulation(1);
+    GroupMember<GroupSimulation.Event> sender = group.join().member;
+    group.join();
+    Bytes valid = group.run(2_000).nodes.getFirst().member.status(0).encode();
+    assertThat(sender.buckets()).isEqualTo(32);
+
+    fuzz(
+        valid,
+        encoded -> {
+          var member = new GroupMember<String>(1, 1 << 20, 0);
+          var unused = member.add(Bytes.utf8("p0"), 1, "k", "event", 1, 0);
+          member.onStatus(SimPeer.numbered(1), GroupStatus.decode(encoded), 0);
+          member.tick(100);
+          assertThat(
+                  member.status(100).claims().stream()
+                      .mapToInt(claim -> Long.bitCount(claim.buckets()))
+                      .sum())
+              .isLessThanOrEqualTo(Backlog.BUCKETS);
+        });
+  }
+}
