@@ -48,6 +48,10 @@
       <artifactId>kaiku-overlay</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-services</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
@@ -69,8 +73,17 @@
       <optional>true</optional>
     </dependency>
     <dependency>
+      <groupId>com.google.protobuf</groupId>
+      <artifactId>protobuf-java</artifactId>
+    </dependency>
+    <dependency>
       <groupId>org.reactivestreams</groupId>
       <artifactId>reactive-streams</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-simkit</artifactId>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>com.h2database</groupId>
@@ -200,6 +213,17 @@
             <include>io/kaiku/streams/datagram/PeerDatagrams.java</include>
             <include>io/kaiku/streams/datagram/package-info.java</include>
             <include>io/kaiku/streams/overlay/*.java</include>
+            <include>io/kaiku/streams/rpc/AddressBook.java</include>
+            <include>io/kaiku/streams/rpc/CallContext.java</include>
+            <include>io/kaiku/streams/rpc/CallOptions.java</include>
+            <include>io/kaiku/streams/rpc/Replies.java</include>
+            <include>io/kaiku/streams/rpc/Request.java</include>
+            <include>io/kaiku/streams/rpc/RequestTopic.java</include>
+            <include>io/kaiku/streams/rpc/Responder.java</include>
+            <include>io/kaiku/streams/rpc/RpcSystem.java</include>
+            <include>io/kaiku/streams/rpc/ServiceDefinition.java</include>
+            <include>io/kaiku/streams/rpc/ServiceRules.java</include>
+            <include>io/kaiku/streams/rpc/package-info.java</include>
             <include>io/kaiku/streams/topic/Buffer.java</include>
             <include>io/kaiku/streams/topic/Handed.java</include>
             <include>io/kaiku/streams/topic/MessageIdentity.java</include>

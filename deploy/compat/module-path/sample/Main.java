@@ -26,11 +26,7 @@ public final class Main {
       // QUIC sends several packets at once only for a large event.
       var order = new Order("42".repeat(50_000));
       var orders = second.topic("orders", Codec.json(Order.class));
-      orders
-          .ready()
-          .thenCompose(peers -> orders.publish(order))
-          .toCompletableFuture()
-          .join();
+      orders.ready().thenCompose(peers -> orders.publish(order)).toCompletableFuture().join();
       if (!received.get(1, TimeUnit.MINUTES).equals(order)) {
         throw new AssertionError("received another order");
       }

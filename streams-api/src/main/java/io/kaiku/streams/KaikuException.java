@@ -179,7 +179,7 @@ public abstract sealed class KaikuException extends RuntimeException {
   }
 
   /** A request failed or timed out. */
-  public static sealed class Unanswered extends KaikuException {
+  public static sealed class Unanswered extends KaikuException permits NotHeard, CallException {
     /** Creates the exception for an operation, such as {@code "ping to 12D3…"}. */
     public Unanswered(String setting, String operation, Throwable cause) {
       super(
@@ -189,7 +189,7 @@ public abstract sealed class KaikuException extends RuntimeException {
           cause);
     }
 
-    private Unanswered(String setting, String problem, String remedy) {
+    Unanswered(String setting, String problem, String remedy) {
       super(setting, problem, remedy);
     }
   }

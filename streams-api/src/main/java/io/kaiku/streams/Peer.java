@@ -13,12 +13,14 @@ import io.kaiku.node.Slot;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.services.Services;
 import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.peer.PeerAccess;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.overlay.OverlayMonitor;
 import io.kaiku.streams.topic.Handed;
@@ -88,7 +90,12 @@ public final class Peer implements AutoCloseable {
   private static final Attributes RUN_EVEN_IF_CANCELLED =
       Attributes.apply(Attributes.nestedMaterializationCancellationPolicyPropagateToNested());
 
+  static {
+    PeerAccess.install(peer -> ((Peer) peer).services);
+  }
+
   private final PeerRuntime runtime;
+  private final Services services;
   private final PeerHandle handle;
   private final ReloadableSettings settings;
   private final SortedMap<String, Dht> dhts = new TreeMap<>();
@@ -106,6 +113,9 @@ public final class Peer implements AutoCloseable {
     this.connector = new PeerConnector(runtime, finder.routing());
     this.remotePeers = new RemotePeerView(handle);
     this.reach = new Reach(runtime);
+    this.services =
+        runtime.startServices(
+            connector::dial, () -> runtime.seeds().first().thenCompose(this::connect));
   }
 
   /** Returns a new builder. */
@@ -602,7 +612,7 @@ public final class Peer implements AutoCloseable {
    * @return a stage that completes when the peer has released its threads; it never fails
    */
   public CompletionStage<Done> stop() {
-    return runtime.stop();
+    return runtime.stop(false);
   }
 
   /**
@@ -621,7 +631,7 @@ public final class Peer implements AutoCloseable {
    */
   @Override
   public void close() {
-    CompletionStage<Done> stopped = stop();
+    CompletionStage<Done> stopped = runtime.stop(true);
     if (!runtime.stopWaitsFor(Thread.currentThread())) {
       var unused = Blocking.join(stopped);
     }

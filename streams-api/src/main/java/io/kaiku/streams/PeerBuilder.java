@@ -12,6 +12,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.services.ServicesSettings;
 import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.BuilderConfig;
 import io.kaiku.streams.internal.ReloadableSettings;
@@ -407,6 +408,7 @@ public final class PeerBuilder {
             all,
             listen == null ? node : node.withListen(listen),
             streams,
+            ServicesSettings.parse(kaiku.getConfig("services")),
             PeerProtocols.create(
                 kaiku, node, streams, dataCentre, namespaces, customProtocols.values()),
             identity == null ? defaultIdentity(node.dataFolder()) : identity.get(),

@@ -67,7 +67,7 @@ class ActorTreeTest {
         .allSatisfy(
             name ->
                 assertThatThrownBy(() -> PeerProtocols.checkCustomName(name))
-                    .hasMessageContaining("reserved"));
+                    .hasMessageContaining(name.contains("_") ? "not a valid" : "reserved"));
   }
 
   /** Lists the actors of a peer that has a connection, a validated topic and a running lookup. */

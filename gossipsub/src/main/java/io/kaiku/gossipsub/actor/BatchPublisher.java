@@ -4,9 +4,11 @@ import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.Tools;
 import java.util.Map;
@@ -70,12 +72,23 @@ public final class BatchPublisher {
    * Publishes an event in this peer's ordered stream of a topic, or as a plain message if the
    * topic's configuration does not allow that. Otherwise it behaves like {@link PubSub#publish}.
    *
+   * @param optional further attributes, which are added if the topic is ordered and they fit
    * @param trace whether to ask the {@link PubSub.Tracer} to trace the event's batch
    * @return the same instance for all events of a batch; callers must not complete it
    */
   public CompletionStage<PublishResult> publish(
-      String topic, Batch.Entry event, long maxBlockMs, boolean trace) {
+      String topic, Batch.Entry given, Bytes optional, long maxBlockMs, boolean trace) {
     TopicConfig config = pubSub.publishConfig(topic);
+    boolean fits =
+        config.publishesBatches()
+            && given.size() + optional.size() <= config.maxDataBytes()
+            && given.attributes().size() + optional.size() <= EventAttributes.MAX_BYTES;
+    Batch.Entry event =
+        optional.isEmpty() || !fits
+            ? given
+            : new Batch.Entry(
+                given.attributes().isEmpty() ? optional : given.attributes().concat(optional),
+                given.payload());
     String violation = violationOf(config, event);
     if (violation != null) {
       return CompletableFuture.failedFuture(new PublishException.Rejected(topic, violation));
@@ -102,7 +115,7 @@ public final class BatchPublisher {
   public SingleEvent publishAlone(String topic, Batch.Entry event, boolean trace) {
     TopicConfig config = pubSub.publishConfig(topic);
     if (!config.publishesBatches() || violationOf(config, event) != null) {
-      return new SingleEvent(null, publish(topic, event, -1, trace));
+      return new SingleEvent(null, publish(topic, event, Bytes.EMPTY, -1, trace));
     }
     PublishException refusal = window.acquire(topic, event.size(), -1);
     if (refusal != null) {

@@ -243,7 +243,7 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
         if (verdict != null) {
           command(new GossipsubCommand.AcceptBatch(events.batch()));
         }
-        for (int i = events.next(0); i >= 0; i = events.next(i + 1)) {
+        for (int i = events.next(0); i >= 0 && !events.repeated(); i = events.next(i + 1)) {
           record(events.batch().entry(i).payload());
         }
       }

@@ -3,6 +3,9 @@ package io.kaiku.streams.bus;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.rpc.RequestTopic;
+import io.kaiku.streams.rpc.RpcSystem;
+import io.kaiku.streams.rpc.ServiceRules;
 import io.kaiku.streams.topic.TopicRules;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.Done;
@@ -71,6 +74,30 @@ public final class EventBus implements AutoCloseable {
     return new EventTopic<>(peer.topic(name, rules), codec, peer, counters);
   }
 
+  /**
+   * Returns a subject for requests, on which every member of the network may respond and ask.
+   *
+   * @see RpcSystem#requests
+   */
+  public <Q, R> RequestTopic<Q, R> requests(String name, Codec<Q> requests, Codec<R> responses) {
+    return requests(name, requests, responses, ServiceRules.open());
+  }
+
+  /**
+   * Returns a subject for requests with the given rules.
+   *
+   * @see RpcSystem#requests
+   */
+  public <Q, R> RequestTopic<Q, R> requests(
+      String name, Codec<Q> requests, Codec<R> responses, ServiceRules rules) {
+    return rpc().requests(name, requests, responses, rules);
+  }
+
+  /** Returns the entry point for RPC from Java interfaces, and for the address book. */
+  public RpcSystem rpc() {
+    return RpcSystem.of(peer);
+  }
+
   /** Returns the peer ID of this service, which subscribers see as {@link Event#from}. */
   public String id() {
     return peer.id().toString();
@@ -82,9 +109,10 @@ public final class EventBus implements AutoCloseable {
   }
 
   /**
-   * Stops the bus gracefully. Pending events are sent, and handlers finish their buffered events,
-   * within {@code kaiku.streams.shutdown-timeout}. Events that remain then are dropped and logged.
-   * A handler may call this method, and is then not waited for. Idempotent.
+   * Stops the bus gracefully. Running calls end, queue groups pass their work on, pending events
+   * are sent, and handlers finish their buffered events, within {@code
+   * kaiku.streams.shutdown-timeout}. Events that remain then are dropped and logged. A handler may
+   * call this method, and is then not waited for. Idempotent.
    *
    * @return a stage that completes when the bus has stopped; it never fails
    */

@@ -1,14 +1,18 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.Counters;
+import io.kaiku.services.Services;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.ContentTypes;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
+import io.kaiku.streams.internal.peer.PeerAccess;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Handed;
 import io.kaiku.streams.topic.OrderedPublisher;
@@ -17,6 +21,7 @@ import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicPeers;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
@@ -62,12 +67,20 @@ public final class EventTopic<T> {
   private final Counters counters;
   private final OrderedPublisher<Published> publisher;
 
+  /** The encoded header with the codec's content type; empty if the codec has none of its own. */
+  private final Bytes contentType;
+
   EventTopic(Topic topic, Codec<T> codec, Peer peer, Counters counters) {
     this.topic = topic;
     this.codec = codec;
     this.peer = peer;
     this.counters = counters;
     this.publisher = new OrderedPublisher<>(topic, this::toPublished);
+    String type = Objects.requireNonNullElse(codec.contentType(), "");
+    this.contentType =
+        type.isEmpty() || type.equals(ContentTypes.BYTES)
+            ? Bytes.EMPTY
+            : new EventAttributes("", "", Map.of(ContentTypes.HEADER, type)).encode();
   }
 
   /** Returns the name of the topic. */
@@ -134,7 +147,14 @@ public final class EventTopic<T> {
       failed.fail(new KaikuException.CodecFailed(name(), "this peer", e), topic::complain);
       return failed;
     }
-    return publisher.publish(new Batch.Entry(attributes, payload), blocking, meta.isTraced());
+    boolean addsType =
+        !meta.headers().containsKey(ContentTypes.HEADER)
+            && meta.headers().size() < Meta.MAX_HEADERS;
+    return publisher.publish(
+        new Batch.Entry(attributes, payload),
+        addsType ? contentType : Bytes.EMPTY,
+        blocking,
+        meta.isTraced());
   }
 
   /** Creates the result of a batch once the data centres of its recipients are resolved. */
@@ -235,6 +255,18 @@ public final class EventTopic<T> {
 
   EventDecoder<T> newDecoder() {
     return new EventDecoder<>(name(), codec, peer, counters);
+  }
+
+  Services services() {
+    return PeerAccess.servicesOf(peer);
+  }
+
+  /**
+   * Returns whether the topic's rules allow ordered streams, and so keys, subjects, headers and
+   * queue groups.
+   */
+  public boolean isOrdered() {
+    return publisher.isOrdered();
   }
 
   HandlerCalls newHandlerCalls() {

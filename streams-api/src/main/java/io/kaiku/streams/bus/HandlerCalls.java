@@ -55,6 +55,17 @@ final class HandlerCalls {
     }
   }
 
+  void logUnhandled(int count) {
+    counters.count("close.unhandled", count);
+    LOG.atWarn()
+        .addKeyValue("topic", topic)
+        .log(
+            "{} queued events of topic {} were not handled here because the peer closed first; make"
+                + " the handler faster, or raise kaiku.streams.shutdown-timeout",
+            count,
+            topic);
+  }
+
   void logFailedSubscription(Throwable cause) {
     LOG.atWarn()
         .addKeyValue("topic", topic)

@@ -46,6 +46,11 @@ public interface Message<T> {
     return Optional.ofNullable(headers().get(name.toLowerCase(Locale.ROOT)));
   }
 
+  /** Returns the CloudEvents attributes, if the headers have all required ones. */
+  default Optional<CloudEventAttributes> cloudEvent() {
+    return CloudEventAttributes.from(headers());
+  }
+
   /**
    * Returns whether the event came in its publisher's ordered stream. Events of other libp2p
    * implementations, of earlier Kaiku releases and of raw topics do not, and are delivered at best

@@ -28,7 +28,16 @@ final class MessageSubscriber<T> implements Flow.Subscriber<Received>, OrderedEv
   record Options<T>(
       List<SubjectPattern> subjects,
       LongConsumer onMissed,
-      Consumer<Delivery.Unreadable<T>> onUnreadable) {}
+      Consumer<Delivery.Unreadable<T>> onUnreadable) {
+    boolean matches(String subject) {
+      for (SubjectPattern pattern : subjects) {
+        if (pattern.matches(subject)) {
+          return true;
+        }
+      }
+      return subjects.isEmpty();
+    }
+  }
 
   MessageSubscriber(
       EventDecoder<T> decoder,
@@ -50,7 +59,7 @@ final class MessageSubscriber<T> implements Flow.Subscriber<Received>, OrderedEv
   @Override
   public void onEvent(OrderedEvent event) {
     EventAttributes attributes = EventAttributes.decode(event.attributes());
-    if (matches(attributes.subject())) {
+    if (options.matches(attributes.subject())) {
       pass(decoder.decode(event), attributes, event, Bytes.EMPTY);
     } else {
       replaceDemand();
@@ -65,7 +74,7 @@ final class MessageSubscriber<T> implements Flow.Subscriber<Received>, OrderedEv
         calls.call(options.onMissed::accept, count);
         replaceDemand();
       }
-      case TopicMessage message when matches("") ->
+      case TopicMessage message when options.matches("") ->
           pass(decoder.decode(message), EventAttributes.NONE, null, message.id());
       case TopicMessage message -> replaceDemand();
     }
@@ -84,15 +93,6 @@ final class MessageSubscriber<T> implements Flow.Subscriber<Received>, OrderedEv
   @Override
   public boolean ignoresPlainMessages() {
     return !options.subjects.isEmpty();
-  }
-
-  private boolean matches(String subject) {
-    for (SubjectPattern pattern : options.subjects) {
-      if (pattern.matches(subject)) {
-        return true;
-      }
-    }
-    return options.subjects.isEmpty();
   }
 
   private void pass(

@@ -3,11 +3,8 @@ package io.kaiku.streams.bus;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
-import java.util.LinkedHashMap;
-import java.util.Locale;
+import io.kaiku.streams.internal.Headers;
 import java.util.Map;
-import java.util.Objects;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,9 +27,6 @@ public final class Meta {
   public static final int MAX_HEADERS = EventAttributes.MAX_HEADERS;
 
   private static final Meta NONE = new Meta(EventAttributes.NONE, false);
-
-  /** The characters of an HTTP field name (RFC 9110, "Tokens"). */
-  private static final Pattern HEADER_NAME = Pattern.compile("[-!#$%&'*+.^_`|~0-9A-Za-z]{1,128}");
 
   private final EventAttributes attributes;
   private final Bytes encoded;
@@ -99,27 +93,13 @@ public final class Meta {
 
   /** Returns a copy with several {@linkplain #header headers}. */
   public Meta headers(Map<String, String> headers) {
-    Map<String, String> all = new LinkedHashMap<>(attributes.headers());
-    headers.forEach(
-        (name, value) -> {
-          if (!HEADER_NAME.matcher(name).matches()) {
-            throw new KaikuException.Misconfigured(
-                "header",
-                "\"" + name + "\" is not a valid header name",
-                "use 1 to 128 letters, digits and hyphens");
-          }
-          all.put(name.toLowerCase(Locale.ROOT), Objects.requireNonNull(value, name));
-        });
-    if (all.size() > EventAttributes.MAX_HEADERS) {
-      throw new KaikuException.Misconfigured(
-          "header",
-          "the event has "
-              + all.size()
-              + " headers, but the limit is "
-              + EventAttributes.MAX_HEADERS,
-          "put further values into the event");
-    }
+    Map<String, String> all = Headers.merge(attributes.headers(), headers);
     return new Meta(new EventAttributes(attributes.key(), attributes.subject(), all), traced);
+  }
+
+  /** Returns a copy with the attributes of a CloudEvent, as headers. */
+  public Meta cloudEvent(CloudEventAttributes event) {
+    return headers(event.toHeaders());
   }
 
   /**

@@ -2,6 +2,7 @@ package io.kaiku.streams.codec;
 
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.google.protobuf.MessageLite;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -26,7 +27,9 @@ import org.jspecify.annotations.Nullable;
  * @param <T> the event type
  */
 public interface Codec<T> {
-  /** Returns the MIME type of the encoded bytes, for tools that display events. */
+  /**
+   * Returns the MIME type of the encoded bytes, which is sent in the header {@code content-type}.
+   */
   String contentType();
 
   /**
@@ -105,6 +108,17 @@ public interface Codec<T> {
       BiFunction<byte[], Class<T>, ? extends @Nullable T> reader) {
     return new JsonCodec<>(
         type.getName(), writer::apply, bytes -> reader.apply(bytes.toArray(), type));
+  }
+
+  /**
+   * Returns a codec for a message class that protoc has generated. Protobuf decodes most bytes as
+   * something, so an event or a request with another content type or message name is refused
+   * unread.
+   *
+   * @throws IllegalArgumentException if protoc has not generated the class
+   */
+  static <T extends MessageLite> Codec<T> protobuf(Class<T> type) {
+    return new ProtobufCodec<>(type);
   }
 
   /**

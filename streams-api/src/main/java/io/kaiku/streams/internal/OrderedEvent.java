@@ -5,6 +5,8 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.nio.ByteBuffer;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 
 /**
  * An event of an ordered stream on its way to a subscriber.
@@ -53,6 +55,16 @@ public record OrderedEvent(Origin origin, int index, Bytes attributes, Bytes pay
      */
     default boolean ignoresPlainMessages() {
       return false;
+    }
+
+    /** Returns whether the subscriber runs the application's code on a further thread. */
+    default boolean runsOn(Thread thread) {
+      return false;
+    }
+
+    /** Announces a close, and returns a stage that completes when no further event is needed. */
+    default CompletionStage<Void> beforeClose() {
+      return CompletableFuture.completedFuture(null);
     }
   }
 

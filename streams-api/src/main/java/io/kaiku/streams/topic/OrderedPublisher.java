@@ -2,6 +2,7 @@ package io.kaiku.streams.topic;
 
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.flow.ApiFutures;
@@ -44,10 +45,12 @@ public final class OrderedPublisher<R> {
   /**
    * Publishes an event.
    *
+   * @param optional further attributes; see {@link io.kaiku.gossipsub.actor.BatchPublisher#publish}
    * @param blocking whether to block while too many events are in flight
    * @param traced whether to request a trace of the event's batch
    */
-  public CompletionStage<R> publish(Batch.Entry event, boolean blocking, boolean traced) {
+  public CompletionStage<R> publish(
+      Batch.Entry event, Bytes optional, boolean blocking, boolean traced) {
     BatchCompletion<R> completion = latest;
     // An unfinished batch keeps the topic in use, and so its rules applied.
     boolean inUse = completion != null && !completion.isDone();
@@ -59,7 +62,7 @@ public final class OrderedPublisher<R> {
           manager
               .pubSub()
               .batches()
-              .publish(topic.name(), event, blocking ? manager.maxBlockMs() : -1, traced);
+              .publish(topic.name(), event, optional, blocking ? manager.maxBlockMs() : -1, traced);
       if (completion != null && completion.batch.equals(batch)) {
         return completion.newFuture();
       }
@@ -72,6 +75,16 @@ public final class OrderedPublisher<R> {
       if (use != null) {
         use.close();
       }
+    }
+  }
+
+  /** Returns whether the topic's rules let it have ordered streams. */
+  public boolean isOrdered() {
+    Registration use = manager.registry().use(topic, false);
+    try {
+      return manager.pubSub().topicConfig(topic.name()).publishesBatches();
+    } finally {
+      use.close();
     }
   }
 

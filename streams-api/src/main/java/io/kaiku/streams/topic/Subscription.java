@@ -121,11 +121,12 @@ public final class Subscription implements AutoCloseable {
 
   /**
    * Discards the buffered events, and completes the subscriber. The peer leaves the topic if this
-   * was its last use. Does not wait for a running callback. Idempotent.
+   * was its last use. Does not wait for a running callback. Idempotent. A member of a queue group
+   * first passes its share on.
    */
   @Override
   public void close() {
-    finish(null, true);
+    var unused = eventReceiver.beforeClose().thenRun(() -> finish(null, true));
   }
 
   /** Ends the subscription, counts its buffered events as missed, and returns their number. */
@@ -140,7 +141,7 @@ public final class Subscription implements AutoCloseable {
     if (topicCounts != null) {
       topicCounts.addMissed(waiting);
     }
-    close();
+    finish(null, true);
     return waiting;
   }
 
@@ -166,9 +167,9 @@ public final class Subscription implements AutoCloseable {
     return topic;
   }
 
-  /** Returns whether the subscriber was last called on this thread. */
-  boolean runsOn(Thread thread) {
-    return thread.equals(deliveryThread);
+  /** Returns whether the subscriber was last called on this thread, or runs on it as a worker. */
+  boolean runsOn(Thread thread, boolean orWorker) {
+    return thread.equals(deliveryThread) || (orWorker && eventReceiver.runsOn(thread));
   }
 
   /** Returns the sink that the router calls. */

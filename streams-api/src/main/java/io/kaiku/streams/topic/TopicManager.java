@@ -78,14 +78,15 @@ public final class TopicManager {
    * buffers.
    *
    * @param caller a subscriber that is running on this thread is not waited for
+   * @param callerBlocks whether that also applies to a consumer that has this thread as a worker
    * @param timeoutMs after this time, the remaining events are dropped and logged
    * @return a stage that never fails
    */
-  public CompletionStage<Void> drain(Thread caller, long timeoutMs) {
+  public CompletionStage<Void> drain(Thread caller, boolean callerBlocks, long timeoutMs) {
     CompletableFuture<Void> published = pubSub.drain().toCompletableFuture();
     CompletableFuture<?>[] delivered =
         openSubscriptions.stream()
-            .filter(subscription -> !subscription.runsOn(caller))
+            .filter(subscription -> !subscription.runsOn(caller, callerBlocks))
             .map(open -> open.ended().handle((done, failure) -> done).toCompletableFuture())
             .toArray(CompletableFuture[]::new);
     return CompletableFuture.allOf(published, CompletableFuture.allOf(delivered))

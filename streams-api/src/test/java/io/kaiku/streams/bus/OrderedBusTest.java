@@ -168,7 +168,10 @@ class OrderedBusTest {
                 message.from(),
                 message.dataCentre()))
         .containsExactly("placed", "ö42", "eu.placed", writer.id(), "eu");
-    assertThat(message.headers()).containsExactly(Map.entry("traceparent", traceparent));
+    assertThat(message.headers())
+        .containsOnly(
+            Map.entry("traceparent", traceparent),
+            Map.entry("content-type", Codec.utf8().contentType()));
     assertThat(message.header("TRACEPARENT")).contains(traceparent);
     assertThat(message.ordered()).isTrue();
     assertThat(message.sequence()).isOne();

@@ -124,7 +124,7 @@ class SlowSubscriberTest {
   }
 
   private static long bound(Overflow overflow) {
-    long own = BUFFER * (BYTES + 256L);
+    long own = BUFFER * (BYTES + 256L + 43); // with the content-type header
     return overflow == Overflow.BACKPRESSURE ? own + 100_000 : own;
   }
 

@@ -17,7 +17,7 @@ public sealed interface OrderingEvent {
    * @param included the indices of the events to deliver; null for all. It must not be modified.
    * @param from the peer from which the batch was received; the local peer for its own batches
    * @param repeated whether these events have been delivered as plain copies. They are then only
-   *     for the subscribers that ignore plain messages, which have no subject.
+   *     for the subscribers that ignore plain messages, which have no subject or position.
    */
   record Deliver(
       Batch batch, CachedBatch cached, @Nullable BitSet included, PeerId from, boolean repeated)

@@ -132,9 +132,8 @@ final class Sequencer {
     BitSet undelivered = copies.undelivered(batch);
     if (undelivered != null) {
       BitSet repeated = new BitSet();
-      for (int i = 0; i < batch.count(); i++) {
-        repeated.set(i, !undelivered.get(i) && !batch.entry(i).attributes().isEmpty());
-      }
+      repeated.set(0, batch.count());
+      repeated.andNot(undelivered);
       if (!repeated.isEmpty()) {
         context.router.emit(new OrderingEvent.Deliver(batch, cached, repeated, cached.from, true));
       }

@@ -20,6 +20,7 @@ import io.kaiku.kademlia.core.ValidatorRegistry;
 import io.kaiku.nat.NatTraversal;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.StreamsConfig;
 import java.util.ArrayList;
@@ -49,6 +50,7 @@ public record PeerProtocols(
     Optional<MdnsModule> mdns,
     Optional<RendezvousModule> rendezvous,
     NatTraversal nat,
+    DirectoryModule directory,
     List<ProtocolModule<?>> custom) {
 
   private static final Pattern NAME = Pattern.compile("[a-z][a-z0-9-]*");
@@ -114,6 +116,7 @@ public record PeerProtocols(
                 ? Optional.of(new RendezvousModule(rendezvous))
                 : Optional.empty(),
             nat,
+            new DirectoryModule(Objects.requireNonNullElse(dataCentre, peerExchange.dataCentre())),
             List.copyOf(custom));
     protocols.requireDistinctProtocolIds();
     return protocols;
@@ -135,7 +138,8 @@ public record PeerProtocols(
 
   /** Returns all modules, in the order in which they start. */
   List<ProtocolModule<?>> all() {
-    List<ProtocolModule<?>> all = new ArrayList<>(List.of(identify, ping, peerExchange, gossipsub));
+    List<ProtocolModule<?>> all =
+        new ArrayList<>(List.of(identify, ping, peerExchange, gossipsub, directory));
     all.addAll(dhts.values());
     mdns.ifPresent(all::add);
     rendezvous.ifPresent(all::add);

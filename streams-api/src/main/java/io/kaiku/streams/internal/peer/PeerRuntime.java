@@ -5,6 +5,7 @@ import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.PeerSettings;
@@ -14,6 +15,9 @@ import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.overlay.OverlayService;
+import io.kaiku.services.Services;
+import io.kaiku.services.ServicesSettings;
+import io.kaiku.services.call.Deadline;
 import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.flow.ApiFutures;
@@ -23,18 +27,22 @@ import io.kaiku.swarm.dial.DialPolicy;
 import io.kaiku.swarm.peers.PeerLabels;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.ExtendedActorSystem;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.dispatch.MonitorableThreadFactory;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The running parts of a peer. It connects them at the start and stops them in order. Thread-safe.
@@ -56,6 +64,8 @@ public final class PeerRuntime {
   private final DatagramProtocols datagrams;
   private final OverlayMonitor overlay;
   private final long closeTimeoutMs;
+  private final ServicesSettings servicesSettings;
+  private volatile @Nullable Services services;
   private final Map<String, Counters> counters = new ConcurrentHashMap<>();
 
   /** The actions that unregister this peer's metrics. */
@@ -75,6 +85,7 @@ public final class PeerRuntime {
       Config config,
       PeerConfig node,
       StreamsConfig streams,
+      ServicesSettings services,
       PeerProtocols protocols,
       Identity identity,
       DialPolicy dialPolicy,
@@ -109,6 +120,7 @@ public final class PeerRuntime {
     this.shared = shared;
     this.handle = handle;
     this.protocols = options.protocols;
+    this.servicesSettings = options.services;
     this.closeTimeoutMs = config.closeTimeoutMs();
     this.seeds = SeedDialer.start(handle, config, options.seeds);
     this.dataCentres =
@@ -193,6 +205,24 @@ public final class PeerRuntime {
     return overlay;
   }
 
+  /**
+   * Creates the peer's services, which {@link #stop} then drains. See {@link Services} for the
+   * arguments.
+   */
+  public Services startServices(
+      Function<PeerId, CompletionStage<?>> dial, Supplier<CompletionStage<?>> bootstrap) {
+    var started =
+        new Services(
+            servicesSettings,
+            handle,
+            protocols.directory(),
+            counters("calls_and_groups"),
+            dial,
+            bootstrap);
+    services = started;
+    return started;
+  }
+
   /** Returns the event counters of a module, which are removed when the peer stops. */
   public Counters counters(String module) {
     return counters.computeIfAbsent(
@@ -204,15 +234,31 @@ public final class PeerRuntime {
     metricRemovers.add(Metrics.gauge(name, tags, value));
   }
 
-  /** Drains the topics, then stops the actors, then releases the threads. Idempotent. */
-  public CompletionStage<Done> stop() {
+  /**
+   * Drains the topics, then stops the actors, then releases the threads. Idempotent.
+   *
+   * @param callerBlocks whether the calling thread will wait for the result
+   */
+  public CompletionStage<Done> stop(boolean callerBlocks) {
     if (stopping.compareAndSet(false, true)) {
       overlay.stop();
+      Services calls = Objects.requireNonNull(services);
+      Thread caller = Thread.currentThread();
+      Deadline deadline = Deadline.inMs(closeTimeoutMs);
+      // Calls end first, because their handlers may publish. They get half of the time.
       var unused =
-          topics
-              .drain(Thread.currentThread(), closeTimeoutMs)
+          calls
+              .drain()
+              .completeOnTimeout(null, closeTimeoutMs / 2, TimeUnit.MILLISECONDS)
+              .thenCompose(
+                  served ->
+                      topics.drain(
+                          caller,
+                          callerBlocks,
+                          Math.max(0, Math.ceilDiv(deadline.remainingNanos(), 1_000_000))))
               .thenCompose(
                   drained -> {
+                    calls.stop();
                     seeds.stop();
                     directPeers.stop();
                     datagrams.stop();

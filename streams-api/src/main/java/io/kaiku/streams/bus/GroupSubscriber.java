@@ -1,0 +1,163 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.services.QueueGroup;
+import io.kaiku.services.Services;
+import io.kaiku.services.core.Backlog;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.topic.Received;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Flow;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Handles this member's share of the events of a queue group. */
+final class GroupSubscriber<T> extends KeyedSubscriber<T> {
+  private static final Logger LOG = LoggerFactory.getLogger(ConsumerBuilder.class);
+
+  private final String topic;
+  private final String name;
+  private final Services services;
+  private final QueueGroup<Object> group;
+  private final LogThrottle lossLog = new LogThrottle();
+  private final LogThrottle plainLog = new LogThrottle();
+
+  // The stream of the last event, and its ID within the group.
+  private @Nullable StreamId stream;
+  private Bytes streamId = Bytes.EMPTY;
+
+  GroupSubscriber(
+      EventTopic<T> topic,
+      String name,
+      @Nullable List<String> members,
+      MessageSubscriber.Options<T> options,
+      int concurrency,
+      MessageHandler<T> handler) {
+    super(topic, options, concurrency, handler);
+    this.topic = topic.name();
+    this.name = name;
+    this.services = topic.services();
+    List<String> configured =
+        services.settings().groups().getOrDefault(topic.name(), Map.of()).get(name);
+    Predicate<PeerId> permitted =
+        services.names().matcher(configured == null ? members : configured);
+    PeerId self = services.environment().peer().id();
+    if (!permitted.test(self)) {
+      throw new KaikuException.Misconfigured(
+          "members",
+          "this peer, " + self + ", is not among the members of the group " + name,
+          "add it to the list, and give it a key file so that it keeps its ID");
+    }
+    this.group = new QueueGroup<>(services, topic.name(), name, permitted, workers::signal);
+  }
+
+  /**
+   * Joins the group. The subscription must have started, because the other members then rely on it.
+   */
+  void join() {
+    group.join();
+  }
+
+  @Override
+  public void onSubscribe(Flow.Subscription subscription) {
+    subscription.request(Long.MAX_VALUE);
+  }
+
+  @Override
+  public void onEvent(OrderedEvent event) {
+    StreamId current = event.origin().stream();
+    if (!current.equals(stream)) {
+      stream = current;
+      streamId = Sha256.of(current.author().bytes().concat(current.epoch())).slice(0, 16).compact();
+    }
+    long sequence = event.origin().first() + event.index();
+    EventAttributes attributes = EventAttributes.decode(event.attributes());
+    if (options.matches(attributes.subject())) {
+      group.add(
+          streamId,
+          sequence,
+          attributes.key(),
+          event,
+          event.attributes().size() + event.payload().size());
+    } else {
+      group.skip(streamId, sequence);
+    }
+  }
+
+  @Override
+  public void onNext(Received received) {
+    if (received instanceof Received.Missed(long count)) {
+      addMissed(count);
+      return;
+    }
+    services.environment().counters().count("group.plain");
+    long count = plainLog.record(1, System.nanoTime() / 1_000_000);
+    if (count > 0) {
+      LOG.atWarn()
+          .addKeyValue("topic", topic)
+          .log(
+              "the group {} has ignored {} plain events of topic {}, because they have no position;"
+                  + " publish them through an EventTopic of a current release",
+              name,
+              count,
+              topic);
+    }
+  }
+
+  @Override
+  public boolean ignoresPlainMessages() {
+    return true;
+  }
+
+  @Override
+  Backlog.@Nullable Task<Object> poll() {
+    return group.poll();
+  }
+
+  @Override
+  void complete(Backlog.Task<Object> task) {
+    group.complete(task);
+  }
+
+  @Override
+  long takeMissed() {
+    long count = group.takeMissed();
+    if (count > 0) {
+      services.environment().counters().count("group.missed", count);
+      long total = lossLog.record(count, System.nanoTime() / 1_000_000);
+      if (total > 0) {
+        LOG.atWarn()
+            .addKeyValue("topic", topic)
+            .log(
+                "the group {} has missed up to {} events of topic {}, because its backlog was full"
+                    + " or a member failed; make the handler faster, add members, or raise"
+                    + " kaiku.services.max-backlog-bytes",
+                name,
+                total,
+                topic);
+      }
+    }
+    return count;
+  }
+
+  @Override
+  public CompletionStage<Void> beforeClose() {
+    return group.handOver();
+  }
+
+  @Override
+  void drain() {
+    group.leave().join();
+    logUnhandled(group.waiting());
+  }
+}

@@ -1,0 +1,23 @@
+package io.kaiku.streams.internal.peer;
+
+import io.kaiku.services.Services;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/** Gives other packages of this module what {@code Peer} does not make public. */
+public final class PeerAccess {
+  private static volatile @Nullable Function<Object, Services> services;
+
+  private PeerAccess() {}
+
+  /** Sets the accessor. {@code Peer} calls this when it is loaded. */
+  public static void install(Function<Object, Services> accessor) {
+    services = accessor;
+  }
+
+  /** Returns the services of a {@code Peer}. */
+  public static Services servicesOf(Object peer) {
+    return Objects.requireNonNull(services).apply(peer);
+  }
+}

@@ -1,0 +1,152 @@
+package io.kaiku.streams.rpc;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.services.call.CallFailure;
+import io.kaiku.services.call.ServerCall;
+import io.kaiku.services.core.Status;
+import io.kaiku.streams.CallException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.flow.BlockingSubscriber;
+import io.kaiku.streams.internal.flow.PullSubscription;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Flow;
+import org.jspecify.annotations.Nullable;
+
+/** Passes the calls of an RPC service to the methods of its implementation. */
+final class ServiceDispatcher implements ServerCall.Handler {
+  private final ServiceHandle handle;
+  private final Map<String, MethodShape> methods;
+  private final Object implementation;
+
+  ServiceDispatcher(ServiceHandle handle, Map<String, MethodShape> methods, Object implementation) {
+    this.handle = handle;
+    this.methods = methods;
+    this.implementation = implementation;
+  }
+
+  @Override
+  public void handle(ServerCall call) throws CallFailure {
+    new ServedCall(call, handle.peer).run(() -> dispatch(call), handle::onHandlerFailed);
+  }
+
+  private void dispatch(ServerCall call) throws Exception {
+    MethodShape shape = methods.get(call.method());
+    if (shape == null) {
+      throw new CallException(
+          CallException.Code.UNIMPLEMENTED, handle.name + " has no method " + call.method());
+    }
+    List<Object> arguments = new ArrayList<>();
+    for (Codec<Object> codec : shape.arguments()) {
+      arguments.add(ServiceHandle.decodeRequest(codec, call.receive()));
+    }
+    Input input = shape.input() == null ? null : new Input(call, shape.input());
+    if (input != null) {
+      arguments.add(
+          MethodShape.fromFlow(shape.method().getParameterTypes()[arguments.size()], input));
+    } else if (call.receive() != null) {
+      throw new CallException(
+          CallException.Code.INVALID_ARGUMENT,
+          "the request has more than " + arguments.size() + " arguments");
+    }
+    try {
+      Object result = shape.method().invoke(implementation, arguments.toArray());
+      switch (shape.result()) {
+        case VALUE -> call.reply(shape.output().encode(result));
+        case STAGE -> {
+          CompletableFuture<?> future = ((CompletionStage<?>) result).toCompletableFuture();
+          call.await(future);
+          call.reply(shape.output().encode(future.join()));
+        }
+        case STREAM -> stream(call, MethodShape.toFlow(result), shape.output());
+      }
+    } finally {
+      if (input != null) {
+        input.end();
+      }
+    }
+  }
+
+  private static void stream(ServerCall call, Flow.Publisher<?> elements, Codec<Object> codec)
+      throws CallFailure, ExecutionException, InterruptedException {
+    var subscriber = new BlockingSubscriber<Object>();
+    call.onCancelled(subscriber::interrupt);
+    try {
+      call.accept();
+      elements.subscribe(subscriber);
+      for (Object next = subscriber.take(); next != null; next = subscriber.take()) {
+        call.send(codec.encode(next));
+      }
+    } catch (CancellationException e) {
+      throw new CallFailure(Status.of(Status.CANCELLED, "the caller has cancelled the call"));
+    } finally {
+      subscriber.close();
+    }
+  }
+
+  /** The caller's stream, which allows one subscriber. */
+  private static final class Input
+      implements Flow.Publisher<Object>, PullSubscription.Source<Object> {
+    private final ServerCall call;
+    private final Codec<Object> codec;
+    private @Nullable PullSubscription<Object> subscription;
+    private boolean ended;
+
+    Input(ServerCall call, Codec<Object> codec) {
+      this.call = call;
+      this.codec = codec;
+    }
+
+    @Override
+    public synchronized void subscribe(Flow.Subscriber<? super Object> subscriber) {
+      if (subscription == null && !ended) {
+        subscription = PullSubscription.start(this, subscriber);
+      } else {
+        var unused =
+            PullSubscription.start(
+                PullSubscription.failing(
+                    subscription == null
+                        ? callEnded()
+                        : new IllegalStateException("the stream of a call allows one subscriber")),
+                subscriber);
+      }
+    }
+
+    synchronized void end() {
+      ended = true;
+      if (subscription != null) {
+        subscription.fail(callEnded());
+      }
+    }
+
+    private static RuntimeException callEnded() {
+      return new CallException(CallException.Code.CANCELLED, "the call has ended");
+    }
+
+    @Override
+    public @Nullable Object next() {
+      try {
+        Bytes message = call.receive();
+        Object element = message == null ? null : ServiceHandle.decodeRequest(codec, message);
+        if (message != null && element == null) {
+          throw new CallException(
+              CallException.Code.INVALID_ARGUMENT, "an element of the stream is null");
+        }
+        return element;
+      } catch (CallFailure failure) {
+        throw new CallException(
+            CallException.Code.of(failure.status().code()), failure.status().description());
+      }
+    }
+
+    @Override
+    public void close() {
+      // The response may go on. The call's end discards what the caller still sends.
+    }
+  }
+}

@@ -1,0 +1,301 @@
+package io.kaiku.streams.rpc;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.services.Services;
+import io.kaiku.services.call.CallFailure;
+import io.kaiku.services.call.CallRequest;
+import io.kaiku.services.call.ClientCall;
+import io.kaiku.services.call.Deadline;
+import io.kaiku.services.call.ServerCall;
+import io.kaiku.services.call.ServiceClient;
+import io.kaiku.services.core.Status;
+import io.kaiku.streams.CallException;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.Registration;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.peer.PeerAccess;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * What request topics and RPC services share: their access lists, serving, and the start of calls.
+ */
+final class ServiceHandle {
+  private static final Logger LOG = LoggerFactory.getLogger(RpcSystem.class);
+  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,127}");
+  private static final ThreadFactory THREADS = Thread.ofVirtual().name("kaiku-call").factory();
+  private static final long READY_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+  final Peer peer;
+  final String name;
+
+  private final Services services;
+  private final String protocol;
+  private final Predicate<PeerId> servers;
+  private final Predicate<PeerId> callers;
+  private final LogThrottle failureLog = new LogThrottle();
+
+  /** A blocking call. */
+  @FunctionalInterface
+  interface Blocking<T> {
+    T get() throws CallFailure;
+  }
+
+  ServiceHandle(Peer peer, String name, String protocol, ServiceRules rules) {
+    this.peer = peer;
+    this.name = name;
+    this.protocol = protocol;
+    this.services = PeerAccess.servicesOf(peer);
+    Map<String, List<String>> configured =
+        services.settings().access().getOrDefault(name, Map.of());
+    this.servers =
+        checked(
+            "servers",
+            () ->
+                services
+                    .names()
+                    .matcher(
+                        configured.containsKey("servers")
+                            ? configured.get("servers")
+                            : rules.servers));
+    this.callers =
+        checked(
+            "callers",
+            () ->
+                services
+                    .names()
+                    .matcher(
+                        configured.containsKey("callers")
+                            ? configured.get("callers")
+                            : rules.callers));
+  }
+
+  /** Returns a name if it is valid for a service or a method. */
+  static String checkName(String name) {
+    if (!NAME.matcher(name).matches()) {
+      throw new KaikuException.Misconfigured(
+          "name",
+          "\"" + name + "\" is not a valid name",
+          "use 1 to 128 letters, digits, dots, hyphens and underscores");
+    }
+    return name;
+  }
+
+  /** Reports an illegal argument as a {@link KaikuException}. */
+  static <T> T checked(String argument, Supplier<T> operation) {
+    try {
+      return operation.get();
+    } catch (IllegalArgumentException e) {
+      throw new KaikuException.Misconfigured(argument, e);
+    }
+  }
+
+  Registration serve(int version, ServerCall.Handler handler) {
+    if (services.isStopping()) {
+      throw new KaikuException.Stopped("serving " + name);
+    }
+    if (!servers.test(peer.id())) {
+      throw new KaikuException.Misconfigured(
+          "servers",
+          "this peer, " + peer.id() + ", is not among the servers of " + name,
+          "add it to the list, and give it a key file so that it keeps its ID");
+    }
+    try {
+      Services.Served served =
+          checked("serve", () -> services.serve(protocol, version, callers, handler));
+      return () -> {
+        var unused = served.close();
+      };
+    } catch (IllegalStateException e) {
+      throw new KaikuException.AlreadyServed(List.of(protocol), e);
+    }
+  }
+
+  /** Logs and counts the failure of a handler. */
+  void onHandlerFailed(Throwable cause) {
+    services.environment().counters().count("call.handler_threw");
+    long count = failureLog.record(1, System.nanoTime() / 1_000_000);
+    if (count > 0) {
+      LOG.warn(
+          "a handler of {} failed on {} calls, whose callers get INTERNAL; the last failure"
+              + " follows",
+          name,
+          count,
+          cause);
+    }
+  }
+
+  /**
+   * Returns the start of a call. Its deadline runs from now.
+   *
+   * @param streams whether messages follow the first frame in either direction
+   */
+  CallRequest request(
+      CallOptions options,
+      String method,
+      int minVersion,
+      List<Bytes> messages,
+      boolean end,
+      boolean streams) {
+    Deadline deadline =
+        options.timeout != null
+            ? Deadline.inMs(Math.max(1, TimeUnit.MILLISECONDS.convert(options.timeout)))
+            : streams ? Deadline.NONE : Deadline.inMs(services.settings().timeoutMs());
+    ServedCall outer = ServedCall.current();
+    List<PeerId> targets =
+        options.target.isEmpty()
+            ? List.of()
+            : checked("target", () -> services.locate(options.target));
+    // A name without peers must not mean any peer.
+    Predicate<PeerId> permitted =
+        options.target.isEmpty() || !targets.isEmpty() ? servers : nobody -> false;
+    return new CallRequest(
+        method,
+        minVersion,
+        options.context,
+        options.headers,
+        messages,
+        end,
+        outer == null ? deadline : deadline.min(outer.call.deadline()),
+        options.idempotent,
+        permitted,
+        targets);
+  }
+
+  ServiceClient client() {
+    return services.client(protocol);
+  }
+
+  /** Runs a call on this thread, and throws its failure as a {@link KaikuException}. */
+  <T> T run(String operation, @Nullable ClientCall call, Blocking<T> work) {
+    try {
+      if (services.isStopped()) {
+        throw new KaikuException.Stopped(operation);
+      }
+      return work.get();
+    } catch (CallFailure failure) {
+      throw toException(operation, call == null ? null : call.server(), failure);
+    }
+  }
+
+  /**
+   * Runs a call on a virtual thread, which also runs the callbacks. Completing the future in any
+   * way cancels the call.
+   */
+  <T> CompletableFuture<T> runAsync(String operation, @Nullable ClientCall call, Blocking<T> work) {
+    var result = new CompletableFuture<T>();
+    if (call != null) {
+      var unused = result.whenComplete((value, failure) -> call.cancel());
+    }
+    THREADS
+        .newThread(
+            () -> {
+              try {
+                result.complete(run(operation, call, work));
+              } catch (RuntimeException | Error e) {
+                result.completeExceptionally(e);
+              }
+            })
+        .start();
+    return result;
+  }
+
+  /** Waits until a number of replicas are known, and returns their peer IDs. */
+  CompletionStage<List<String>> ready(int replicas, Duration timeout) {
+    CallRequest probe =
+        request(CallOptions.defaults().withTimeout(timeout), "", 0, List.of(), true, false);
+    return runAsync(
+        "waiting for " + name,
+        null,
+        () -> {
+          while (true) {
+            CallFailure failure;
+            try {
+              List<PeerId> found = client().discover(probe);
+              if (found.size() >= replicas) {
+                return found.stream().map(PeerId::toString).sorted().toList();
+              }
+              failure =
+                  new CallFailure(
+                      Status.refusal(
+                          Status.DEADLINE_EXCEEDED,
+                          "only " + found.size() + " of " + replicas + " replicas are known"));
+            } catch (CallFailure none) {
+              failure = none;
+            }
+            if (probe.deadline().hasPassed() || services.isStopped()) {
+              throw failure;
+            }
+            LockSupport.parkNanos(READY_POLL_NANOS);
+          }
+        });
+  }
+
+  static CallException toException(String operation, @Nullable PeerId server, CallFailure failure) {
+    Status status = failure.status();
+    return failure.isNoResponders()
+        ? new CallException.NoResponders(operation, status.description())
+        : new CallException(
+            operation,
+            CallException.Code.of(status.code()),
+            status.description(),
+            status.details(),
+            server == null ? "" : server.toString(),
+            !status.notTaken());
+  }
+
+  /** Encodes a value of the local peer. */
+  static <T> Bytes encode(Codec<T> codec, T value) throws CallFailure {
+    try {
+      return Objects.requireNonNull(codec.encode(value), "the codec returned null");
+    } catch (RuntimeException e) {
+      throw new CallFailure(
+          Status.refusal(
+              CallException.Code.INVALID_ARGUMENT.number(),
+              "the request cannot be encoded: " + e.getMessage()));
+    }
+  }
+
+  /** Decodes what a caller has sent. */
+  static <T> T decodeRequest(Codec<T> codec, @Nullable Bytes message) {
+    try {
+      if (message != null) {
+        return codec.decode(message);
+      }
+    } catch (RuntimeException e) {
+      throw new CallException(
+          CallException.Code.INVALID_ARGUMENT,
+          "the request cannot be decoded as " + codec.contentType() + ": " + e.getMessage());
+    }
+    throw new CallException(
+        CallException.Code.INVALID_ARGUMENT, "the request has too few messages or arguments");
+  }
+
+  /** Decodes what a server has sent. */
+  static <T> T decodeResponse(Codec<T> codec, Bytes message) throws CallFailure {
+    try {
+      return codec.decode(message);
+    } catch (RuntimeException e) {
+      throw new CallFailure(
+          Status.of(
+              Status.INTERNAL,
+              "the response cannot be decoded as " + codec.contentType() + ": " + e.getMessage()));
+    }
+  }
+}

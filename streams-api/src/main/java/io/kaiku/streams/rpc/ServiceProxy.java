@@ -1,0 +1,195 @@
+package io.kaiku.streams.rpc;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.services.call.CallFailure;
+import io.kaiku.services.call.ClientCall;
+import io.kaiku.services.core.Status;
+import io.kaiku.streams.CallException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.flow.BlockingSubscriber;
+import io.kaiku.streams.internal.flow.PullSubscription;
+import java.lang.invoke.MethodHandles;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Flow;
+import org.jspecify.annotations.Nullable;
+
+/** Turns the method calls of an RPC client into calls to a replica. */
+final class ServiceProxy implements InvocationHandler {
+  private final ServiceHandle handle;
+  private final Map<Method, MethodShape> methods;
+  private final CallOptions options;
+
+  ServiceProxy(ServiceHandle handle, Map<Method, MethodShape> methods, CallOptions options) {
+    this.handle = handle;
+    this.methods = methods;
+    this.options = options;
+  }
+
+  @Override
+  public @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] given)
+      throws Throwable {
+    Object[] arguments = given == null ? new Object[0] : given;
+    MethodShape shape = methods.get(method);
+    if (shape == null) {
+      return invokeLocally(proxy, method, arguments);
+    }
+    String operation = "call of " + handle.name + "." + shape.name();
+    List<Bytes> messages = handle.run(operation, null, () -> encode(shape, arguments));
+    Flow.Publisher<?> input =
+        shape.input() == null ? null : MethodShape.toFlow(arguments[arguments.length - 1]);
+    if (shape.result() == MethodShape.Result.STREAM) {
+      Flow.Publisher<Object> publisher =
+          subscriber -> {
+            var unused =
+                PullSubscription.start(
+                    new Invocation(shape, operation, messages, input), subscriber);
+          };
+      return MethodShape.fromFlow(method.getReturnType(), publisher);
+    }
+    var invocation = new Invocation(shape, operation, messages, input);
+    if (shape.result() == MethodShape.Result.STAGE) {
+      return handle.runAsync(operation, invocation.call, invocation::only);
+    }
+    try {
+      return handle.run(operation, invocation.call, invocation::only);
+    } catch (CallException e) {
+      e.setStackTrace(new Throwable().getStackTrace());
+      throw e;
+    }
+  }
+
+  private static List<Bytes> encode(MethodShape shape, Object[] arguments) throws CallFailure {
+    List<Bytes> messages = new ArrayList<>(arguments.length);
+    for (Codec<Object> codec : shape.arguments()) {
+      messages.add(ServiceHandle.encode(codec, arguments[messages.size()]));
+    }
+    return messages;
+  }
+
+  @SuppressWarnings("ReferenceEquality") // Clients have no value.
+  private Object invokeLocally(Object proxy, Method method, Object[] arguments) throws Throwable {
+    if (method.isDefault()) {
+      Class<?> type = method.getDeclaringClass();
+      // The JDK's helper refuses an interface that is not public.
+      return Modifier.isPublic(type.getModifiers())
+          ? InvocationHandler.invokeDefault(proxy, method, arguments)
+          : MethodHandles.privateLookupIn(type, MethodHandles.lookup())
+              .unreflectSpecial(method, type)
+              .bindTo(proxy)
+              .invokeWithArguments(arguments);
+    }
+    return switch (method.getName()) {
+      case "equals" -> proxy == arguments[0];
+      case "hashCode" -> System.identityHashCode(proxy);
+      default -> "client of " + handle.name;
+    };
+  }
+
+  /** One call, and the thread that sends its stream. */
+  private final class Invocation implements PullSubscription.Source<Object> {
+    final ClientCall call;
+
+    private final MethodShape shape;
+    private final String operation;
+    private final Flow.@Nullable Publisher<?> input;
+    private final BlockingSubscriber<Object> sender = new BlockingSubscriber<>();
+    private boolean started;
+
+    Invocation(
+        MethodShape shape,
+        String operation,
+        List<Bytes> messages,
+        Flow.@Nullable Publisher<?> input) {
+      this.shape = shape;
+      this.operation = operation;
+      this.input = input;
+      boolean streams = input != null || shape.result() == MethodShape.Result.STREAM;
+      this.call =
+          handle
+              .client()
+              .newCall(
+                  handle.request(
+                      shape.idempotent() ? options.withIdempotent(true) : options,
+                      shape.name(),
+                      shape.since(),
+                      messages,
+                      input == null,
+                      streams));
+    }
+
+    Object only() throws CallFailure {
+      try {
+        start();
+        return ServiceHandle.decodeResponse(shape.output(), call.receiveOnly());
+      } finally {
+        close();
+      }
+    }
+
+    @Override
+    public @Nullable Object next() {
+      return handle.run(operation, call, this::nextOrEnd).orElse(null);
+    }
+
+    @Override
+    public void close() {
+      call.cancel();
+      if (input != null) {
+        sender.interrupt();
+      }
+    }
+
+    private Optional<Object> nextOrEnd() throws CallFailure {
+      start();
+      Bytes message = call.receive();
+      return message == null
+          ? Optional.empty()
+          : Optional.of(
+              Optional.ofNullable(ServiceHandle.decodeResponse(shape.output(), message))
+                  .orElseThrow(
+                      () ->
+                          new CallFailure(
+                              Status.of(Status.INTERNAL, "an element of the stream is null"))));
+    }
+
+    private void start() throws CallFailure {
+      if (!started) {
+        started = true;
+        call.start();
+        if (input != null) {
+          ApiFutures.runCallback(() -> send(input, Objects.requireNonNull(shape.input())));
+        }
+      }
+    }
+
+    private void send(Flow.Publisher<?> elements, Codec<Object> codec) {
+      try {
+        elements.subscribe(sender);
+        for (Object next = sender.take(); next != null; next = sender.take()) {
+          call.send(codec.encode(next));
+        }
+        call.end();
+      } catch (CallFailure | CancellationException ended) {
+        return; // The receiving side reports why.
+      } catch (ExecutionException | InterruptedException | RuntimeException e) {
+        call.cancel(
+            Status.of(
+                Status.CANCELLED,
+                "the caller's stream has failed: "
+                    + (e instanceof ExecutionException ? e.getCause() : e)));
+      } finally {
+        sender.close();
+      }
+    }
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.streams.rpc;
+
+import org.jspecify.annotations.NullMarked;

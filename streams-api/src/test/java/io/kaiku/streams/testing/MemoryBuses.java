@@ -1,0 +1,43 @@
+package io.kaiku.streams.testing;
+
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventBusBuilder;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+
+/** Buses on the in-memory transport that share an actor system, for one test class. */
+public final class MemoryBuses implements AutoCloseable {
+  private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "buses");
+  private final List<EventBus> started = new CopyOnWriteArrayList<>();
+
+  public ActorSystem<Void> system() {
+    return system;
+  }
+
+  /** Starts a bus that is connected to some others. */
+  public EventBus start(String dataCentre, String hocon, EventBus... neighbours) {
+    EventBusBuilder builder =
+        EventBus.builder().dataCentre(dataCentre).listen("/memory/0").config(hocon);
+    builder.peer().system(system);
+    EventBus bus = builder.startBlocking();
+    started.add(bus);
+    for (EventBus neighbour : neighbours) {
+      Poll.done(bus.peer().connect(neighbour.peer().addresses().getFirst()));
+    }
+    return bus;
+  }
+
+  /** Stops the buses that have been started. */
+  public void stopAll() {
+    started.stream().map(EventBus::stop).toList().forEach(Poll::done);
+    started.clear();
+  }
+
+  @Override
+  public void close() {
+    stopAll();
+    system.terminate();
+  }
+}
