@@ -23,6 +23,7 @@
     <module>dht-kademlia</module>
     <module>gossipsub</module>
     <module>streams-api</module>
+    <module>streams-api/testkit</module>
     <module>deploy</module>
   </modules>
 

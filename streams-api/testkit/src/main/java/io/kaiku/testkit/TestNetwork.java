@@ -1,0 +1,330 @@
+package io.kaiku.testkit;
+
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.KeyType;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.node.config.PekkoSettings;
+import io.kaiku.node.swarm.Swarm;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventBusBuilder;
+import io.kaiku.streams.internal.peer.PeerAccess;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Real event buses that are connected in memory. It opens no port, and each method returns when its
+ * effect has taken place, so a test needs no sleep. Thread-safe.
+ *
+ * <pre>{@code
+ * try (var network = new TestNetwork()) {
+ *   Inbox<Order> billed = Inbox.of(network.bus("billing").topic("orders", ORDERS));
+ *   network.partition("billing");
+ *   network.bus("shop").topic("orders", ORDERS).publish(order);
+ *   network.heal();
+ *   assertEquals(order, billed.take().value());
+ * }
+ * }</pre>
+ *
+ * <p>Each bus has a name, under which it is in the address book of all others. It keeps its peer ID
+ * across restarts. Time is real, so a queue group takes three seconds to notice a killed member.
+ */
+public final class TestNetwork implements AutoCloseable {
+  /** The limit for each wait. It ends only a test that would otherwise hang. */
+  static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  /**
+   * Settings that keep a bus off the host's network, whatever the application's configuration says.
+   */
+  private static final String ISOLATED =
+      """
+      kaiku.mdns.enabled = off
+      kaiku.gossipsub.publish.min-ack-timeout = 5s
+      kaiku.streams.overlay = off
+      """;
+
+  private final ActorSystem<Void> system =
+      ActorSystem.create(Behaviors.empty(), "kaiku-test", PekkoSettings.config());
+  private final Map<String, Member> members = new LinkedHashMap<>();
+  private int sides;
+  private boolean closed;
+
+  private static final class Member {
+    final String name;
+    final Identity identity = Identity.generate(KeyType.ED25519, new SecureRandom());
+    Consumer<EventBusBuilder> options = builder -> {};
+    @Nullable EventBus bus;
+
+    /** Members on the same side of all partitions can reach each other. */
+    int side;
+
+    Member(String name) {
+      this.name = name;
+    }
+
+    Peer peer() {
+      return Objects.requireNonNull(bus).peer();
+    }
+  }
+
+  /** Creates a network without buses. */
+  public TestNetwork() {}
+
+  /**
+   * Returns the running bus with a name, and starts it if there is none. It is then connected to
+   * every bus on its side of the partitions.
+   *
+   * @param name a letter, and up to 39 letters, digits, dots, hyphens and underscores
+   */
+  public synchronized EventBus bus(String name) {
+    forgetClosed();
+    Member member = members.get(name);
+    return member != null && member.bus != null
+        ? member.bus
+        : start(name, member == null ? builder -> {} : member.options);
+  }
+
+  /**
+   * Starts a bus with options, such as a data centre or settings, which also apply after a restart.
+   *
+   * @throws IllegalStateException if a bus with this name is running
+   */
+  public synchronized EventBus start(String name, Consumer<EventBusBuilder> options) {
+    forgetClosed();
+    Member member = members.getOrDefault(name, new Member(name));
+    if (closed || member.bus != null) {
+      throw new IllegalStateException(
+          closed ? "the network is closed" : name + " is already running");
+    }
+    EventBusBuilder builder = EventBus.builder().config(ISOLATED);
+    options.accept(builder);
+    builder
+        .listen("/memory/0")
+        .peer()
+        .name(name)
+        .identity(member.identity)
+        .portMapping(false)
+        .system(system);
+    EventBus bus = builder.startBlocking();
+    try {
+      bus.rpc().addressBook().put(name, bus.id());
+    } catch (RuntimeException invalidName) {
+      bus.close();
+      throw invalidName;
+    }
+    member.bus = bus;
+    member.options = options;
+    members.put(name, member);
+    members
+        .values()
+        .forEach(
+            other -> bus.rpc().addressBook().put(other.name, other.identity.peerId().toString()));
+    for (Member other : running()) {
+      Objects.requireNonNull(other.bus).rpc().addressBook().put(name, bus.id());
+      link(member, other);
+    }
+    return bus;
+  }
+
+  /** Stops a bus gracefully, as a deployment does. */
+  public void stop(String name) {
+    Peer peer;
+    synchronized (this) {
+      peer = runningMember(name).peer();
+    }
+    // The stop waits for handlers, which may use this network.
+    await(peer.stop(), "stopping " + name);
+    forgetClosed();
+  }
+
+  /**
+   * Stops a bus as a crash does: it finishes nothing, and tells no other bus. Handlers that are
+   * running are not interrupted.
+   */
+  public synchronized void kill(String name) {
+    Member member = runningMember(name);
+    running().forEach(other -> setReachable(member, other, false));
+    PeerAccess.servicesOf(member.peer()).stop();
+    // The stop would wait for the handlers that are running.
+    await(handleOf(member).stop(), "killing " + name);
+    var unused = member.peer().stop();
+    forget(member);
+  }
+
+  /**
+   * Stops a bus gracefully if it is running, and returns its successor, which has no subscriptions
+   * or services yet.
+   */
+  public EventBus restart(String name) {
+    if (isRunning(name)) {
+      stop(name);
+    }
+    return bus(name);
+  }
+
+  /**
+   * Cuts some buses off from all others, until {@link #heal}. They stay connected to each other.
+   */
+  public synchronized void partition(String... names) {
+    List<Member> cut = Arrays.stream(names).map(this::member).toList();
+    int side = ++sides;
+    cut.forEach(member -> member.side = side);
+    linkAll();
+  }
+
+  /** Ends all partitions. */
+  public synchronized void heal() {
+    members.values().forEach(member -> member.side = 0);
+    linkAll();
+  }
+
+  /** Stops all buses. */
+  @Override
+  public void close() {
+    List<Peer> peers;
+    synchronized (this) {
+      closed = true;
+      peers = running().stream().map(Member::peer).toList();
+    }
+    try {
+      peers.stream()
+          .map(Peer::stop)
+          .toList()
+          .forEach(stopped -> await(stopped, "closing the network"));
+    } finally {
+      system.terminate();
+    }
+  }
+
+  private synchronized boolean isRunning(String name) {
+    forgetClosed();
+    return member(name).bus != null;
+  }
+
+  /** Forgets the buses that have stopped, also those that the test has closed itself. */
+  private synchronized void forgetClosed() {
+    List<Member> stopped =
+        running().stream()
+            .filter(member -> member.peer().stopped().toCompletableFuture().isDone())
+            .toList();
+    stopped.forEach(member -> member.bus = null);
+    stopped.forEach(this::forget);
+  }
+
+  private Member member(String name) {
+    Member member = members.get(name);
+    if (member == null) {
+      throw new IllegalArgumentException(
+          "there is no bus " + name + "; the network has " + members.keySet());
+    }
+    return member;
+  }
+
+  private Member runningMember(String name) {
+    Member member = member(name);
+    if (member.bus == null) {
+      throw new IllegalStateException(name + " is not running");
+    }
+    return member;
+  }
+
+  private List<Member> running() {
+    return members.values().stream().filter(member -> member.bus != null).toList();
+  }
+
+  private void forget(Member member) {
+    member.bus = null;
+    running().forEach(other -> awaitDisconnected(other, member));
+  }
+
+  private void linkAll() {
+    forgetClosed();
+    List<Member> all = running();
+    for (int i = 0; i < all.size(); i++) {
+      for (Member other : all.subList(0, i)) {
+        link(all.get(i), other);
+      }
+    }
+  }
+
+  private static void link(Member first, Member second) {
+    setReachable(first, second, first.side == second.side);
+  }
+
+  private static void setReachable(Member first, Member second, boolean reachable) {
+    if (first.equals(second)) {
+      return;
+    }
+    gate(first, second, reachable);
+    gate(second, first, reachable);
+    if (reachable) {
+      // Each side returns when it knows the other's protocols.
+      await(
+          first.peer().connect(second.peer().addresses().getFirst()),
+          "connecting " + first.name + " to " + second.name);
+      await(
+          second.peer().connect(first.identity.peerId()),
+          "connecting " + second.name + " to " + first.name);
+    } else {
+      first.peer().disconnect(second.identity.peerId());
+      second.peer().disconnect(first.identity.peerId());
+      awaitDisconnected(first, second);
+      awaitDisconnected(second, first);
+    }
+  }
+
+  private static void gate(Member at, Member other, boolean reachable) {
+    PeerId id = other.identity.peerId();
+    handleOf(at).swarm().gate(reachable ? gater -> gater.undeny(id) : gater -> gater.deny(id));
+  }
+
+  @SuppressWarnings("try") // The listener only has to be registered.
+  private static void awaitDisconnected(Member at, Member other) {
+    Swarm swarm = handleOf(at).swarm();
+    PeerId id = other.identity.peerId();
+    var gone = new CompletableFuture<Void>();
+    try (var unused =
+        at.peer()
+            .onPeers(
+                change -> {
+                  if (swarm.peer(id).isEmpty()) {
+                    gone.complete(null);
+                  }
+                })) {
+      if (swarm.peer(id).isPresent()) {
+        await(gone, "disconnecting " + at.name + " from " + other.name);
+      }
+    }
+  }
+
+  private static PeerHandle handleOf(Member member) {
+    return PeerAccess.servicesOf(member.peer()).environment().peer();
+  }
+
+  private static void await(CompletionStage<?> stage, String what) {
+    try {
+      var unused =
+          stage
+              .toCompletableFuture()
+              .copy()
+              .orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+              .join();
+    } catch (CompletionException e) {
+      throw new IllegalStateException(what + " has failed: " + e.getCause(), e.getCause());
+    }
+  }
+}
