@@ -24,6 +24,7 @@
     <module>gossipsub</module>
     <module>streams-api</module>
     <module>streams-api/testkit</module>
+    <module>streams-api/spring-boot-starter</module>
     <module>deploy</module>
   </modules>
 

@@ -33,6 +33,7 @@ final class ArchitectureRules {
     "io.kaiku.node..",
     "io.kaiku..actor..",
     "io.kaiku.streams..",
+    "io.kaiku.testkit..",
     "io.kaiku.app..",
     "io.kaiku.lab..",
     "io.kaiku.examples..",
@@ -81,6 +82,7 @@ final class ArchitectureRules {
       allowed.put(
           "nat." + protocol, List.of("nat.proto", "nat.udp", "reach", "node", "swarm", "kernel"));
     }
+    allowed.put("services", List.of("node", "swarm", "kernel"));
     allowed.put("overlay", List.of("gossipsub", "node", "swarm", "kernel"));
     allowed.put(
         "streams",
@@ -91,10 +93,13 @@ final class ArchitectureRules {
             "discovery",
             "nat",
             "overlay",
+            "services",
             "reach",
             "node",
             "swarm",
             "kernel"));
+    allowed.put("testkit", List.of("streams", "services", "node", "swarm", "kernel"));
+    allowed.put("spring", List.of("streams", "kernel"));
     allowed.put("app", List.of("streams", "node.config", "reach", "kernel"));
     allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
     allowed.put(

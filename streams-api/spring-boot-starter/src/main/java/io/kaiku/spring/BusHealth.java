@@ -1,0 +1,54 @@
+package io.kaiku.spring;
+
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.PeerChange;
+import io.kaiku.streams.bus.EventBus;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Tracks the state of the bus for the health indicator and the gauge. */
+final class BusHealth {
+  private final EventBus bus;
+  private final CompletableFuture<?> stopped;
+  private final Set<PeerId> connected = ConcurrentHashMap.newKeySet();
+  private volatile boolean joined;
+
+  /**
+   * @param expectsPeers whether the bus has seeds
+   */
+  BusHealth(EventBus bus, boolean expectsPeers) {
+    this.bus = bus;
+    this.stopped = bus.peer().stopped().toCompletableFuture();
+    this.joined = !expectsPeers;
+    var unused =
+        bus.peer()
+            .onPeers(
+                change -> {
+                  switch (change) {
+                    case PeerChange.Connected(PeerId peer) -> {
+                      connected.add(peer);
+                      joined = true;
+                    }
+                    case PeerChange.Disconnected(PeerId peer, var reason) -> connected.remove(peer);
+                  }
+                });
+  }
+
+  /**
+   * Returns the status code. A bus that has joined stays up in a partition, because a restart would
+   * not help.
+   */
+  String status() {
+    return stopped.isDone() ? "DOWN" : joined ? "UP" : "OUT_OF_SERVICE";
+  }
+
+  Map<String, Object> details() {
+    return Map.of("peerId", bus.id(), "connectedPeers", connectedPeers());
+  }
+
+  int connectedPeers() {
+    return connected.size();
+  }
+}

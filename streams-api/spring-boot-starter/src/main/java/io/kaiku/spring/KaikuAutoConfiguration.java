@@ -1,0 +1,109 @@
+package io.kaiku.spring;
+
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventBusBuilder;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.binder.MeterBinder;
+import io.micrometer.observation.ObservationRegistry;
+import java.util.Optional;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.actuate.health.Health;
+import org.springframework.boot.actuate.health.HealthIndicator;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.core.env.Environment;
+import org.springframework.util.function.SingletonSupplier;
+
+/**
+ * Creates the bus and the beans around it. Declare an {@link EventBus} bean to use another bus, as
+ * in a test.
+ */
+@AutoConfiguration
+@EnableConfigurationProperties(KaikuProperties.class)
+public class KaikuAutoConfiguration {
+  @Bean
+  @ConditionalOnMissingBean
+  EventBus kaikuEventBus(
+      KaikuProperties properties,
+      Environment environment,
+      ObjectProvider<EventBusCustomizer> customizers) {
+    EventBusBuilder builder = properties.toBuilder();
+    Optional.ofNullable(environment.getProperty("spring.application.name"))
+        .ifPresent(builder.peer()::name);
+    customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
+    return builder.startBlocking();
+  }
+
+  @Bean
+  @ConditionalOnMissingBean
+  CodecResolver kaikuCodecResolver() {
+    return CodecResolver.defaults();
+  }
+
+  @Bean
+  Observations kaikuObservations(ObjectProvider<ObservationRegistry> registry) {
+    return new Observations(
+        SingletonSupplier.of(() -> registry.getIfAvailable(() -> ObservationRegistry.NOOP))
+            ::obtain);
+  }
+
+  @Bean
+  @ConditionalOnMissingBean
+  KaikuTemplate kaikuTemplate(EventBus bus, CodecResolver codecs, Observations observations) {
+    return new KaikuTemplate(bus, codecs, observations);
+  }
+
+  @Bean
+  KaikuLifecycle kaikuLifecycle(
+      ConfigurableApplicationContext context,
+      EventBus bus,
+      CodecResolver codecs,
+      Observations observations) {
+    return new KaikuLifecycle(context, bus, codecs, observations);
+  }
+
+  @Bean
+  BusHealth kaikuBusHealth(EventBus bus, KaikuProperties properties) {
+    return new BusHealth(bus, !properties.getSeeds().isEmpty());
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
+  static class HealthOfBoot3 {
+    @Bean
+    @ConditionalOnMissingBean(name = "kaikuHealthIndicator")
+    HealthIndicator kaikuHealthIndicator(BusHealth health) {
+      return () -> Health.status(health.status()).withDetails(health.details()).build();
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = "org.springframework.boot.health.contributor.HealthIndicator")
+  static class HealthOfBoot4 {
+    @Bean
+    @ConditionalOnMissingBean(name = "kaikuHealthIndicator")
+    org.springframework.boot.health.contributor.HealthIndicator kaikuHealthIndicator(
+        BusHealth health) {
+      return () ->
+          org.springframework.boot.health.contributor.Health.status(health.status())
+              .withDetails(health.details())
+              .build();
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = "io.micrometer.core.instrument.binder.MeterBinder")
+  static class Meters {
+    @Bean
+    MeterBinder kaikuMeters(BusHealth health) {
+      return registry ->
+          Gauge.builder("kaiku.peers.connected", health, BusHealth::connectedPeers)
+              .register(registry);
+    }
+  }
+}

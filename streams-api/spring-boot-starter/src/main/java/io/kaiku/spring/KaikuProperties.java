@@ -1,0 +1,144 @@
+package io.kaiku.spring;
+
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventBusBuilder;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+
+/**
+ * The properties under {@code kaiku.bus}. Those under {@code kaiku} itself are the library's own
+ * settings.
+ */
+@ConfigurationProperties(value = "kaiku.bus", ignoreUnknownFields = false)
+public class KaikuProperties {
+  /** Addresses of other services, as host:port or multiaddrs. One that can be reached is enough. */
+  private List<String> seeds = new ArrayList<>();
+
+  /** Addresses to listen on, such as 0.0.0.0:4001. The default is a free port on all interfaces. */
+  private List<String> listen = new ArrayList<>();
+
+  /** Name of the network. Services with different names do not connect. */
+  private @Nullable String network;
+
+  /** Label of the data centre in which this service runs. */
+  private @Nullable String dataCentre;
+
+  /**
+   * File with the key of this service, which is created if it is missing. Without it, each start
+   * has a new peer ID.
+   */
+  private @Nullable String keyFile;
+
+  /** Directory in which the key and the known peers are kept across restarts. */
+  private @Nullable String dataDirectory;
+
+  /** File with the key of a private network. */
+  private @Nullable String networkKeyFile;
+
+  /** File with the peer IDs that may connect. */
+  private @Nullable String membersFile;
+
+  /**
+   * Further settings by their key below "kaiku" in reference.conf, such as services.timeout. The
+   * values are HOCON.
+   */
+  private Map<String, String> settings = new LinkedHashMap<>();
+
+  public List<String> getSeeds() {
+    return seeds;
+  }
+
+  public void setSeeds(List<String> seeds) {
+    this.seeds = seeds;
+  }
+
+  public List<String> getListen() {
+    return listen;
+  }
+
+  public void setListen(List<String> listen) {
+    this.listen = listen;
+  }
+
+  public @Nullable String getNetwork() {
+    return network;
+  }
+
+  public void setNetwork(@Nullable String network) {
+    this.network = network;
+  }
+
+  public @Nullable String getDataCentre() {
+    return dataCentre;
+  }
+
+  public void setDataCentre(@Nullable String dataCentre) {
+    this.dataCentre = dataCentre;
+  }
+
+  public @Nullable String getKeyFile() {
+    return keyFile;
+  }
+
+  public void setKeyFile(@Nullable String keyFile) {
+    this.keyFile = keyFile;
+  }
+
+  public @Nullable String getDataDirectory() {
+    return dataDirectory;
+  }
+
+  public void setDataDirectory(@Nullable String dataDirectory) {
+    this.dataDirectory = dataDirectory;
+  }
+
+  public @Nullable String getNetworkKeyFile() {
+    return networkKeyFile;
+  }
+
+  public void setNetworkKeyFile(@Nullable String networkKeyFile) {
+    this.networkKeyFile = networkKeyFile;
+  }
+
+  public @Nullable String getMembersFile() {
+    return membersFile;
+  }
+
+  public void setMembersFile(@Nullable String membersFile) {
+    this.membersFile = membersFile;
+  }
+
+  public Map<String, String> getSettings() {
+    return settings;
+  }
+
+  public void setSettings(Map<String, String> settings) {
+    this.settings = settings;
+  }
+
+  /** Returns a builder with these properties. */
+  EventBusBuilder toBuilder() {
+    EventBusBuilder builder = EventBus.builder().seeds(seeds.toArray(String[]::new));
+    if (!listen.isEmpty()) {
+      builder.listen(listen.toArray(String[]::new));
+    }
+    given(network).ifPresent(builder::network);
+    given(dataCentre).ifPresent(builder::dataCentre);
+    given(keyFile).map(Path::of).ifPresent(builder::keyFile);
+    given(dataDirectory).map(Path::of).ifPresent(builder::dataFolder);
+    given(networkKeyFile).map(Path::of).ifPresent(builder::networkKeyFile);
+    given(membersFile).map(Path::of).ifPresent(builder::membersFile);
+    settings.forEach((key, value) -> builder.config("kaiku." + key + " = " + value));
+    return builder;
+  }
+
+  private static Optional<String> given(@Nullable String value) {
+    return Optional.ofNullable(value).filter(text -> !text.isBlank());
+  }
+}

@@ -1,0 +1,100 @@
+package io.kaiku.spring;
+
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Published;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.rpc.CallOptions;
+import io.kaiku.streams.rpc.RequestTopic;
+import io.micrometer.observation.transport.Kind;
+import java.lang.reflect.Type;
+import java.util.Arrays;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
+import org.springframework.util.ConcurrentLruCache;
+
+/**
+ * Publishes events and sends requests, with the codecs of the {@link CodecResolver} and the current
+ * trace context. Thread-safe. For anything else, inject the {@link EventBus}.
+ */
+public class KaikuTemplate {
+  private static final int MAX_CACHED = 1_024;
+
+  private final Observations observations;
+  private final ConcurrentLruCache<Destination, EventTopic<Object>> topics;
+  private final ConcurrentLruCache<Destination, RequestTopic<Object, Object>> subjects;
+
+  private record Destination(String name, Class<?> sent, Class<?> received) {}
+
+  KaikuTemplate(EventBus bus, CodecResolver codecs, Observations observations) {
+    this.observations = observations;
+    this.topics =
+        new ConcurrentLruCache<>(MAX_CACHED, key -> bus.topic(key.name, codecOf(codecs, key.sent)));
+    this.subjects =
+        new ConcurrentLruCache<>(
+            MAX_CACHED,
+            key ->
+                bus.requests(key.name, codecOf(codecs, key.sent), codecOf(codecs, key.received)));
+  }
+
+  /** Publishes an event; see {@link EventTopic#publish(Object)}. */
+  public CompletionStage<Published> publish(String topic, Object event) {
+    return publish(topic, event, Meta.none());
+  }
+
+  /** Publishes an event with a key, a subject or headers. */
+  public CompletionStage<Published> publish(String topic, Object event, Meta meta) {
+    EventTopic<Object> target = topics.get(new Destination(topic, event.getClass(), Void.class));
+    return observations.send(
+        "publish",
+        Kind.PRODUCER,
+        topic,
+        trace ->
+            target.publish(
+                event, trace.isEmpty() || !target.isOrdered() ? meta : meta.headers(trace)));
+  }
+
+  /** Sends a request to one responder; see {@link RequestTopic#request(Object)}. */
+  public <R> CompletionStage<R> request(String subject, Object request, Class<R> responseType) {
+    return request(subject, request, responseType, CallOptions.defaults());
+  }
+
+  /** Sends a request with a timeout, headers or other options. */
+  @SuppressWarnings("unchecked") // The codec of the response type has decoded it.
+  public <R> CompletionStage<R> request(
+      String subject, Object request, Class<R> responseType, CallOptions options) {
+    RequestTopic<Object, Object> target =
+        subjects.get(new Destination(subject, request.getClass(), responseType));
+    return (CompletionStage<R>)
+        observations.send(
+            "request",
+            Kind.CLIENT,
+            subject,
+            trace -> {
+              CallOptions traced = options;
+              for (var header : trace.entrySet()) {
+                traced = traced.withHeader(header.getKey(), header.getValue());
+              }
+              return target.request(request, traced);
+            });
+  }
+
+  @SuppressWarnings("unchecked") // It is given only values of its type.
+  static Codec<Object> codecOf(CodecResolver codecs, Type type) {
+    return (Codec<Object>) codecs.codecOf(type instanceof Class<?> plain ? rootOf(plain) : type);
+  }
+
+  /**
+   * Returns the application's outermost sealed supertype, because its JSON names the subtype for
+   * the listeners.
+   */
+  private static Class<?> rootOf(Class<?> type) {
+    return Stream.concat(
+            Stream.ofNullable(type.getSuperclass()), Arrays.stream(type.getInterfaces()))
+        .filter(parent -> parent.isSealed() && !parent.getName().startsWith("java."))
+        .findFirst()
+        .<Class<?>>map(KaikuTemplate::rootOf)
+        .orElse(type);
+  }
+}

@@ -1,0 +1,118 @@
+package io.kaiku.spring;
+
+import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.streams.internal.flow.ObservedFuture;
+import io.micrometer.observation.Observation;
+import io.micrometer.observation.ObservationRegistry;
+import io.micrometer.observation.transport.Kind;
+import io.micrometer.observation.transport.ReceiverContext;
+import io.micrometer.observation.transport.SenderContext;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Wraps sends and handlers in Micrometer observations, which become timers, and spans whose context
+ * travels in the headers.
+ */
+final class Observations {
+  private static final Logger LOG = LoggerFactory.getLogger(KaikuTemplate.class);
+
+  private final LogThrottle failureLog = new LogThrottle();
+  private final Supplier<ObservationRegistry> registry;
+
+  Observations(Supplier<ObservationRegistry> registry) {
+    this.registry = registry;
+  }
+
+  /**
+   * Observes a publish or a request until its stage completes.
+   *
+   * @param send receives the headers to add
+   */
+  <T> CompletionStage<T> send(
+      String operation,
+      Kind kind,
+      String destination,
+      Function<Map<String, String>, CompletionStage<T>> send) {
+    Map<String, String> headers = new HashMap<>();
+    var context =
+        new SenderContext<Map<String, String>>(
+            (carrier, name, value) -> headers.put(name, value), kind);
+    context.setCarrier(headers);
+    Observation observation = create(operation, destination, context).start();
+    try {
+      CompletionStage<T> sent = send.apply(headers);
+      if (observation.isNoop()) {
+        return sent;
+      }
+      // The bus logs only failures that nobody observes, and this callback observes them all.
+      var observed = new ObservedFuture<T>();
+      var unused =
+          sent.whenComplete(
+              (result, failure) -> {
+                stop(observation, failure);
+                if (failure == null) {
+                  observed.complete(result);
+                } else {
+                  observed.fail(failure, cause -> logIgnored(operation, destination, cause));
+                }
+              });
+      return observed;
+    } catch (RuntimeException e) {
+      stop(observation, e);
+      throw e;
+    }
+  }
+
+  /** Observes a handler, which runs in the observation's scope. */
+  <T> @Nullable T receive(
+      String operation,
+      Kind kind,
+      String destination,
+      Map<String, String> headers,
+      Observation.CheckedCallable<T, Exception> handler)
+      throws Exception {
+    var context =
+        new ReceiverContext<Map<String, String>>(
+            (carrier, name) -> headers.get(name.toLowerCase(Locale.ROOT)), kind);
+    context.setCarrier(headers);
+    return create(operation, destination, context).observeChecked(handler);
+  }
+
+  private void logIgnored(String operation, String destination, Throwable cause) {
+    long count = failureLog.record(1, System.nanoTime() / 1_000_000);
+    if (count > 0) {
+      LOG.warn(
+          "{} sends have failed, and the caller ignored the result. The latest, a {} to {}: {}",
+          count,
+          operation,
+          destination,
+          cause.getMessage());
+    }
+  }
+
+  private Observation create(String operation, String destination, Observation.Context context) {
+    return Observation.createNotStarted("kaiku." + operation, () -> context, registry.get())
+        .contextualName(operation + " " + destination)
+        .lowCardinalityKeyValue("messaging.system", "kaiku")
+        .lowCardinalityKeyValue("messaging.destination.name", destination);
+  }
+
+  private static void stop(Observation observation, @Nullable Throwable failure) {
+    if (failure != null) {
+      observation.error(
+          failure instanceof CompletionException && failure.getCause() != null
+              ? failure.getCause()
+              : failure);
+    }
+    observation.stop();
+  }
+}

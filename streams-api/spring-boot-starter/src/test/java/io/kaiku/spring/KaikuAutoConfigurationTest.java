@@ -1,0 +1,278 @@
+package io.kaiku.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.streams.CallException;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.rpc.Request;
+import io.kaiku.testkit.Inbox;
+import io.kaiku.testkit.KaikuExtension;
+import io.micrometer.core.instrument.binder.MeterBinder;
+import io.micrometer.core.instrument.observation.DefaultMeterObservationHandler;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.micrometer.observation.Observation;
+import io.micrometer.observation.ObservationHandler;
+import io.micrometer.observation.ObservationRegistry;
+import io.micrometer.observation.transport.ReceiverContext;
+import io.micrometer.observation.transport.SenderContext;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.boot.actuate.health.HealthIndicator;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.FilteredClassLoader;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+
+@ExtendWith(KaikuExtension.class)
+class KaikuAutoConfigurationTest {
+  private final ApplicationContextRunner runner =
+      new ApplicationContextRunner()
+          .withConfiguration(AutoConfigurations.of(KaikuAutoConfiguration.class))
+          .withClassLoader(new FilteredClassLoader("org.springframework.boot.health"));
+
+  sealed interface OrderEvent {}
+
+  record Placed(String id) implements OrderEvent {}
+
+  record Cancelled(String id) implements OrderEvent {}
+
+  abstract static class Echo<T> {
+    @KaikuResponder("echo")
+    T first(List<T> values) {
+      return values.getFirst();
+    }
+  }
+
+  static class Shipping extends Echo<Placed> {
+    final Inbox<Placed> shipped = new Inbox<>();
+
+    @KaikuListener(topic = "orders")
+    void ship(Message<Placed> message) {
+      shipped.on(message);
+    }
+
+    @KaikuResponder("cancel")
+    Cancelled cancel(Placed order) {
+      return new Cancelled(order.id());
+    }
+  }
+
+  interface Stock {
+    int available(String sku);
+  }
+
+  @KaikuService(serves = Stock.class)
+  static class Billing implements Stock {
+    final Inbox<OrderEvent> billed = new Inbox<>();
+
+    @KaikuListener(topic = "${shop.topic:orders}", group = "billing", subjects = "eu.*")
+    void bill(Message<OrderEvent> message) {
+      billed.on(message);
+    }
+
+    @KaikuResponder("prices")
+    List<Integer> prices(Request<Placed> request) {
+      if (request.value().id().isEmpty()) {
+        throw new CallException(CallException.Code.NOT_FOUND, "no such order");
+      }
+      return List.of(request.header("traceparent").orElse("").length());
+    }
+
+    @Override
+    public int available(String sku) {
+      return 7;
+    }
+  }
+
+  static class Invalid {
+    @KaikuListener(topic = "orders")
+    void bill(String order, int attempt) {}
+  }
+
+  @Test
+  void handlersAndTheTemplateWorkAndCarryTheTraceContext(EventBus billing, EventBus shop) {
+    var meters = new SimpleMeterRegistry();
+    var observations = ObservationRegistry.create();
+    List<String> parents = new CopyOnWriteArrayList<>();
+    observations
+        .observationConfig()
+        .observationHandler(new DefaultMeterObservationHandler(meters))
+        .observationHandler(propagating(parents));
+
+    runner
+        .withBean(EventBus.class, () -> billing)
+        .withBean(ObservationRegistry.class, () -> observations)
+        .withBean(Billing.class)
+        .run(
+            context -> {
+              KaikuTemplate template = context.getBean(KaikuTemplate.class);
+              template
+                  .publish("orders", new Placed("filtered"), Meta.none().subject("us.placed"))
+                  .toCompletableFuture()
+                  .join();
+              template
+                  .publish("orders", new Placed("42"), Meta.none().subject("eu.placed"))
+                  .toCompletableFuture()
+                  .join();
+
+              assertThat(context.getBean(Billing.class).billed.take().value())
+                  .isEqualTo(new Placed("42"));
+              assertThat(
+                      template
+                          .request("prices", new Placed("42"), int[].class)
+                          .toCompletableFuture()
+                          .join())
+                  .containsExactly("parent".length());
+              assertThat(
+                      template
+                          .request("prices", new Placed(""), int[].class)
+                          .handle((prices, failure) -> failure)
+                          .toCompletableFuture()
+                          .join())
+                  .hasMessageContaining("NOT_FOUND");
+              assertThat(shop.rpc().client(Stock.class).available("a")).isEqualTo(7);
+              assertThat(parents).containsExactly("parent", "parent", "parent");
+              assertThat(meters.get("kaiku.respond").tag("error", "CallException").timer().count())
+                  .isOne();
+
+              context.stop();
+              context.start();
+              assertThat(context.getBean(EventBus.class).rpc().client(Stock.class).available("a"))
+                  .isEqualTo(7);
+            });
+
+    assertThat(billing.peer().stopped()).isDone();
+  }
+
+  /** Returns a handler that writes and reads a header as a tracer does. */
+  @SuppressWarnings("unchecked")
+  private static ObservationHandler<Observation.Context> propagating(List<String> parents) {
+    return new ObservationHandler<>() {
+      @Override
+      public void onStart(Observation.Context context) {
+        if (context instanceof SenderContext<?> sender) {
+          ((SenderContext<Object>) sender)
+              .getSetter()
+              .set(sender.getCarrier(), "traceparent", "parent");
+        } else if (context instanceof ReceiverContext<?> receiver) {
+          parents.add(
+              ((ReceiverContext<Object>) receiver)
+                  .getGetter()
+                  .get(receiver.getCarrier(), "traceparent"));
+        }
+      }
+
+      @Override
+      public boolean supportsContext(Observation.Context context) {
+        return true;
+      }
+    };
+  }
+
+  @Test
+  void thePropertiesConfigureABusThatIsReadyOnceItHasJoined(EventBus seed) {
+    runner
+        .withPropertyValues(
+            "kaiku.bus.listen=/memory/0",
+            "kaiku.bus.seeds=/memory/999999",
+            "kaiku.bus.data-centre=eu",
+            "kaiku.bus.settings.services.timeout=3s")
+        .run(
+            context -> {
+              Peer peer = context.getBean(EventBus.class).peer();
+              HealthIndicator health = context.getBean(HealthIndicator.class);
+              var meters = new SimpleMeterRegistry();
+              context.getBean(MeterBinder.class).bindTo(meters);
+              assertThat(peer.dataCentre(peer.id())).isEqualTo("eu");
+              assertThat(peer.settings()).containsEntry("kaiku.services.timeout", "\"3s\"");
+              assertThat(health.health().getStatus().getCode()).isEqualTo("OUT_OF_SERVICE");
+
+              peer.connect(seed.peer().addresses().getFirst()).toCompletableFuture().join();
+              for (int i = 0;
+                  i < 3_000 && !health.health().getStatus().getCode().equals("UP");
+                  i++) {
+                assertThat(new CountDownLatch(1).await(10, TimeUnit.MILLISECONDS)).isFalse();
+              }
+              assertThat(meters.get("kaiku.peers.connected").gauge().value()).isOne();
+              peer.close();
+              assertThat(health.health().getStatus().getCode()).isEqualTo("DOWN");
+            });
+  }
+
+  @Test
+  void aHandlerOfOneSubtypeReceivesOnlyThatSubtype(EventBus bus) {
+    runner
+        .withBean(EventBus.class, () -> bus)
+        .withBean(Shipping.class)
+        .run(
+            context -> {
+              KaikuTemplate template = context.getBean(KaikuTemplate.class);
+
+              template.publish("orders", new Cancelled("1")).toCompletableFuture().join();
+              template.publish("orders", new Placed("2")).toCompletableFuture().join();
+
+              assertThat(context.getBean(Shipping.class).shipped.take().value())
+                  .isEqualTo(new Placed("2"));
+              assertThat(
+                      template
+                          .request("cancel", new Placed("2"), OrderEvent.class)
+                          .toCompletableFuture()
+                          .join())
+                  .isEqualTo(new Cancelled("2"));
+              assertThatThrownBy(
+                      template
+                              .request("cancel", new Cancelled("2"), OrderEvent.class)
+                              .toCompletableFuture()
+                          ::join)
+                  .hasMessageContaining("takes only Placed");
+              var echo =
+                  bus.requests(
+                      "echo", Codec.json(OrderEvent[].class), Codec.json(OrderEvent.class));
+              assertThat(
+                      echo.request(new OrderEvent[] {new Placed("3")}).toCompletableFuture().join())
+                  .isEqualTo(new Placed("3"));
+            });
+  }
+
+  @Test
+  void mistakesFailTheStartWithTheirCause(EventBus bus) {
+    runner
+        .withBean(EventBus.class, () -> bus)
+        .withBean(Invalid.class)
+        .run(
+            context ->
+                assertThat(context)
+                    .getFailure()
+                    .rootCause()
+                    .hasMessageContaining("must have exactly one parameter"));
+    runner
+        .withPropertyValues("kaiku.bus.seed=a:1")
+        .run(
+            context ->
+                assertThat(context)
+                    .getFailure()
+                    .rootCause()
+                    .hasMessageContaining("kaiku.bus.seed"));
+  }
+
+  @Test
+  void theMetadataForIdesDescribesTheProperties() {
+    String path = "META-INF/spring-configuration-metadata.json";
+    Path classes =
+        Path.of(
+            KaikuProperties.class.getProtectionDomain().getCodeSource().getLocation().getPath());
+
+    assertThat(classes.resolve(path))
+        .content()
+        .contains("kaiku.bus.seeds", "One that can be reached is enough");
+  }
+}
