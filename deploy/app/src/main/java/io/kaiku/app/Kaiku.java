@@ -24,6 +24,8 @@ import io.kaiku.app.command.PeersCommand;
 import io.kaiku.app.command.PingCommand;
 import io.kaiku.app.command.PublishCommand;
 import io.kaiku.app.command.RelayCommand;
+import io.kaiku.app.command.ReplyCommand;
+import io.kaiku.app.command.RequestCommand;
 import io.kaiku.app.command.StreamCommand;
 import io.kaiku.app.command.SubscribeCommand;
 import io.kaiku.app.demo.DemoCommand;
@@ -76,6 +78,8 @@ public final class Kaiku {
     BUILT_IN.put("support-bundle", SupportBundleCommand.class);
     BUILT_IN.put("pub", PublishCommand.class);
     BUILT_IN.put("sub", SubscribeCommand.class);
+    BUILT_IN.put("request", RequestCommand.class);
+    BUILT_IN.put("reply", ReplyCommand.class);
     BUILT_IN.put("ping", PingCommand.class);
     BUILT_IN.put("identify", IdentifyCommand.class);
     BUILT_IN.put("stream", StreamCommand.class);

@@ -88,6 +88,8 @@ final class AdminApi {
         new HttpRoute("GET", "/api/topics", call -> call.json(200, topics())),
         new HttpRoute("POST", "/api/topics/{topic}/events", new PublishEndpoint(peer)::serve),
         new HttpRoute("GET", "/api/topics/{topic}/events", Scope.ADMIN, subscriptions::serve),
+        new HttpRoute(
+            "POST", "/api/requests/{subject}", new RequestEndpoint(EventBus.of(peer))::serve),
         new HttpRoute("GET", "/api/dht", this::dht),
         new HttpRoute(
             "POST",

@@ -95,9 +95,13 @@ record HttpCall(Request request, Response response, Callback callback, String va
   }
 
   void text(int status, String type, String body) {
+    bytes(status, type, ByteBuffer.wrap(body.getBytes(StandardCharsets.UTF_8)));
+  }
+
+  void bytes(int status, String type, ByteBuffer bytes) {
     response.setStatus(status);
     response.getHeaders().put(HttpHeader.CONTENT_TYPE, type);
-    var bytes = ByteBuffer.wrap(body.getBytes(StandardCharsets.UTF_8));
+
     response.getHeaders().put(HttpHeader.CONTENT_LENGTH, bytes.remaining());
     response.write(true, bytes, callback);
   }

@@ -46,9 +46,7 @@ final class PublishEndpoint {
     var headers = call.query("header");
     var context = traceContext(call, headers);
     var all = new ArrayList<>(headers);
-    if (headers.size() + context.size() <= Meta.MAX_HEADERS) {
-      all.addAll(context);
-    }
+    all.addAll(context);
     return publish(call, payload, all, traced)
         .exceptionallyCompose(
             failure ->
@@ -68,12 +66,13 @@ final class PublishEndpoint {
 
   /**
    * Returns the trace context of a request as event headers. There are none if it is malformed, or
-   * if the headers in the query have a context of their own.
+   * if the headers in the query have a context of their own or leave no room.
    */
-  private static List<String> traceContext(HttpCall call, List<String> given) {
+  static List<String> traceContext(HttpCall call, List<String> given) {
     var fields = call.request().getHeaders();
     var parents = fields.getValuesList("traceparent");
     if (parents.size() != 1
+        || given.size() + 2 > Meta.MAX_HEADERS
         || !TRACEPARENT.matcher(parents.getFirst()).matches()
         || given.stream().anyMatch(header -> header.matches("(?is)trace(parent|state)=.*"))) {
       return List.of();

@@ -38,8 +38,10 @@ final class EventPrinter {
    * @param subjects patterns, of which one must match; empty for all events
    * @param limit the number of events to print, or 0 for no limit
    * @param metadata whether text output includes the metadata, as JSON always does
+   * @param group the queue group to join, or an empty string
    */
-  record Options(List<String> topics, List<String> subjects, long limit, boolean metadata) {}
+  record Options(
+      List<String> topics, List<String> subjects, long limit, boolean metadata, String group) {}
 
   private EventPrinter(Output output, Options options) {
     this.output = output;
@@ -110,6 +112,9 @@ final class EventPrinter {
 
   private void subscribe(EventTopic<Bytes> topic) {
     var consumer = topic.consumer().onMissed(count -> printGap(topic.name(), count));
+    if (!options.group().isEmpty()) {
+      consumer = consumer.group(options.group());
+    }
     for (var pattern : options.subjects()) {
       consumer = consumer.subject(pattern);
     }

@@ -97,7 +97,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       }
       admin.announce(output);
       return EventPrinter.print(
-          live, topicOptions, new EventPrinter.Options(topics, List.of(), 0, false), output);
+          live, topicOptions, new EventPrinter.Options(topics, List.of(), 0, false, ""), output);
     }
   }
 

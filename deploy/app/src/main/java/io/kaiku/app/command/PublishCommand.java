@@ -6,7 +6,6 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
-import io.kaiku.app.cli.ProcessInput;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.app.peer.PeerOptions;
@@ -41,7 +40,6 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -211,14 +209,6 @@ public final class PublishCommand implements Callable<Integer> {
       lines.writeBytes(events.get(i).toArray());
     }
     return new ByteArrayInputStream(lines.toByteArray());
-  }
-
-  /** Converts an argument to its bytes, which need not be UTF-8. */
-  static final class AsTyped implements ITypeConverter<Bytes> {
-    @Override
-    public Bytes convert(String argument) {
-      return ProcessInput.bytes(argument);
-    }
   }
 
   private synchronized void onResult(@Nullable Published result, @Nullable Throwable failure) {

@@ -44,6 +44,12 @@ public final class SubscribeCommand implements Callable<Integer> {
               + " event. JSON always has them.")
   private boolean metadata;
 
+  @Option(
+      names = "--group",
+      paramLabel = "NAME",
+      description = "Join a queue group, in which one member prints each event.")
+  private String group = "";
+
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
@@ -51,6 +57,11 @@ public final class SubscribeCommand implements Callable<Integer> {
   @Override
   public Integer call() throws Exception {
     topicOptions.validate();
+    if (!group.isEmpty() && count > 0) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "--count would discard the rest of this member's events; omit it with --group");
+    }
     if (!subjects.isEmpty()) {
       topicOptions.requireOrdered();
     }
@@ -61,7 +72,10 @@ public final class SubscribeCommand implements Callable<Integer> {
     try (var live = CommandPeer.start(options.builder(CommandPeer.ALL_INTERFACES))) {
       live.announce(output, output.isJson());
       return EventPrinter.print(
-          live, topicOptions, new EventPrinter.Options(topics, subjects, count, metadata), output);
+          live,
+          topicOptions,
+          new EventPrinter.Options(topics, subjects, count, metadata, group),
+          output);
     }
   }
 }

@@ -3,9 +3,11 @@ package io.kaiku.app.peer;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.streams.CallException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.rpc.CallOptions;
 import java.util.Base64;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -35,24 +37,46 @@ public final class EventFormat {
 
   /** Returns the JSON of an event, with null for what the event does not have. */
   public static JsonFields message(Message<Bytes> message) {
-    var text = text(message.value());
     var fields =
         JsonFields.event("message")
             .put("topic", message.topic())
             .put("from", emptyToNull(message.from()))
-            .put("dataCentre", message.dataCentre())
-            .put("bytes", message.value().size())
-            .put("data", text == null ? base64(message.value()) : text);
-    if (text == null) {
-      fields.put("encoding", "base64");
-    }
-    return fields
+            .put("dataCentre", message.dataCentre());
+    return withData(fields, message.value())
         .put("id", message.id().hex())
         .put("key", emptyToNull(message.key()))
         .put("subject", emptyToNull(message.subject()))
         .put("headers", message.headers())
         .put("epoch", message.ordered() ? message.epoch() : null)
         .put("sequence", message.ordered() ? message.sequence() : null);
+  }
+
+  /** Adds a payload: as text, or in Base64 if it is not UTF-8. */
+  public static JsonFields withData(JsonFields fields, Bytes data) {
+    var text = text(data);
+    fields.put("bytes", data.size()).put("data", text == null ? base64(data) : text);
+    return text == null ? fields.put("encoding", "base64") : fields;
+  }
+
+  /** Adds the failure of a request. */
+  public static JsonFields withFailure(JsonFields fields, CallException failure) {
+    return fields
+        .put("code", failure.code().name())
+        .put("description", failure.description())
+        .put("details", failure.details())
+        .put("mayHaveRun", failure.mayHaveRun());
+  }
+
+  /**
+   * Returns the options of a request with the headers that a user has given, each as {@code
+   * NAME=VALUE}.
+   */
+  public static CallOptions callOptions(List<String> headers) {
+    CallOptions options = CallOptions.defaults();
+    for (var header : parseMeta("", "", headers).headers().entrySet()) {
+      options = options.withHeader(header.getKey(), header.getValue());
+    }
+    return options;
   }
 
   /** Returns the JSON of a gap. */

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.testing.KaikuProcess;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.CallException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.bus.EventBus;
@@ -67,6 +68,15 @@ class AdminServerTest {
     telemetry = Telemetry.start();
     neighbour = peer("us").startBlocking();
     neighbour.topic(TOPIC).join();
+    EventBus.of(neighbour)
+        .requests("echo", Codec.utf8(), Codec.utf8())
+        .respond(
+            request -> {
+              if (request.value().equals("missing")) {
+                throw new CallException(CallException.Code.NOT_FOUND, "none", Map.of("sku", "7"));
+              }
+              return request.value() + request.header("suffix").orElse("");
+            });
     live = CommandPeer.start(peer("eu").seeds(neighbour.addresses().getFirst().toString()));
     neighbour.topic(TOPIC).ready(0, Duration.ofSeconds(1));
     live.peer().topic(TOPIC).ready(1, Duration.ofSeconds(20)).toCompletableFuture().join();
@@ -109,6 +119,7 @@ class AdminServerTest {
         var url =
             path.getKey()
                 .replace("{topic}", "orders%2Feu")
+                .replace("{subject}", "echo")
                 .replace("{logger}", "io.kaiku.test")
                 .replace("{peer}", json(get("/api/peer")).path("id").asText());
         var response = send(url, method.getKey().toUpperCase(java.util.Locale.ROOT), "INFO", TOKEN);
@@ -124,6 +135,22 @@ class AdminServerTest {
         }
       }
     }
+  }
+
+  @Test
+  void aRequestReturnsItsResponseOrTheStatusOfItsFailure() throws Exception {
+    assertThat(
+            send("/api/requests/echo?timeoutMs=20000&header=Suffix=!", "POST", "hello", TOKEN)
+                .body())
+        .isEqualTo("hello!");
+
+    var missing = send("/api/requests/echo", "POST", "missing", TOKEN);
+    assertThat(missing.statusCode()).isEqualTo(404);
+    assertThat(json(missing).path("details").path("sku").asText()).isEqualTo("7");
+    assertThat(send("/api/requests/nobody", "POST", "", TOKEN).statusCode()).isEqualTo(503);
+    assertThat(send("/api/requests/echo?timeoutMs=soon", "POST", "", TOKEN).statusCode())
+        .isEqualTo(400);
+    assertThat(send("/api/requests/echo", "POST", "", "wrong").statusCode()).isEqualTo(401);
   }
 
   @Test

@@ -1,0 +1,56 @@
+package io.kaiku.app;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.codec.Codec;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** {@code kaiku request}, {@code reply} and {@code sub --group} as processes. */
+@Tag("system")
+class RequestCommandTest {
+  private final EventBus bus = EventBus.builder().listen(KaikuProcess.LOOPBACK).startBlocking();
+  private final String seed = bus.peer().addresses().getFirst().toString();
+
+  @AfterEach
+  void close() {
+    bus.close();
+  }
+
+  @Test
+  void requestFindsAReplyProcessThroughASeed() {
+    try (var reply =
+        KaikuProcess.start(
+            "reply",
+            "prices",
+            "1999",
+            "--count",
+            "1",
+            "--listen",
+            KaikuProcess.LOOPBACK,
+            "--seed",
+            seed)) {
+      bus.requests("prices", Codec.utf8(), Codec.utf8()).ready().toCompletableFuture().join();
+      try (var request =
+          KaikuProcess.start("request", "prices", "sku 7", "--timeout", "60", "--seed", seed)) {
+        assertThat(request.exitCode()).isZero();
+        assertThat(request.lines()).containsExactly("1999");
+      }
+      assertThat(reply.exitCode()).isZero();
+      assertThat(reply.lines()).containsExactly("sku 7");
+    }
+  }
+
+  @Test
+  void aMissingResponderIsReportedWithoutWaitingForTheTimeout() {
+    try (var request =
+        KaikuProcess.start("request", "nobody", "?", "--timeout", "86400", "--seed", seed)) {
+      assertThat(request.exitCode()).isEqualTo(ExitCode.UNREACHABLE);
+      assertThat(request.stderr()).contains("no peer offers /kaiku/request/nobody");
+    }
+  }
+}
