@@ -92,6 +92,30 @@ class ExamplesTest {
   }
 
   @Test
+  void theServiceExamplesPrintTheirResults() throws InterruptedException {
+    ByteArrayOutputStream printed = new ByteArrayOutputStream();
+    PrintStream stdout = System.out;
+    System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));
+    try {
+      Prices.main(new String[0]);
+      StockRpc.main(new String[0]);
+      WorkQueue.main(new String[0]);
+    } finally {
+      System.setOut(stdout);
+    }
+
+    assertThat(printed.toString(StandardCharsets.UTF_8).lines())
+        .containsSubsequence(
+            "Price[cents=450]",
+            "NOT_FOUND",
+            "30",
+            "Level[sku=tea, count=28]",
+            "Level[sku=tea, count=30]",
+            "Level[sku=cocoa, count=50]",
+            "billed 10000 cents");
+  }
+
+  @Test
   void busUsesTheGivenSettingsAndActorSystem() {
     try (EventBus host = BusRecipes.configure().listen().startBlocking();
         EventBus guest = BusRecipes.startIn(host.peer().system(), "127.0.0.1:0")) {
