@@ -257,9 +257,11 @@ class NodeCommandTest {
               "# key 4\\u000d\\u000a2",
               "# subject eu.placed",
               "# header a=\\u001b[2J",
+              "# header content-type=text/plain; charset=utf-8",
               "one",
               "# orders from " + bus.id() + ", epoch E, sequence 3",
               "# subject us.paid",
+              "# header content-type=text/plain; charset=utf-8",
               "two",
               "\\u0023 key forged");
     }

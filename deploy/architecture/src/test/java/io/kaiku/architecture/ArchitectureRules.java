@@ -99,7 +99,7 @@ final class ArchitectureRules {
             "swarm",
             "kernel"));
     allowed.put("testkit", List.of("streams", "services", "node", "swarm", "kernel"));
-    allowed.put("spring", List.of("streams", "kernel"));
+    allowed.put("spring", List.of("streams", "node.metrics", "kernel"));
     allowed.put("app", List.of("streams", "node.config", "reach", "kernel"));
     allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
     allowed.put(

@@ -31,7 +31,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("system")
 @Isolated("reads the memory use or the incident counters of the process")
 class MultistreamHardeningTest {
-  private static final int VIOLATION = (int) ErrorCode.PROTOCOL_VIOLATION.value();
   private static final int NEGOTIATION = (int) ErrorCode.PROTOCOL_NEGOTIATION_FAILED.value();
 
   private static HardeningFixture fixture;
@@ -93,7 +92,7 @@ class MultistreamHardeningTest {
               RawYamuxFrame.SYN,
               stream.id,
               RawNoiseHandshake.join(RawSocket.line(RawSocket.MULTISTREAM), line)));
-      assertThat(stream.awaitReset()).isEqualTo(VIOLATION);
+      assertThat(stream.awaitReset()).isEqualTo(NEGOTIATION);
       HardeningFixture.assertPingWorks(attacker);
     }
     counters.awaitIncrement("substream.malformed_negotiation");
