@@ -327,7 +327,13 @@ public final class Subscription implements AutoCloseable {
 
   private void request(long n) {
     if (n <= 0) {
-      finish(new IllegalArgumentException("rule 3.9: demand must be positive, not " + n), true);
+      var invalid = new IllegalArgumentException("rule 3.9: demand must be positive, not " + n);
+      synchronized (lock) {
+        closing = true;
+        // It also replaces the completion of a subscription that is still emptying its buffer.
+        failure = terminated || failure != null ? failure : invalid;
+      }
+      finish(invalid, true);
       return;
     }
     synchronized (lock) {

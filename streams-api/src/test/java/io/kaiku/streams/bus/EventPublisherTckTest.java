@@ -1,0 +1,82 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TckAdapter;
+import io.kaiku.streams.topic.Buffer;
+import io.kaiku.streams.topic.Overflow;
+import java.util.concurrent.Flow;
+import java.util.function.BiFunction;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.TestFactory;
+import org.reactivestreams.tck.TestEnvironment;
+import org.reactivestreams.tck.flow.FlowPublisherVerification;
+
+/** Runs the Reactive Streams TCK on the publishers of a topic. */
+class EventPublisherTckTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final Buffer BUFFER = Buffer.of(Overflow.FAIL);
+
+  @AfterAll
+  static void close() {
+    BUSES.close();
+  }
+
+  @TestFactory
+  Stream<DynamicTest> theMessagesOfAConsumer() {
+    return TckAdapter.rules(
+        () -> new Verification<>((topic, buffer) -> topic.consumer().buffer(buffer).publisher()));
+  }
+
+  @TestFactory
+  @Tag("long")
+  Stream<DynamicTest> theDeliveriesOfAnEventTopic() {
+    return TckAdapter.rules(() -> new Verification<>(EventTopic::publisher));
+  }
+
+  @TestFactory
+  @Tag("long")
+  Stream<DynamicTest> theMessagesOfARawTopic() {
+    return TckAdapter.rules(
+        () -> new Verification<>((topic, buffer) -> topic.raw().publisher(buffer)));
+  }
+
+  /** Gives each subscriber a bus of its own, because a topic completes only when its bus stops. */
+  public static final class Verification<T> extends FlowPublisherVerification<T> {
+    /** No rule reads more elements. */
+    private static final int MAX_EVENTS = 200;
+
+    private final BiFunction<EventTopic<String>, Buffer, Flow.Publisher<T>> publisherOf;
+
+    Verification(BiFunction<EventTopic<String>, Buffer, Flow.Publisher<T>> publisherOf) {
+      super(new TestEnvironment(10_000, 30, 10));
+      this.publisherOf = publisherOf;
+    }
+
+    @Override
+    public Flow.Publisher<T> createFlowPublisher(long elements) {
+      return subscriber -> {
+        EventBus bus = BUSES.start("", "");
+        EventTopic<String> topic = bus.topic("tck", Codec.utf8());
+        publisherOf.apply(topic, BUFFER).subscribe(subscriber);
+        LongStream.range(0, Math.min(elements, MAX_EVENTS))
+            .forEach(i -> Poll.done(topic.publish("event " + i)));
+        var unused = bus.stop();
+      };
+    }
+
+    @Override
+    public Flow.Publisher<T> createFailedFlowPublisher() {
+      EventTopic<String> topic = BUSES.start("", "").topic("tck", Codec.utf8());
+      return subscriber -> {
+        publisherOf.apply(topic, BUFFER.withBytes(257)).subscribe(subscriber);
+        Poll.done(topic.publish("more than the buffer holds"));
+      };
+    }
+  }
+}
