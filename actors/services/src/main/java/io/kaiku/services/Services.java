@@ -12,6 +12,7 @@ import io.kaiku.services.call.Endpoint;
 import io.kaiku.services.call.ReplicaDialer;
 import io.kaiku.services.call.ServerCall;
 import io.kaiku.services.call.ServiceClient;
+import io.kaiku.services.call.ServiceProtocols;
 import io.kaiku.services.core.Offer;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.List;
@@ -242,7 +243,8 @@ public final class Services {
     for (Served service : served.keySet()) {
       var unused = service.close();
       int running = service.endpoint.abort();
-      if (running > 0) {
+      // The other members of a group send their status until this one is gone.
+      if (running > 0 && !ServiceProtocols.isGroup(service.protocol)) {
         LOG.warn(
             "cancelled {} calls of {} because the peer closed before they had ended; end streams"
                 + " first, or raise kaiku.streams.shutdown-timeout",

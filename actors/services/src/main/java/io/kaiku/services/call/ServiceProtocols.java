@@ -35,6 +35,11 @@ public final class ServiceProtocols {
 
   /** Returns whether a protocol has Kaiku's frames, and so headers, deadlines and status codes. */
   public static boolean isFramed(String protocol) {
-    return protocol.startsWith(REQUEST) || protocol.startsWith(RPC) || protocol.startsWith(GROUP);
+    return protocol.startsWith(REQUEST) || protocol.startsWith(RPC) || isGroup(protocol);
+  }
+
+  /** Returns whether a protocol carries the status of a queue group. */
+  public static boolean isGroup(String protocol) {
+    return protocol.startsWith(GROUP);
   }
 }
