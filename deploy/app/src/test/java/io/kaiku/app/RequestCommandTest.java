@@ -5,7 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.testing.KaikuProcess;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -42,6 +46,30 @@ class RequestCommandTest {
       }
       assertThat(reply.exitCode()).isZero();
       assertThat(reply.lines()).containsExactly("sku 7");
+    }
+  }
+
+  @Test
+  void twoSubscribersOfAGroupShareTheEvents() {
+    String[] command = {
+      "sub", "orders", "--group", "billing", "--listen", KaikuProcess.LOOPBACK, "--seed", seed
+    };
+    EventTopic<String> orders = bus.topic("orders", Codec.utf8());
+    try (var first = KaikuProcess.start(command);
+        var second = KaikuProcess.start(command)) {
+      orders.ready(2, Duration.ofMinutes(1)).toCompletableFuture().join();
+
+      var bothPrint =
+          CompletableFuture.runAsync(
+              () -> Stream.of(first, second).forEach(member -> member.awaitLine(line -> true)),
+              Thread.ofVirtual()::start);
+      for (int i = 0; !bothPrint.isDone(); i++) {
+        orders.publish("order " + i).toCompletableFuture().join();
+      }
+      bothPrint.join();
+      Stream.of(first, second).forEach(member -> member.handle().destroy());
+
+      assertThat(first.lines()).doesNotContainAnyElementsOf(second.lines());
     }
   }
 

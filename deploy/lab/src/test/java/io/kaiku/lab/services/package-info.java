@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.lab.services;
+
+import org.jspecify.annotations.NullMarked;
