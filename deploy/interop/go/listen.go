@@ -32,6 +32,7 @@ func listen(ctx context.Context, o *options) error {
 	}
 	defer h.Close()
 	h.SetStreamHandler(echoProtocol, serveEcho)
+	h.SetStreamHandler(callProtocol, serveCall)
 	g, err := newGossip(ctx, h, o)
 	if err != nil {
 		return err
@@ -188,6 +189,8 @@ func run(ctx context.Context, h host.Host, g *gossip, d *kad.IpfsDHT, line strin
 			return err
 		}
 		emit("published", fields{"topic": topic, "bytes": len(text)})
+	case "request":
+		return request(ctx, h, rest)
 	case "burst":
 		return burst(ctx, g, strings.Fields(rest))
 	case "dial":
@@ -202,7 +205,7 @@ func run(ctx context.Context, h host.Host, g *gossip, d *kad.IpfsDHT, line strin
 	case "peers":
 		emit("peers", fields{"connected": h.Network().Peers(), "mesh": g.mesh.snapshot(g.joined())})
 	default:
-		return fmt.Errorf("unknown command: use publish, burst, dial, peers, dht-… or quit")
+		return fmt.Errorf("unknown command: use publish, burst, request, dial, peers, dht-… or quit")
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ use crate::meet::Meeting;
 use crate::network::{self, Behaviour, BehaviourEvent};
 use crate::options::{Listen, Options};
 use crate::output::{emit, emit_error, identified, texts};
-use crate::{Error, dht, gossip, meet};
+use crate::{Error, calls, dht, gossip, meet};
 
 const SEED_PATIENCE: Duration = Duration::from_secs(30);
 const SEED_RETRY: Duration = Duration::from_millis(500);
@@ -195,6 +195,9 @@ impl Peer {
                     self.dht.on_event(kad, event);
                 }
             }
+            SwarmEvent::Behaviour(BehaviourEvent::Calls(event)) => {
+                calls::on_event(&mut self.swarm.behaviour_mut().calls, event);
+            }
             SwarmEvent::Behaviour(BehaviourEvent::Meet(event)) => self.meeting.on_event(event),
             SwarmEvent::Behaviour(BehaviourEvent::Circuits(
                 relay::client::Event::ReservationReqAccepted { relay_peer_id, .. },
@@ -279,6 +282,7 @@ impl Peer {
                 self.publish(topic, text.as_bytes().to_vec())?;
                 emit("published", json!({ "topic": topic, "bytes": text.len() }));
             }
+            "request" => calls::request(&mut self.swarm.behaviour_mut().calls, rest)?,
             "burst" => {
                 tokio::spawn(Burst::parse(rest)?.run(self.requests.clone()));
             }
@@ -301,7 +305,7 @@ impl Peer {
             }
             _ => {
                 return Err(
-                    "unknown command: use publish, burst, dial, peers, dht-…, meet-… or quit"
+                    "unknown command: use publish, burst, request, dial, peers, dht-…, meet-… or quit"
                         .into(),
                 );
             }

@@ -3,6 +3,7 @@
 //! Its command line is described in ../../README.md and is the same for every foreign peer.
 
 mod bench;
+mod calls;
 mod dht;
 mod dial;
 mod echo;

@@ -14,7 +14,7 @@ use libp2p::{
 use sha2::{Digest, Sha256};
 
 use crate::options::Options;
-use crate::{Error, dht, echo, meet};
+use crate::{Error, calls, dht, echo, meet};
 
 /// Far above the library's 10 s, so that connections of a test stay.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3600);
@@ -25,6 +25,7 @@ pub struct Behaviour {
     pub identify: identify::Behaviour,
     pub echo: echo::Behaviour,
     pub perf: echo::Behaviour,
+    pub calls: calls::Behaviour,
     pub gossipsub: Toggle<gossipsub::Behaviour>,
     pub kad: Toggle<dht::Behaviour>,
     pub meet: Toggle<meet::Behaviour>,
@@ -51,6 +52,7 @@ pub fn swarm(
         identify: identify::Behaviour::new(identify),
         echo: echo::Behaviour::echo(),
         perf: echo::Behaviour::perf(),
+        calls: calls::behaviour(),
         gossipsub: gossipsub.into(),
         kad: None.into(),
         meet: None.into(),

@@ -112,6 +112,11 @@ public final class Interop implements Callable<Integer> {
       cases.add(new InteropCase(peer, inbound, "relay", () -> RelayCases.throughKaikuRelay(peer)));
       if (!peer.equals("js")) {
         cases.addAll(NatTraversalCases.cases(peer));
+        cases.add(
+            new InteropCase(
+                peer, outbound, "request", () -> RequestCases.toForeignResponder(peer)));
+        cases.add(
+            new InteropCase(peer, inbound, "request", () -> RequestCases.toKaikuResponder(peer)));
       }
       if (peer.equals("rust")) {
         cases.add(
