@@ -92,7 +92,7 @@ class ExamplesTest {
   }
 
   @Test
-  void theServiceExamplesPrintTheirResults() throws InterruptedException {
+  void theServiceExamplesPrintTheirResults() throws Exception {
     ByteArrayOutputStream printed = new ByteArrayOutputStream();
     PrintStream stdout = System.out;
     System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));
@@ -100,6 +100,7 @@ class ExamplesTest {
       Prices.main(new String[0]);
       StockRpc.main(new String[0]);
       WorkQueue.main(new String[0]);
+      ReactiveLibraries.main(new String[0]);
     } finally {
       System.setOut(stdout);
     }
@@ -112,7 +113,9 @@ class ExamplesTest {
             "Level[sku=tea, count=28]",
             "Level[sku=tea, count=30]",
             "Level[sku=cocoa, count=50]",
-            "billed 10000 cents");
+            "billed 10000 cents",
+            "[2, 4, 6]",
+            "[tea, cocoa] tea");
   }
 
   @Test
