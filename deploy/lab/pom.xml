@@ -16,6 +16,7 @@
   <properties>
     <!-- The class path of deploy/kaiku. This module fills it, because it is the last one that the command line needs. -->
     <launcher.lib>${project.basedir}/../app/target/kaiku/lib</launcher.lib>
+    <grpc.version>1.86.0</grpc.version>
   </properties>
 
   <dependencies>
@@ -39,7 +40,7 @@
       <groupId>org.apache.pekko</groupId>
       <artifactId>pekko-cluster_2.13</artifactId>
     </dependency>
-    <!-- The rivals of `kaiku bench bus`. Their scope keeps them out of the launcher's class path and of releases. -->
+    <!-- The rivals of `kaiku bench bus` and `rpc`. Their scope keeps them out of the launcher's class path and of releases. -->
     <dependency>
       <groupId>org.apache.pekko</groupId>
       <artifactId>pekko-cluster-tools_2.13</artifactId>
@@ -56,6 +57,18 @@
           <artifactId>bcprov-lts8on</artifactId>
         </exclusion>
       </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>io.grpc</groupId>
+      <artifactId>grpc-netty-shaded</artifactId>
+      <version>${grpc.version}</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.grpc</groupId>
+      <artifactId>grpc-stub</artifactId>
+      <version>${grpc.version}</version>
+      <scope>provided</scope>
     </dependency>
   </dependencies>
 
@@ -91,7 +104,9 @@
               <goal>copy-dependencies</goal>
             </goals>
             <configuration>
-              <includeArtifactIds>jnats,pekko-cluster-tools_2.13</includeArtifactIds>
+              <includeArtifactIds>
+                jnats,pekko-cluster-tools_2.13,grpc-api,grpc-core,grpc-netty-shaded,grpc-stub,grpc-util,guava,failureaccess,perfmark-api
+              </includeArtifactIds>
               <stripVersion>true</stripVersion>
               <overWriteReleases>true</overWriteReleases>
               <outputDirectory>${project.build.directory}/rivals</outputDirectory>

@@ -24,7 +24,8 @@ import picocli.CommandLine.Spec;
       BenchmarkWorkloads.Idle.class,
       StartupBenchmark.class,
       PublishBenchmark.class,
-      BusBenchmark.class
+      BusBenchmark.class,
+      RpcBenchmark.class
     })
 public final class BenchCommand implements Runnable {
   @Spec private CommandSpec spec = CommandSpec.create();

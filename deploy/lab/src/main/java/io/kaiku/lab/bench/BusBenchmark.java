@@ -9,7 +9,6 @@ import io.kaiku.lab.bench.bus.NatsServer;
 import io.kaiku.lab.bench.bus.Payload;
 import io.kaiku.lab.bench.bus.TlsCredentials;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.util.ArrayList;
@@ -36,9 +35,6 @@ final class BusBenchmark implements Callable<Integer> {
   private static final int MAX_BYTES = 128 << 10;
 
   private static final int MAX_SUBSCRIBERS = 16;
-
-  /** A file system in memory, where writes to a mapped file never wait for a disk. */
-  private static final Path SHARED_MEMORY = Path.of("/dev/shm");
 
   @Option(
       names = "--against",
@@ -84,12 +80,7 @@ final class BusBenchmark implements Callable<Integer> {
     if (rivals.contains(BusSystem.NATS)) {
       NatsServer.build();
     }
-    Path directory =
-        Files.isWritable(SHARED_MEMORY)
-            ? Files.createTempDirectory(SHARED_MEMORY, "kaiku-bench")
-            : Files.createTempDirectory("kaiku-bench");
-    // The hook also runs after an interrupt from the terminal.
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> delete(directory), "kaiku-bench-end"));
+    Path directory = BenchDirectory.create();
     if (!rivals.isEmpty()) {
       new TlsCredentials(directory).generate();
     }
@@ -166,16 +157,5 @@ final class BusBenchmark implements Callable<Integer> {
             options.subscriberHeapMiB,
             options.optionalLibraries ? "with" : "no"));
     outputOptions.output().event(json, () -> String.join(System.lineSeparator(), lines));
-  }
-
-  private static void delete(Path directory) {
-    try (var files = Files.list(directory)) {
-      for (Path file : files.toList()) {
-        Files.delete(file);
-      }
-      Files.delete(directory);
-    } catch (IOException e) {
-      System.err.println("kaiku: failed to delete " + directory + ": " + e);
-    }
   }
 }

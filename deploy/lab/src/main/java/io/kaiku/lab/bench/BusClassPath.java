@@ -10,7 +10,10 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Builds the class paths of the workers of {@code kaiku bench bus} from that of this process. */
+/**
+ * Builds the class paths of the workers of {@code kaiku bench bus} and {@code rpc} from that of
+ * this process.
+ */
 final class BusClassPath {
   /**
    * The libraries that Kaiku uses if they are present, but that {@code kaiku-streams-api} does not
@@ -45,6 +48,23 @@ final class BusClassPath {
           case PEKKO -> rival("org.apache.pekko", "pekko-cluster-tools_2.13");
         };
     return Stream.concat(own().filter(jar -> withOptional || !isOptional(fileName(jar))), rival)
+        .collect(Collectors.joining(File.pathSeparator));
+  }
+
+  /** Returns the class path for the workers of grpc-java. */
+  static String withGrpc() {
+    Stream<String> rival =
+        Stream.of(
+                rival("io.grpc", "grpc-api"),
+                rival("io.grpc", "grpc-core"),
+                rival("io.grpc", "grpc-netty-shaded"),
+                rival("io.grpc", "grpc-stub"),
+                rival("io.grpc", "grpc-util"),
+                rival("com.google.guava", "guava"),
+                rival("com.google.guava", "failureaccess"),
+                rival("io.perfmark", "perfmark-api"))
+            .flatMap(jar -> jar);
+    return Stream.concat(Stream.of(of(BusSystem.KAIKU, false)), rival)
         .collect(Collectors.joining(File.pathSeparator));
   }
 

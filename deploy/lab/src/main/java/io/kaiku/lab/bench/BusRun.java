@@ -90,17 +90,11 @@ final class BusRun {
     publisher().execute("probe " + workload.bytes() + ' ' + options.window(workload.bytes()));
   }
 
-  /** Starts a JVM with its default options, as an application would; none are inherited. */
   private WorkerProcess startWorker(String role, List<String> jvmOptions, String address)
       throws IOException {
     String size = workload.bytes() + "x" + workload.subscribers();
     String name = String.join("-", system.label(), workload.kind().label(), size, role);
-    var command = new ArrayList<String>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(List.of("--enable-native-access=ALL-UNNAMED", "-XX:+ExitOnOutOfMemoryError"));
-    if (Runtime.version().feature() >= 23) {
-      command.add("--sun-misc-unsafe-memory-access=allow");
-    }
+    var command = new ArrayList<>(WorkerProcess.plainJava());
     command.addAll(jvmOptions);
     options.jvmOptions.forEach(option -> command.add(option.replace("{name}", name)));
     command.addAll(

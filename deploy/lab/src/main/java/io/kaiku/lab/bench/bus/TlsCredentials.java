@@ -50,16 +50,18 @@ public record TlsCredentials(Path directory) {
     return directory.resolve("keys.p12");
   }
 
-  Path certificate() {
+  /** Returns the certificate's PEM file. */
+  public Path certificate() {
     return directory.resolve("certificate.pem");
   }
 
-  Path key() {
+  /** Returns the key's PEM file. */
+  public Path key() {
     return directory.resolve("key.pem");
   }
 
   /** Returns a context that trusts only this certificate. */
-  SSLContext clientContext() throws IOException, GeneralSecurityException {
+  public SSLContext clientContext() throws IOException, GeneralSecurityException {
     var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
     trust.init(load());
     var context = SSLContext.getInstance("TLSv1.3");

@@ -1,0 +1,187 @@
+package io.kaiku.lab.bench;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.lab.bench.Benchmark.Metric;
+import io.kaiku.lab.bench.bus.BusSystem;
+import io.kaiku.lab.bench.bus.NatsServer;
+import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.rpc.RpcWorker;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** Compares request/reply with NATS and with grpc-java. */
+@Command(
+    name = "rpc",
+    description =
+        "Rate and latency of calls from a client process to a server process that echoes them.")
+final class RpcBenchmark implements Callable<Integer> {
+  private static final String KAIKU = "kaiku";
+  private static final List<Metric> METRICS =
+      List.of(new Metric("callsPerSecond", "calls/s", true), BusWorkload.P50, BusWorkload.P99);
+
+  @Option(
+      names = "--against",
+      split = ",",
+      paramLabel = "nats,grpc",
+      description = "Also measure these systems, with TLS. NATS is built with Go on first use.")
+  private List<String> against = new ArrayList<>();
+
+  @Option(
+      names = "--bytes",
+      paramLabel = "N",
+      defaultValue = "128",
+      description = "Size of requests and responses, 8 to 131072 (default: ${DEFAULT-VALUE}).")
+  private int bytes;
+
+  @Option(
+      names = "--in-flight",
+      split = ",",
+      paramLabel = "N",
+      defaultValue = "64,1",
+      description = "Numbers of concurrent calls, 1 to 1024 (default: ${DEFAULT-VALUE}).")
+  private List<Integer> inFlight = new ArrayList<>();
+
+  @Option(
+      names = "--seconds",
+      paramLabel = "N",
+      defaultValue = "30",
+      description = "Duration of each measurement, 1 to 600 (default: ${DEFAULT-VALUE}).")
+  private int seconds;
+
+  @Option(
+      names = "--warm-up",
+      paramLabel = "SECONDS",
+      defaultValue = "30",
+      description = "Warm-up of each system, 0 to 600 (default: ${DEFAULT-VALUE}).")
+  private int warmUpS;
+
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
+  @Spec private CommandSpec spec = CommandSpec.create();
+
+  @Override
+  public Integer call() throws IOException, GeneralSecurityException {
+    OptionChecks.check(spec, "--bytes", bytes, Long.BYTES, 128 << 10);
+    OptionChecks.check(spec, "--seconds", seconds, 1, 600);
+    OptionChecks.check(spec, "--warm-up", warmUpS, 0, 600);
+    inFlight.forEach(calls -> OptionChecks.check(spec, "--in-flight", calls, 1, 1_024));
+    Map<String, String> classPaths = new LinkedHashMap<>();
+    classPaths.put(KAIKU, BusClassPath.of(BusSystem.KAIKU, false));
+    for (String rival : against) {
+      OptionChecks.require(
+          spec,
+          rival.equals("nats") || rival.equals("grpc"),
+          "--against accepts nats, grpc, not " + rival);
+      classPaths.put(
+          rival,
+          rival.equals("nats") ? BusClassPath.of(BusSystem.NATS, false) : BusClassPath.withGrpc());
+    }
+    if (against.contains("nats")) {
+      NatsServer.build();
+    }
+    var credentials = new TlsCredentials(BenchDirectory.create());
+    if (!against.isEmpty()) {
+      credentials.generate();
+    }
+    Map<String, List<JsonNode>> results = new LinkedHashMap<>();
+    for (var system : classPaths.entrySet()) {
+      System.err.println("kaiku: measuring " + system.getKey());
+      results.put(system.getKey(), measure(system.getKey(), system.getValue(), credentials));
+    }
+    print(results);
+    return ExitCode.OK;
+  }
+
+  /** Returns the figures of a system for each number of calls in flight. */
+  @SuppressWarnings("try") // The broker only has to run.
+  private List<JsonNode> measure(String system, String classPath, TlsCredentials credentials)
+      throws IOException {
+    Path directory = credentials.directory();
+    try (NatsServer broker = system.equals("nats") ? new NatsServer(credentials) : null;
+        var server =
+            start(system, classPath, "server", broker == null ? "" : broker.url(), directory);
+        var client =
+            start(
+                system, classPath, "client", server.ready().path("address").asText(), directory)) {
+      client.execute(bytes + " " + inFlight.getFirst() + " " + warmUpS);
+      return inFlight.stream()
+          .map(calls -> client.execute(bytes + " " + calls + " " + seconds))
+          .toList();
+    }
+  }
+
+  private static WorkerProcess start(
+      String system, String classPath, String role, String address, Path directory)
+      throws IOException {
+    return WorkerProcess.start(
+        WorkerProcess.plainJava(),
+        List.of(
+            "-cp",
+            classPath,
+            RpcWorker.class.getName(),
+            system,
+            role,
+            address,
+            directory.toString()));
+  }
+
+  private void print(Map<String, List<JsonNode>> results) {
+    var header = new StringBuilder(String.format(Locale.ROOT, "%-9s  %-8s", "in flight", ""));
+    results.keySet().forEach(system -> header.append(String.format(Locale.ROOT, " %10s", system)));
+    var lines =
+        new ArrayList<>(
+            List.of(
+                header + (against.isEmpty() ? "" : "  to the best rival (above 1 favours Kaiku)")));
+    var figures = new ArrayList<JsonFields>();
+    for (int i = 0; i < inFlight.size(); i++) {
+      for (Metric metric : METRICS) {
+        var figure =
+            JsonFields.document().put("inFlight", inFlight.get(i)).put("figure", metric.name());
+        var line =
+            new StringBuilder(
+                String.format(Locale.ROOT, "%9d  %-8s", inFlight.get(i), metric.unit()));
+        long kaiku = Objects.requireNonNull(results.get(KAIKU)).get(i).path(metric.name()).asLong();
+        double ratio = Double.POSITIVE_INFINITY;
+        for (var system : results.entrySet()) {
+          long value = system.getValue().get(i).path(metric.name()).asLong();
+          figure.put(system.getKey(), value);
+          line.append(String.format(Locale.ROOT, " %,10d", value));
+          if (!system.getKey().equals(KAIKU)) {
+            ratio =
+                Math.min(
+                    ratio, Math.floor(100 * metric.ratio((double) kaiku, (double) value)) / 100);
+          }
+        }
+        if (!against.isEmpty()) {
+          figure.put("ratio", ratio);
+          line.append(String.format(Locale.ROOT, "  %.2f", ratio));
+        }
+        figures.add(figure);
+        lines.add(line.toString());
+      }
+    }
+    var json =
+        JsonFields.document()
+            .put("bench", "rpc")
+            .put("bytes", bytes)
+            .put("seconds", seconds)
+            .put("warmUpSeconds", warmUpS)
+            .put("figures", figures);
+    outputOptions.output().event(json, () -> String.join(System.lineSeparator(), lines));
+  }
+}

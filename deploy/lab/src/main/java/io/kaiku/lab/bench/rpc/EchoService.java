@@ -1,0 +1,18 @@
+package io.kaiku.lab.bench.rpc;
+
+import java.io.IOException;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+
+/**
+ * An echo service in one of the compared systems. A process uses either its server or its client.
+ */
+interface EchoService {
+  String NAME = "echo";
+
+  /** Starts the server, and returns the address for clients. */
+  String serve() throws IOException;
+
+  /** Returns a function that calls the server at an address. */
+  Function<byte[], CompletionStage<byte[]>> connect(String address) throws IOException;
+}

@@ -1,0 +1,53 @@
+package io.kaiku.lab.bench.rpc;
+
+import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.nats.client.Connection;
+import io.nats.client.Message;
+import io.nats.client.Nats;
+import io.nats.client.Options;
+import java.io.IOException;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+
+/** Request/reply through a NATS server, over TLS. */
+final class NatsEcho implements EchoService {
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  private final String url;
+  private final Connection connection;
+
+  NatsEcho(String url, TlsCredentials credentials)
+      throws IOException, GeneralSecurityException, InterruptedException {
+    this.url = url;
+    this.connection =
+        Nats.connect(
+            Options.builder()
+                .server(url)
+                .sslContext(credentials.clientContext())
+                .connectionTimeout(TIMEOUT)
+                .noReconnect()
+                .subjectValidationType(Options.SubjectValidationType.None)
+                .build());
+  }
+
+  @Override
+  public String serve() throws IOException {
+    connection
+        .createDispatcher(request -> connection.publish(request.getReplyTo(), request.getData()))
+        .subscribe(NAME);
+    try {
+      connection.flush(TIMEOUT);
+    } catch (TimeoutException | InterruptedException e) {
+      throw new IOException("the NATS server has not confirmed the subscription", e);
+    }
+    return url;
+  }
+
+  @Override
+  public Function<byte[], CompletionStage<byte[]>> connect(String address) {
+    return request -> connection.request(NAME, request).thenApply(Message::getData);
+  }
+}

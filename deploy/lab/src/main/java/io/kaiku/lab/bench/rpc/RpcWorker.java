@@ -1,0 +1,78 @@
+package io.kaiku.lab.bench.rpc;
+
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Logging;
+import io.kaiku.lab.bench.bus.TlsCredentials;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+
+/**
+ * A server or client process. A client reads one run per line of stdin, as bytes, calls in flight
+ * and seconds, and responds with one line of JSON. Both exit when stdin closes.
+ */
+public final class RpcWorker {
+  private static final int GRACE_S = 30;
+
+  private RpcWorker() {}
+
+  /**
+   * Runs a worker. The arguments are the system, {@code server} or {@code client}, the address of
+   * the server or the broker, and the directory of the {@link TlsCredentials}.
+   */
+  public static void main(String[] arguments) {
+    Logging.initialize();
+    int exitCode = ExitCode.OK;
+    try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
+      EchoService service =
+          serviceOf(arguments[0], arguments[2], new TlsCredentials(Path.of(arguments[3])));
+      if (arguments[1].equals("server")) {
+        respond(JsonFields.event("ready").put("address", service.serve()));
+        var unused = lines.readLine();
+      } else {
+        Function<byte[], CompletionStage<byte[]>> echo = service.connect(arguments[2]);
+        respond(JsonFields.event("ready"));
+        lines.lines().forEach(line -> respond(run(echo, List.of(line.split(" ")))));
+      }
+    } catch (IOException | GeneralSecurityException | InterruptedException | RuntimeException e) {
+      respond(JsonFields.event("error").put("message", e.toString()));
+      exitCode = ExitCode.FAILED;
+    }
+    System.exit(exitCode);
+  }
+
+  private static EchoService serviceOf(String system, String address, TlsCredentials credentials)
+      throws IOException, GeneralSecurityException, InterruptedException {
+    return switch (system) {
+      case "nats" -> new NatsEcho(address, credentials);
+      case "grpc" -> new GrpcEcho(credentials);
+      default -> new KaikuEcho();
+    };
+  }
+
+  private static JsonFields run(
+      Function<byte[], CompletionStage<byte[]>> echo, List<String> words) {
+    int seconds = Integer.parseInt(words.get(2));
+    CallLoad.Result result =
+        new CallLoad(echo, Integer.parseInt(words.get(0)), System::nanoTime)
+            .run(Integer.parseInt(words.get(1)), seconds)
+            .orTimeout(seconds + GRACE_S, TimeUnit.SECONDS)
+            .join();
+    return JsonFields.event("measured")
+        .put("callsPerSecond", Math.round(result.callsPerSecond()))
+        .put("p50Micros", result.p50Micros())
+        .put("p99Micros", result.p99Micros());
+  }
+
+  private static void respond(JsonFields response) {
+    System.out.println(response.json());
+  }
+}

@@ -1,0 +1,29 @@
+package io.kaiku.lab.bench;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.kaiku.lab.LabProcess;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("long")
+class RpcBenchmarkTest {
+  @Test
+  void everySystemAnswersEveryCall(@TempDir Path directory) throws IOException {
+    String command = "bench rpc --against nats,grpc --in-flight 8 --seconds 1 --warm-up 1 --json";
+    try (var bench = new LabProcess(directory, command.split(" "))) {
+      JsonNode figures = new JsonMapper().readTree(bench.output()).path("figures");
+
+      for (String system : List.of("kaiku", "nats", "grpc")) {
+        assertThat(figures.findValues(system)).hasSize(3).allMatch(value -> value.asLong() > 0);
+      }
+      assertThat(figures.findValues("ratio")).hasSize(3);
+    }
+  }
+}

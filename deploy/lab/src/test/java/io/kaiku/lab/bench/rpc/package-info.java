@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.lab.bench.rpc;
+
+import org.jspecify.annotations.NullMarked;
