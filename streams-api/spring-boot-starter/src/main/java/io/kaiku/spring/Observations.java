@@ -53,7 +53,13 @@ final class Observations {
       if (observation.isNoop()) {
         return sent;
       }
-      // The bus logs only failures that nobody observes, and this callback observes them all.
+      if (!(sent instanceof ObservedFuture)) {
+        // The caller needs the original stage of a request, because cancelling it cancels the call.
+        var unused = sent.whenComplete((result, failure) -> stop(observation, failure));
+        return sent;
+      }
+      // The bus logs a failed publish only if its stage has no callback. This class adds one, so it
+      // must log the failure itself.
       var observed = new ObservedFuture<T>();
       var unused =
           sent.whenComplete(
@@ -62,7 +68,7 @@ final class Observations {
                 if (failure == null) {
                   observed.complete(result);
                 } else {
-                  observed.fail(failure, cause -> logIgnored(operation, destination, cause));
+                  observed.fail(failure, cause -> logIgnored(destination, cause));
                 }
               });
       return observed;
@@ -87,14 +93,14 @@ final class Observations {
     return create(operation, destination, context).observeChecked(handler);
   }
 
-  private void logIgnored(String operation, String destination, Throwable cause) {
+  private void logIgnored(String topic, Throwable cause) {
     long count = failureLog.record(1, System.nanoTime() / 1_000_000);
     if (count > 0) {
       LOG.warn(
-          "{} sends have failed, and the caller ignored the result. The latest, a {} to {}: {}",
+          "{} events were not published, and the caller ignored the result. The latest failure, in"
+              + " topic {}: {}",
           count,
-          operation,
-          destination,
+          topic,
           cause.getMessage());
     }
   }
