@@ -68,6 +68,36 @@ class ContentTypeTest {
   }
 
   @Test
+  void anApplicationsProtobufCodecMayUseAnotherNameForTheFormat() {
+    assertThat(
+            receive(
+                named("application/vnd.google.protobuf"),
+                Bytes.utf8("a"),
+                Meta.none(),
+                named("application/protobuf")))
+        .isInstanceOf(Message.class);
+  }
+
+  private static Codec<Bytes> named(String contentType) {
+    return new Codec<>() {
+      @Override
+      public String contentType() {
+        return contentType;
+      }
+
+      @Override
+      public Bytes encode(Bytes event) {
+        return event;
+      }
+
+      @Override
+      public Bytes decode(Bytes bytes) {
+        return bytes;
+      }
+    };
+  }
+
+  @Test
   void textAndBytesAreReadByWhicheverCodecCan() {
     assertThat(receive(Codec.utf8(), "7", Meta.none(), Codec.json(Integer.class)))
         .isInstanceOf(Message.class);
