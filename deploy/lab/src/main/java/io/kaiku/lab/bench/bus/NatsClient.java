@@ -2,17 +2,13 @@ package io.kaiku.lab.bench.bus;
 
 import io.nats.client.Connection;
 import io.nats.client.Dispatcher;
-import io.nats.client.Nats;
-import io.nats.client.Options;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
-import java.time.Duration;
 import org.eclipse.jetty.server.Handler;
 
 /** A core NATS connection over TLS. Its queues are limited only by the credit window. */
 final class NatsClient implements BusClient {
   private static final int UNLIMITED = 0;
-  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final String url;
   private final Connection connection;
@@ -20,16 +16,7 @@ final class NatsClient implements BusClient {
   NatsClient(String url, TlsCredentials credentials)
       throws IOException, GeneralSecurityException, InterruptedException {
     this.url = url;
-    this.connection =
-        Nats.connect(
-            Options.builder()
-                .server(url)
-                .sslContext(credentials.clientContext())
-                .connectionTimeout(TIMEOUT)
-                .noReconnect()
-                .subjectValidationType(Options.SubjectValidationType.None)
-                .maxMessagesInOutgoingQueue(UNLIMITED)
-                .build());
+    this.connection = NatsConnections.open(url, credentials);
   }
 
   @Override

@@ -61,7 +61,7 @@ public record TlsCredentials(Path directory) {
   }
 
   /** Returns a context that trusts only this certificate. */
-  public SSLContext clientContext() throws IOException, GeneralSecurityException {
+  SSLContext clientContext() throws IOException, GeneralSecurityException {
     var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
     trust.init(load());
     var context = SSLContext.getInstance("TLSv1.3");

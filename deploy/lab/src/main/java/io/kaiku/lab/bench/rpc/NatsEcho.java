@@ -1,10 +1,9 @@
 package io.kaiku.lab.bench.rpc;
 
+import io.kaiku.lab.bench.bus.NatsConnections;
 import io.kaiku.lab.bench.bus.TlsCredentials;
 import io.nats.client.Connection;
 import io.nats.client.Message;
-import io.nats.client.Nats;
-import io.nats.client.Options;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
@@ -22,15 +21,7 @@ final class NatsEcho implements EchoService {
   NatsEcho(String url, TlsCredentials credentials)
       throws IOException, GeneralSecurityException, InterruptedException {
     this.url = url;
-    this.connection =
-        Nats.connect(
-            Options.builder()
-                .server(url)
-                .sslContext(credentials.clientContext())
-                .connectionTimeout(TIMEOUT)
-                .noReconnect()
-                .subjectValidationType(Options.SubjectValidationType.None)
-                .build());
+    this.connection = NatsConnections.open(url, credentials);
   }
 
   @Override
