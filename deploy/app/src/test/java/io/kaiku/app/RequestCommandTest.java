@@ -76,9 +76,9 @@ class RequestCommandTest {
   @Test
   void aMissingResponderIsReportedWithoutWaitingForTheTimeout() {
     try (var request =
-        KaikuProcess.start("request", "nobody", "?", "--timeout", "86400", "--seed", seed)) {
+        KaikuProcess.start("request", "missing", "?", "--timeout", "86400", "--seed", seed)) {
       assertThat(request.exitCode()).isEqualTo(ExitCode.UNREACHABLE);
-      assertThat(request.stderr()).contains("no peer offers /kaiku/request/nobody");
+      assertThat(request.stderr()).contains("no peer offers /kaiku/request/missing");
     }
   }
 }

@@ -31,7 +31,7 @@ final class RequestCases {
     }
   }
 
-  /** A foreign peer calls a Kaiku responder, which sees who has called. */
+  /** A foreign peer calls a Kaiku responder, which sees the caller's PeerId. */
   static String toKaikuResponder(String language) {
     try (var kaiku =
             PeerProcess.kaiku(

@@ -23,7 +23,7 @@ import org.springframework.util.ClassUtils;
 
 /**
  * Starts the annotated handlers once all beans exist, and stops the bus before any bean is
- * destroyed. It runs inside the life of the web server, whose requests can therefore publish until
+ * destroyed. It starts before the web server and stops after it, so HTTP requests can publish until
  * they have ended.
  */
 final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {

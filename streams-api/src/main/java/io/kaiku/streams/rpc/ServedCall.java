@@ -42,7 +42,7 @@ class ServedCall implements CallContext {
   /**
    * Runs a handler with this as the current context.
    *
-   * @param onBug receives a failure that the caller is not told of
+   * @param onBug receives a failure whose details are not sent to the caller
    */
   final void run(Work work, Consumer<Throwable> onBug) throws CallFailure {
     CURRENT.set(this);

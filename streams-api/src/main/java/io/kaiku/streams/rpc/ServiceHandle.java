@@ -164,7 +164,7 @@ final class ServiceHandle {
             : checked("target", () -> services.locate(options.target));
     // A name without peers must not mean any peer.
     Predicate<PeerId> permitted =
-        options.target.isEmpty() || !targets.isEmpty() ? servers : nobody -> false;
+        options.target.isEmpty() || !targets.isEmpty() ? servers : anyPeer -> false;
     return new CallRequest(
         method,
         minVersion,

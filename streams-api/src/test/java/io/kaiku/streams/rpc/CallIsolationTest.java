@@ -34,7 +34,7 @@ class CallIsolationTest {
     BUSES.close();
   }
 
-  private static final CallOptions PATIENT =
+  private static final CallOptions LONG_TIMEOUT =
       CallOptions.defaults().withTimeout(Duration.ofMinutes(1));
   private static final ThreadLocal<String> TENANT = new ThreadLocal<>();
   private static final String SMALL =
@@ -71,17 +71,19 @@ class CallIsolationTest {
   }
 
   private static String ask(EventBus client, String name, String request) {
-    return Poll.done(topic(client, name).request(request, PATIENT));
+    return Poll.done(topic(client, name).request(request, LONG_TIMEOUT));
   }
 
   @Test
   void blockedHandlersTakeOnlyTheirCallersShareOfOneService() {
     EventBus greedy = BUSES.start("", "", server);
     List<CompletionStage<String>> stuck =
-        Stream.generate(() -> topic(greedy, "first").request("block", PATIENT)).limit(4).toList();
+        Stream.generate(() -> topic(greedy, "first").request("block", LONG_TIMEOUT))
+            .limit(4)
+            .toList();
     Poll.until("four handlers block", () -> blocked.get() == 4);
 
-    assertThat(Failures.of(topic(greedy, "first").request("more", PATIENT)))
+    assertThat(Failures.of(topic(greedy, "first").request("more", LONG_TIMEOUT)))
         .matches(failure -> failure.code() == Code.RESOURCE_EXHAUSTED && !failure.mayHaveRun());
     assertThat(ask(greedy, "second", "other service")).isEqualTo("other service");
     assertThat(ask(BUSES.start("", "", server), "first", "other caller")).isEqualTo("other caller");
@@ -94,7 +96,7 @@ class CallIsolationTest {
     EventBus client = BUSES.start("", SMALL + "\nkaiku.services.max-calls = 10", server);
     List<CompletableFuture<String>> calls =
         Stream.generate(
-                () -> topic(client, "first").request("block", PATIENT).toCompletableFuture())
+                () -> topic(client, "first").request("block", LONG_TIMEOUT).toCompletableFuture())
             .limit(11)
             .toList();
     Poll.until(
@@ -122,7 +124,7 @@ class CallIsolationTest {
         () ->
             Poll.done(
                 topic(other, "third")
-                    .request("", PATIENT)
+                    .request("", LONG_TIMEOUT)
                     .handle((reply, failure) -> failure == null)));
   }
 
@@ -154,7 +156,7 @@ class CallIsolationTest {
     for (int i = 0; i < 10; i++) {
       var unused =
           topic(client, "first")
-              .request("block", PATIENT)
+              .request("block", LONG_TIMEOUT)
               .thenRun(
                   () -> {
                     callbacks.incrementAndGet();
@@ -171,13 +173,13 @@ class CallIsolationTest {
   @Test
   void anOversizedMessageFailsOnlyItsOwnCall() {
     EventBus client = BUSES.start("", "", server);
-    CompletionStage<String> running = topic(client, "first").request("block", PATIENT);
+    CompletionStage<String> running = topic(client, "first").request("block", LONG_TIMEOUT);
 
-    assertThat(Failures.of(topic(client, "first").request("x".repeat(2 << 20), PATIENT)))
+    assertThat(Failures.of(topic(client, "first").request("x".repeat(2 << 20), LONG_TIMEOUT)))
         .hasMessageContaining("exceeds kaiku.services.max-message-bytes");
-    assertThat(Failures.of(topic(client, "first").request("x".repeat(100_000), PATIENT)))
+    assertThat(Failures.of(topic(client, "first").request("x".repeat(100_000), LONG_TIMEOUT)))
         .hasMessageContaining("both peers need the same kaiku.services.max-message-bytes");
-    assertThat(Failures.of(topic(client, "first").request("large", PATIENT)).code())
+    assertThat(Failures.of(topic(client, "first").request("large", LONG_TIMEOUT)).code())
         .isEqualTo(Code.RESOURCE_EXHAUSTED);
     unblock.complete("late");
     assertThat(Poll.done(running)).isEqualTo("late");
@@ -187,7 +189,7 @@ class CallIsolationTest {
   @ValueSource(strings = {"ffffffff7f", "03ffffff", "031a0141", "0512"})
   void aMalformedFrameResetsOnlyItsSubstream(String hex) {
     EventBus client = BUSES.start("", "", server);
-    CompletionStage<String> running = topic(client, "first").request("block", PATIENT);
+    CompletionStage<String> running = topic(client, "first").request("block", LONG_TIMEOUT);
 
     CompletionStage<?> garbage =
         Source.single(ByteString.fromArray(Bytes.fromHex(hex).toArray()))

@@ -39,7 +39,7 @@ class RequestTopicTest {
     BUSES.close();
   }
 
-  private static final CallOptions PATIENT =
+  private static final CallOptions LONG_TIMEOUT =
       CallOptions.defaults().withTimeout(Duration.ofMinutes(1));
 
   private final EventBus server = BUSES.start("eu", "");
@@ -63,7 +63,7 @@ class RequestTopicTest {
   }
 
   private String ask() {
-    return Poll.done(prices(client).request("?", PATIENT));
+    return Poll.done(prices(client).request("?", LONG_TIMEOUT));
   }
 
   @Test
@@ -78,10 +78,10 @@ class RequestTopicTest {
                     request.header("Tenant").orElse("-"),
                     request.header("trace").orElse("-"),
                     String.valueOf(request.remaining().orElseThrow().toSeconds() <= 60)));
-    CallOptions acme = PATIENT.withContext("tenant", "acme");
+    CallOptions acme = LONG_TIMEOUT.withContext("tenant", "acme");
 
     assertThat(
-            Stream.of(acme.withHeader("Trace", "1"), acme, PATIENT)
+            Stream.of(acme.withHeader("Trace", "1"), acme, LONG_TIMEOUT)
                 .map(options -> Poll.done(prices(client).request("sku", options))))
         .containsExactly(
             "sku " + client.id() + " acme 1 true",
@@ -97,7 +97,7 @@ class RequestTopicTest {
         .isInstanceOf(CallException.NoResponders.class)
         .hasMessageContaining("no peer offers /kaiku/request/prices");
     assertThat(failure.mayHaveRun()).isFalse();
-    assertThat(Failures.of(prices(client).requestAll("?", PATIENT)))
+    assertThat(Failures.of(prices(client).requestAll("?", LONG_TIMEOUT)))
         .isInstanceOf(CallException.NoResponders.class);
   }
 
@@ -142,7 +142,7 @@ class RequestTopicTest {
             });
     Poll.done(prices(client).ready(3, Duration.ofMinutes(1)));
 
-    Replies<String> replies = Poll.done(prices(client).requestAll("?", PATIENT));
+    Replies<String> replies = Poll.done(prices(client).requestAll("?", LONG_TIMEOUT));
 
     assertThat(replies.values())
         .isEqualTo(Map.of(server.id(), server.id(), client.id(), client.id()));
@@ -170,14 +170,14 @@ class RequestTopicTest {
                   default -> "fine";
                 });
 
-    CallException missing = Failures.of(prices(client).request("missing", PATIENT));
+    CallException missing = Failures.of(prices(client).request("missing", LONG_TIMEOUT));
     assertThat(List.of(missing.code(), missing.description(), missing.details(), missing.server()))
         .containsExactly(Code.NOT_FOUND, "no such\narticle", Map.of("sku", "7"), server.id());
     assertThat(missing)
         .hasMessageContaining(
             "request to prices at " + server.id() + " failed with NOT_FOUND: no such article");
     for (String request : List.of("bug", "nested")) {
-      assertThat(Failures.of(prices(client).request(request, PATIENT)))
+      assertThat(Failures.of(prices(client).request(request, LONG_TIMEOUT)))
           .hasMessageContaining("INTERNAL: the handler has failed");
     }
     assertThat(ask()).isEqualTo("fine");
@@ -196,7 +196,7 @@ class RequestTopicTest {
             });
 
     CompletableFuture<String> abandoned =
-        prices(client).request("?", PATIENT).toCompletableFuture();
+        prices(client).request("?", LONG_TIMEOUT).toCompletableFuture();
     Poll.until("the responder runs", () -> !running.isEmpty());
     abandoned.cancel(false);
     assertThat(Poll.done(running.remove())).isTrue();
@@ -221,7 +221,8 @@ class RequestTopicTest {
             });
     Poll.done(prices(client).ready(2, Duration.ofMinutes(1)));
 
-    CompletionStage<String> reply = prices(client).request("?", PATIENT.withIdempotent(idempotent));
+    CompletionStage<String> reply =
+        prices(client).request("?", LONG_TIMEOUT.withIdempotent(idempotent));
 
     if (idempotent) {
       assertThat(Poll.done(reply)).isEqualTo(remote.id());
@@ -244,7 +245,7 @@ class RequestTopicTest {
               return finish.get();
             });
     Poll.done(prices(client).ready(2, Duration.ofMinutes(1)));
-    CompletionStage<String> running = prices(client).request("?", PATIENT);
+    CompletionStage<String> running = prices(client).request("?", LONG_TIMEOUT);
     Poll.done(entered);
 
     CompletionStage<?> stopped = server.stop();
@@ -265,10 +266,10 @@ class RequestTopicTest {
     EventBus stranger = BUSES.start("eu", "", server);
 
     assertThat(ask()).isEqualTo("42");
-    assertThat(Failures.of(prices(stranger).request("?", PATIENT)))
+    assertThat(Failures.of(prices(stranger).request("?", LONG_TIMEOUT)))
         .matches(failure -> failure.code() == Code.PERMISSION_DENIED && !failure.mayHaveRun());
     server.rpc().addressBook().put("shop");
-    assertThat(Failures.of(prices(client).request("?", PATIENT)).code())
+    assertThat(Failures.of(prices(client).request("?", LONG_TIMEOUT)).code())
         .isEqualTo(Code.PERMISSION_DENIED);
   }
 
@@ -280,9 +281,9 @@ class RequestTopicTest {
         BUSES.start(
             "eu", "kaiku.services.access.prices.servers = [\"" + listed.id() + "\"]", server);
 
-    assertThat(Failures.of(prices(careful).request("?", PATIENT)))
+    assertThat(Failures.of(prices(careful).request("?", LONG_TIMEOUT)))
         .hasMessageContaining("no peer among the service's permitted servers");
-    assertThat(Failures.of(prices(careful).request("?", PATIENT.withTarget(server.id()))))
+    assertThat(Failures.of(prices(careful).request("?", LONG_TIMEOUT.withTarget(server.id()))))
         .isInstanceOf(CallException.NoResponders.class);
     assertThatThrownBy(() -> respondWithId(careful))
         .isInstanceOf(KaikuException.Misconfigured.class)
@@ -298,12 +299,12 @@ class RequestTopicTest {
     AddressBook book = client.rpc().addressBook();
     book.put("backup", unknown.peer().addresses().getFirst().toString());
     book.put("all", server.id(), unknown.id());
-    book.put("nobody");
+    book.put("empty");
 
-    assertThat(Poll.done(prices(client).request("?", PATIENT.withTarget("backup"))))
+    assertThat(Poll.done(prices(client).request("?", LONG_TIMEOUT.withTarget("backup"))))
         .isEqualTo(unknown.id());
     assertThat(Poll.done(book.open("all", "/files/1")).peer()).isEqualTo(unknown.peer().id());
-    assertThat(Failures.of(prices(client).request("?", PATIENT.withTarget("nobody"))))
+    assertThat(Failures.of(prices(client).request("?", LONG_TIMEOUT.withTarget("empty"))))
         .isInstanceOf(CallException.NoResponders.class);
     assertThatThrownBy(() -> book.peers("bakup"))
         .hasMessageContaining("neither a PeerId nor a name");
@@ -321,19 +322,24 @@ class RequestTopicTest {
             Failures.of(
                 client
                     .requests("stock", protobuf, Codec.utf8())
-                    .request(StringValue.of("1"), PATIENT)))
+                    .request(StringValue.of("1"), LONG_TIMEOUT)))
         .hasMessageContaining(
             "written as application/protobuf; proto=google.protobuf.StringValue, but is read as"
                 + " application/json");
-    assertThat(Failures.of(client.requests("stock", Codec.utf8(), protobuf).request("1", PATIENT)))
+    assertThat(
+            Failures.of(
+                client.requests("stock", Codec.utf8(), protobuf).request("1", LONG_TIMEOUT)))
         .hasMessageContaining("the caller expects a response as application/protobuf");
     assertThat(
             Failures.of(
-                    client.requests("stock", Codec.utf8(), Codec.utf8()).request("one", PATIENT))
+                    client
+                        .requests("stock", Codec.utf8(), Codec.utf8())
+                        .request("one", LONG_TIMEOUT))
                 .code())
         .isEqualTo(Code.INVALID_ARGUMENT);
     assertThat(
-            Poll.done(client.requests("stock", Codec.utf8(), Codec.utf8()).request("1", PATIENT)))
+            Poll.done(
+                client.requests("stock", Codec.utf8(), Codec.utf8()).request("1", LONG_TIMEOUT)))
         .isEqualTo("1");
   }
 
@@ -355,10 +361,11 @@ class RequestTopicTest {
             Poll.done(
                 client
                     .requests("/echo/1", Codec.utf8(), Codec.utf8())
-                    .request("abc", PATIENT.withTarget(server.id()))))
+                    .request("abc", LONG_TIMEOUT.withTarget(server.id()))))
         .isEqualTo("abc");
     assertThat(
-            Poll.done(client.requests("/upper/1", Codec.utf8(), Codec.utf8()).request("", PATIENT)))
+            Poll.done(
+                client.requests("/upper/1", Codec.utf8(), Codec.utf8()).request("", LONG_TIMEOUT)))
         .isEmpty();
   }
 

@@ -40,14 +40,14 @@ class ServiceTest {
     BUSES.close();
   }
 
-  private static final CallOptions PATIENT =
+  private static final CallOptions LONG_TIMEOUT =
       CallOptions.defaults().withTimeout(Duration.ofMinutes(1));
 
   private final EventBus server = BUSES.start("eu", "");
   private final EventBus client = BUSES.start("eu", "", server);
   private final AtomicLong produced = new AtomicLong();
   private final CompletableFuture<Throwable> sourceEnded = new CompletableFuture<>();
-  private final Stock stock = client.rpc().service(Stock.class).client(PATIENT);
+  private final Stock stock = client.rpc().service(Stock.class).client(LONG_TIMEOUT);
 
   record Level(String sku, int count) {}
 
@@ -250,7 +250,7 @@ class ServiceTest {
 
   @Test
   void callsGoOnlyToCompatibleVersions() {
-    NewerStock newer = client.rpc().service(NewerStock.class).client(PATIENT);
+    NewerStock newer = client.rpc().service(NewerStock.class).client(LONG_TIMEOUT);
 
     assertThat(newer.whoAmI()).isEqualTo(client.id());
     assertThat(Failures.of(newer::audit))
@@ -309,7 +309,7 @@ class ServiceTest {
                     ? CallContext.current().remaining().orElseThrow().toSeconds()
                     : inner.remainingSeconds(depth - 1));
 
-    assertThat(client.rpc().service(Clock.class).client(PATIENT).remainingSeconds(2))
+    assertThat(client.rpc().service(Clock.class).client(LONG_TIMEOUT).remainingSeconds(2))
         .isBetween(0L, 60L);
     assertThatThrownBy(CallContext::current).hasMessageContaining("serves no call");
   }

@@ -152,7 +152,7 @@ public final class TestNetwork implements AutoCloseable {
   }
 
   /**
-   * Stops a bus as a crash does: it finishes nothing, and tells no other bus. Handlers that are
+   * Stops a bus as a crash does: it finishes nothing, and notifies no other bus. Handlers that are
    * running are not interrupted.
    */
   public synchronized void kill(String name) {

@@ -37,7 +37,8 @@ public final class ClientCall {
   private boolean mayHaveRun;
 
   /**
-   * The resources of the call at one replica. Whoever takes it from {@link #current} releases them.
+   * The resources of the call at one replica. The thread that removes it from {@link #current}
+   * releases them.
    */
   private record Attempt(Replica replica, CallChannel channel) {}
 
@@ -195,7 +196,7 @@ public final class ClientCall {
       Status result = first.status();
       accept(first, request.end() && result != null && !result.notTaken() && channel.isReusable());
       if (result == null) {
-        // The permit must be returned at the deadline, even if nobody is receiving then.
+        // The permit must be returned at the deadline, even if no thread is in receive() then.
         channel.at(
             request.deadline(),
             client.environment.peer().tools().alarms(),

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ReplicaDialer {
   /** How long a call waits for a near replica before it accepts a more distant one. */
-  static final long PATIENCE_MS = 250;
+  static final long OVERDUE_AFTER_MS = 250;
 
   private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
   private static final long FORGET_NANOS = TimeUnit.MINUTES.toNanos(2);
@@ -56,7 +56,7 @@ public final class ReplicaDialer {
     if (attempt.failure != null) {
       return ageNanos < RETRY_NANOS ? Link.DOWN : Link.RETRY;
     }
-    return !attempt.repeated && ageNanos < TimeUnit.MILLISECONDS.toNanos(PATIENCE_MS)
+    return !attempt.repeated && ageNanos < TimeUnit.MILLISECONDS.toNanos(OVERDUE_AFTER_MS)
         ? Link.DIALING
         : Link.OVERDUE;
   }

@@ -134,7 +134,7 @@ public final class ServerCall {
     sendLast(frame);
   }
 
-  /** Tells the caller that this replica has taken a streaming call, unless it has been told. */
+  /** Notifies the caller that this replica has accepted a streaming call. Idempotent. */
   public void accept() {
     if (!streaming) {
       streaming = true;

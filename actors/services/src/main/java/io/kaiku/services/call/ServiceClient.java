@@ -149,7 +149,8 @@ public final class ServiceClient {
         return null;
       }
       if (choice.pending()) {
-        var unused = request.deadline().min(Deadline.inMs(ReplicaDialer.PATIENCE_MS)).await(dialed);
+        var unused =
+            request.deadline().min(Deadline.inMs(ReplicaDialer.OVERDUE_AFTER_MS)).await(dialed);
       } else if (lookedUp) {
         return null;
       } else {

@@ -108,7 +108,7 @@ public final class GroupMember<E> {
       long counter,
       boolean leaving,
       Map<Bytes, Long> began,
-      long heardMs) {
+      long lastStatusMs) {
     long began(Source source) {
       return began.getOrDefault(source.id, 0L);
     }
@@ -198,8 +198,8 @@ public final class GroupMember<E> {
   }
 
   /**
-   * Returns whether a leaving member needs no further events: it has no buckets, or nobody to pass
-   * them to.
+   * Returns whether a leaving member needs no further events: it has no buckets, or no other member
+   * can take them.
    */
   public boolean hasHandedOver() {
     if (!leaving) {
@@ -208,7 +208,7 @@ public final class GroupMember<E> {
     if (staying().isEmpty()) {
       return !expectsMember();
     }
-    // A successor that leaves at the same moment says so in its answer.
+    // A successor that leaves at the same moment reports that in its response.
     return owned == 0
         && members.entrySet().stream()
             .allMatch(
@@ -240,8 +240,8 @@ public final class GroupMember<E> {
 
   /**
    * Returns whether this member may stop. Its buckets have been passed on, or have been handled if
-   * there is nobody to take them. The others have confirmed that, so none has crashed and left
-   * events that only this member has.
+   * no other member can take them. The other members have acknowledged that, so none has crashed
+   * and left events that only this member has.
    */
   public boolean hasLeft() {
     if (!inputEnded || !backlog.isDrained(owned) || !hasHandedOver()) {
@@ -264,7 +264,7 @@ public final class GroupMember<E> {
   public void tick(long nowMs) {
     clockMs += Math.min(nowMs - lastTickMs, 5 * TICK_MS);
     lastTickMs = nowMs;
-    members.values().removeIf(member -> clockMs - member.heardMs >= SILENCE_MS);
+    members.values().removeIf(member -> clockMs - member.lastStatusMs >= SILENCE_MS);
     confirmed.keySet().retainAll(members.keySet());
     backlog.expire(owned, nowMs);
     rebalance();
@@ -323,7 +323,7 @@ public final class GroupMember<E> {
     List<@Nullable Source> sources = new ArrayList<>();
     for (StreamInfo stream : status.streams()) {
       began.put(stream.id(), stream.began());
-      // Members must not remind each other of a stream that they are about to forget.
+      // Ignore a stream that is about to expire, or the members would renew it for each other.
       boolean current = stream.idleMs() < Backlog.STREAM_TTL_MS - SUCCESSION_MS;
       sources.add(current ? backlog.reported(stream.id(), nowMs - stream.idleMs()) : null);
     }
@@ -358,8 +358,8 @@ public final class GroupMember<E> {
     } else if (claim.term() != entry.term || claim.owner() != entry.owner || entry.owner == id) {
       return;
     }
-    // The successor's position says nothing about the events before its first one. The previous
-    // owner handles those, and so needs the successor's own word.
+    // The successor's position does not cover the events before its first one. The previous
+    // owner handles those, so it accepts positions only from the successor itself.
     boolean checksSuccessor = entry.succeededThis && clockMs - entry.sinceMs < SUCCESSION_MS;
     if (checksSuccessor && sender.id != entry.owner) {
       return;

@@ -9,8 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What a member of a queue group tells the others: who owns each bucket, and how far each has been
- * handled.
+ * The status that a member of a queue group sends to the other members: the owner of each bucket,
+ * and the position up to which its events have been handled.
  *
  * @param member a random number that identifies this run of the member
  * @param startedMs when it joined, by its own clock

@@ -25,7 +25,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state machine that tells every peer which peers provide which services.
+ * The state machine that distributes the service offers of all peers to every peer.
  *
  * <p>Each change of an {@link Offer} is flooded, and a new neighbour is sent all offers. An offer
  * expires unless its peer renews it. No clocks are compared, because an offer travels with its age.

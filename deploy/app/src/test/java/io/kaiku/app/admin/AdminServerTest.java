@@ -147,7 +147,7 @@ class AdminServerTest {
     var missing = send("/api/requests/echo", "POST", "missing", TOKEN);
     assertThat(missing.statusCode()).isEqualTo(404);
     assertThat(json(missing).path("details").path("sku").asText()).isEqualTo("7");
-    assertThat(send("/api/requests/nobody", "POST", "", TOKEN).statusCode()).isEqualTo(503);
+    assertThat(send("/api/requests/missing", "POST", "", TOKEN).statusCode()).isEqualTo(503);
     assertThat(send("/api/requests/echo?timeoutMs=soon", "POST", "", TOKEN).statusCode())
         .isEqualTo(400);
     assertThat(send("/api/requests/echo", "POST", "", "wrong").statusCode()).isEqualTo(401);
