@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
@@ -16,6 +17,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.stream.javadsl.Flow;
@@ -89,6 +91,30 @@ class RelayedPeersTest {
         Peer alice = peer().startBlocking()) {
       connect(alice, bob);
       assertAllEventsArrive(alice, bob, () -> {});
+    }
+  }
+
+  @Test
+  void fullBatchesPassALimitedCircuit() {
+    try (Peer relay = peer("127.0.0.1:0").relay(true).startBlocking();
+        Peer bob = behind(relay).startBlocking();
+        Peer alice = peer().startBlocking()) {
+      connect(alice, bob);
+      Queue<Integer> handled = new ConcurrentLinkedQueue<>();
+      var unused = blobs(bob).subscribe(event -> handled.add(event.value().beInt(0)));
+
+      EventTopic<Bytes> blobs = blobs(alice);
+      Poll.done(blobs.ready());
+
+      List<Integer> numbers = IntStream.range(0, 100).boxed().toList();
+      for (int number : numbers) {
+        byte[] blob = new byte[20_000];
+        blob[3] = (byte) number;
+        var unusedResult = blobs.publish(Bytes.wrap(blob));
+      }
+
+      Poll.until("the last event is handled", () -> handled.contains(numbers.getLast()));
+      assertThat(handled).containsExactlyElementsOf(numbers);
     }
   }
 
@@ -207,6 +233,10 @@ class RelayedPeersTest {
             .runWith(news.sink(), system));
     Poll.until("the last event is handled", () -> handled.contains(count));
     assertThat(List.copyOf(handled)).hasSize(count).isSorted().doesNotHaveDuplicates();
+  }
+
+  private static EventTopic<Bytes> blobs(Peer peer) {
+    return EventBus.of(peer).topic("blobs", Codec.bytes());
   }
 
   private static void connect(Peer from, Peer relayed) {

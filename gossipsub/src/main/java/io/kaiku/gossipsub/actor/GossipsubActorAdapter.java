@@ -457,6 +457,11 @@ final class GossipsubActorAdapter
     }
 
     @Override
+    public boolean isLimited(PeerId peer) {
+      return carrier.isLimited(peer);
+    }
+
+    @Override
     public Bytes signedRecord(PeerId peer) {
       return context.swarm().signedRecord(peer);
     }

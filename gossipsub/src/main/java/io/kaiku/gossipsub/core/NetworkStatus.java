@@ -18,6 +18,11 @@ public interface NetworkStatus {
   /** Returns whether a peer has stalled, or reads so slowly that messages to it are dropped. */
   boolean isSlow(PeerId peer);
 
+  /** Returns whether messages to a peer pass a relay that limits the bytes of a circuit. */
+  default boolean isLimited(PeerId peer) {
+    return false;
+  }
+
   /** Returns the envelope of a peer's signed record, or no bytes if it has not sent one. */
   Bytes signedRecord(PeerId peer);
 

@@ -146,6 +146,11 @@ final class OrderingAdapter implements RouterView {
   }
 
   @Override
+  public boolean isLimited(PeerId peer) {
+    return context.network.isLimited(peer);
+  }
+
+  @Override
   public long roundTripMs(PeerId peer) {
     return context.network.roundTripMs(peer);
   }

@@ -64,6 +64,22 @@ class OrderedDeliverySimTest {
   }
 
   @Test
+  void anOutageIsRepairedThroughLimitedCircuits() {
+    var world = new StreamNetwork(1).add(2, "").start(Topology.full()).publishFor(1_000, 0);
+    world.peer(0).network.limited = true;
+    world.peer(1).network.limited = true;
+    world.peer(0).tamper = rpc -> rpc.size() > 120 << 10 ? null : rpc;
+    world.peer(1).deaf = true;
+    for (int batch = 0; batch < 40; batch++) {
+      world.publish(0, 200);
+    }
+    world.run(500).peer(1).deaf = false;
+
+    world.run(5_000).assertComplete();
+    assertThat(world.peer(1).count(Counter.REPAIRED)).isGreaterThan(2_000);
+  }
+
+  @Test
   void aPublisherThatWasCutOffIsCaughtUpWith() {
     var world = StreamNetwork.dataCentres(1).publishFor(1_000, 0);
     world.cutOff(0);

@@ -51,6 +51,7 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
   final Kind kind;
   final Map<OrderingEvent.Counter, Long> counts = new EnumMap<>(OrderingEvent.Counter.class);
   final MessageAuthor author;
+  final TestNetworkStatus network = new TestNetworkStatus();
   Gossipsub router;
   HistoryChecker.@Nullable Subscriber history;
   long received;
@@ -103,7 +104,7 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
     this.random = random;
     this.config = world.config.withDataCentre(dataCentre);
     this.clockOffsetMs = 1_800_000_000_000L + random.nextLong(3_600_000);
-    this.router = new Gossipsub(id, config, new TestNetworkStatus(), random);
+    this.router = new Gossipsub(id, config, network, random);
     long firstSeqno = (1L << 60) + world.nowMs() * 1_000_000;
     this.author =
         new MessageAuthor(id.bytes(), Bytes.EMPTY, signed -> sign(id.bytes(), signed), firstSeqno);
@@ -156,7 +157,7 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
   /** Replaces the router as its supervisor would. The caller must repeat the connections. */
   void crashRouter() {
     inputs.removeIf(in -> !(in instanceof In.Do));
-    router = new Gossipsub(id, config, new TestNetworkStatus(), random, router.retained());
+    router = new Gossipsub(id, config, network, random, router.retained());
     command(
         new GossipsubCommand.Subscribe(history == null ? List.of() : List.of(StreamNetwork.TOPIC)));
     command(new GossipsubCommand.ResumePublishing());

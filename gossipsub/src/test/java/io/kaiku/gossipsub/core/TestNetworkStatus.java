@@ -17,6 +17,7 @@ final class TestNetworkStatus implements NetworkStatus {
   Bytes record = Bytes.EMPTY;
   long ackTimeoutMs;
   boolean hasConnections;
+  boolean limited;
 
   @Override
   public long roundTripMs(PeerId peer) {
@@ -26,6 +27,11 @@ final class TestNetworkStatus implements NetworkStatus {
   @Override
   public boolean isSlow(PeerId peer) {
     return slow.contains(peer);
+  }
+
+  @Override
+  public boolean isLimited(PeerId peer) {
+    return limited;
   }
 
   @Override

@@ -258,6 +258,12 @@ public final class LinkCarrier<M> implements Carrier<M> {
     return link != null && link.pace(nowMs()) == Pace.BUSY;
   }
 
+  /** Returns whether the latest substream to a peer uses a limited relay circuit. */
+  public boolean isLimited(PeerId peer) {
+    MessageStreamSender link = links.get(peer);
+    return link != null && link.isLimited();
+  }
+
   /** Returns the round-trip time to a peer in milliseconds, or 0 if it is not known yet. */
   public long roundTripMs(PeerId peer) {
     MessageStreamSender link = links.get(peer);

@@ -422,6 +422,10 @@ final class MessageStreamSender {
     return pace != Pace.READY && silenceMs(nowMs) > STALL_MS ? Pace.STUCK : pace;
   }
 
+  boolean isLimited() {
+    return substream != null && substream.connection().limited();
+  }
+
   /** Returns the round-trip time of the connection, or 0 until it has been measured. */
   long roundTripMs() {
     if (substream == null) {

@@ -246,7 +246,9 @@ final class RepairClient {
       onRepaired.accept(stream);
       boolean isShort =
           4 * bytes
-              < Math.min(RepairServer.MAX_RESPONSE_BYTES, router.maxRepairBytes(stream.id.topic()));
+              < Math.min(
+                  RepairServer.maxResponseBytes(router, from),
+                  router.maxRepairBytes(stream.id.topic()));
       if (!isShort) {
         recovery.effort = 0;
         recovery.localUntilMs = clockMs + jittered(LOCAL_WAIT_MS);

@@ -14,7 +14,10 @@ import java.util.Map;
 final class RepairServer {
 
   /** The most bytes in a response, unless it has a single batch. */
-  static final int MAX_RESPONSE_BYTES = 512 << 10;
+  private static final int MAX_RESPONSE_BYTES = 512 << 10;
+
+  /** The same on a limited relay circuit, which a larger response might never pass. */
+  private static final int MAX_LIMITED_RESPONSE_BYTES = 32 << 10;
 
   /** No batches are added to a send queue that has this many bytes of responses. */
   private static final int MAX_QUEUED_BYTES = 256 << 10;
@@ -65,7 +68,8 @@ final class RepairServer {
     boolean busy =
         !quota.bytes.has(MAX_RESPONSE_BYTES, nowMs)
             || context.router.queuedRepairBytes(peer) >= MAX_QUEUED_BYTES;
-    List<CachedBatch> found = busy ? List.of() : select(stream, request);
+    List<CachedBatch> found =
+        busy ? List.of() : select(stream, request, maxResponseBytes(context.router, peer));
     long bytes = found.stream().mapToLong(batch -> batch.size).sum();
     quota.bytes.take((int) Math.min(bytes, MAX_RESPONSE_BYTES), nowMs);
     context.count(topic, Counter.SERVED, found.stream().mapToLong(batch -> batch.count).sum());
@@ -80,13 +84,18 @@ final class RepairServer {
     return !found.isEmpty();
   }
 
+  /** Returns the most bytes in a response to or from a peer, unless it has a single batch. */
+  static int maxResponseBytes(RouterView router, PeerId peer) {
+    return router.isLimited(peer) ? MAX_LIMITED_RESPONSE_BYTES : MAX_RESPONSE_BYTES;
+  }
+
   void removePeer(PeerId peer) {
     quotas.remove(peer);
   }
 
-  private static List<CachedBatch> select(OrderedStream stream, Fetch request) {
+  private static List<CachedBatch> select(OrderedStream stream, Fetch request, int maxBytes) {
     List<CachedBatch> found = new ArrayList<>();
-    long room = Math.min(request.maxBytes(), MAX_RESPONSE_BYTES);
+    long room = Math.min(request.maxBytes(), maxBytes);
     int examined = 0;
     for (CachedBatch batch : stream.batches.tailMap(firstNumber(stream, request), true).values()) {
       if (batch.first > request.to() || ++examined > Repair.MAX_BATCHES) {

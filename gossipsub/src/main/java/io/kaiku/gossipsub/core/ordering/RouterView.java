@@ -36,6 +36,9 @@ public interface RouterView {
   /** Returns whether a peer has stalled or is losing messages. */
   boolean isSlow(PeerId peer);
 
+  /** Returns whether messages to a peer pass a relay that limits the bytes of a circuit. */
+  boolean isLimited(PeerId peer);
+
   /** Returns the round-trip time to a peer in milliseconds, or 0 if it is not known. */
   long roundTripMs(PeerId peer);
 

@@ -25,10 +25,11 @@ public final class Batch {
   public static final int MAX_EVENTS = 4_096;
 
   /**
-   * The most bytes of events in a batch, unless it has only one event. Two batches fit into one
-   * repair.
+   * The most bytes of events in a batch, unless it has only one event. A batch cannot be split, so
+   * it must fit into one circuit of a relay with the usual limit of 128 KiB, after the handshake
+   * and the messages of other protocols.
    */
-  public static final int MAX_BYTES = 240 << 10;
+  public static final int MAX_BYTES = 100 << 10;
 
   /** The most that the header and the lengths of a single event add to that event's size. */
   public static final int OVERHEAD_BYTES = 256;
