@@ -126,6 +126,11 @@
         <artifactId>kaiku-spring-boot-starter</artifactId>
         <version>${project.version}</version>
       </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-spring-boot3-starter</artifactId>
+        <version>${project.version}</version>
+      </dependency>
       <!-- Released names; see actors/relocations. -->
       <dependency>
         <groupId>io.kaiku</groupId>
