@@ -36,6 +36,8 @@ import org.jspecify.annotations.Nullable;
 public final class QueueGroup<E> {
   private static final long EXCHANGE_TIMEOUT_MS = 2_000;
 
+  private static final int MAX_LOOKUPS = 10;
+
   /** The most peers that are called, including those whose offers are stale. */
   private static final int MAX_PEERS = 4 * GroupMember.MAX_MEMBERS;
 
@@ -95,7 +97,7 @@ public final class QueueGroup<E> {
             .environment()
             .bootstrapped()
             .get()
-            .thenCompose(done -> services.environment().directory().lookUp(peer, protocol))
+            .thenCompose(done -> lookUp(MAX_LOOKUPS))
             .thenRun(this::onLookedUp);
     scheduleTick();
   }
@@ -164,6 +166,19 @@ public final class QueueGroup<E> {
     }
     advance();
     return left;
+  }
+
+  /** A lookup that times out must not make this member believe that it is the first. */
+  private CompletionStage<Boolean> lookUp(int attempts) {
+    return services
+        .environment()
+        .directory()
+        .lookUp(peer, protocol)
+        .thenCompose(
+            answered ->
+                answered || attempts == 1 || services.isStopping()
+                    ? CompletableFuture.completedFuture(answered)
+                    : lookUp(attempts - 1));
   }
 
   private synchronized void onLookedUp() {

@@ -46,9 +46,9 @@ public final class DirectoryModule
   private final String dataCentre;
   private final OfferIndex index = new OfferIndex();
   private final Map<String, Integer> services = new TreeMap<>();
-  private final NavigableMap<Long, CompletableFuture<Void>> announcements =
+  private final NavigableMap<Long, CompletableFuture<Boolean>> announcements =
       new ConcurrentSkipListMap<>();
-  private final Map<String, CompletableFuture<Void>> lookups = new ConcurrentHashMap<>();
+  private final Map<String, CompletableFuture<Boolean>> lookups = new ConcurrentHashMap<>();
   private long token;
 
   /** Creates the module of a peer in a data centre. */
@@ -75,32 +75,33 @@ public final class DirectoryModule
   public synchronized CompletionStage<Void> offer(
       PeerHandle peer, String protocol, @Nullable Integer version) {
     services.compute(protocol, (same, previous) -> version);
-    CompletableFuture<Void> announced = await(announcements, ++token);
+    CompletableFuture<Boolean> announced = await(announcements, ++token);
     peer.protocol(this).tell(localState(peer.self()));
-    return announced;
+    return announced.thenRun(() -> {});
   }
 
   /**
    * Asks the neighbours for the providers of a service, and completes when they are in the {@link
    * #index}.
+   *
+   * @return false if the neighbours have not responded in time
    */
-  public CompletionStage<Void> lookUp(PeerHandle peer, String protocol) {
-    CompletableFuture<Void> done = await(lookups, protocol);
+  public CompletionStage<Boolean> lookUp(PeerHandle peer, String protocol) {
+    CompletableFuture<Boolean> done = await(lookups, protocol);
     peer.protocol(this).tell(new ServiceDirectory.Lookup(protocol));
     return done;
   }
 
-  private static <K> CompletableFuture<Void> await(Map<K, CompletableFuture<Void>> waits, K key) {
-    var created = new CompletableFuture<Void>();
-    CompletableFuture<Void> existing = waits.putIfAbsent(key, created);
+  private static <K> CompletableFuture<Boolean> await(
+      Map<K, CompletableFuture<Boolean>> waits, K key) {
+    var created = new CompletableFuture<Boolean>();
+    CompletableFuture<Boolean> existing = waits.putIfAbsent(key, created);
     if (existing != null) {
       return existing;
     }
-    var unused =
-        created
-            .completeOnTimeout(null, TIMEOUT_MS, TimeUnit.MILLISECONDS)
-            .thenRun(() -> waits.remove(key, created));
-    return created;
+    return created
+        .completeOnTimeout(false, TIMEOUT_MS, TimeUnit.MILLISECONDS)
+        .whenComplete((answered, failure) -> waits.remove(key, created));
   }
 
   private synchronized Command localState(LocalPeer self) {
@@ -137,9 +138,9 @@ public final class DirectoryModule
       case ServiceDirectory.Updated(Offer offer) -> index.set(offer.peer(), offer);
       case ServiceDirectory.Removed(PeerId peer) -> index.set(peer, null);
       case ServiceDirectory.Announced(long upTo) ->
-          announcements.headMap(upTo, true).values().forEach(announced -> announced.complete(null));
+          announcements.headMap(upTo, true).values().forEach(announced -> announced.complete(true));
       case ServiceDirectory.LookedUp(String protocol) ->
-          Optional.ofNullable(lookups.remove(protocol)).ifPresent(done -> done.complete(null));
+          Optional.ofNullable(lookups.remove(protocol)).ifPresent(done -> done.complete(true));
       case ServiceDirectory.Ignored(PeerId from, String cause) -> {
         Tools tools = incarnation.context().tools();
         tools.counters().count("offer.ignored." + cause);

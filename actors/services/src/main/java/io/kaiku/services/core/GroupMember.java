@@ -66,10 +66,13 @@ public final class GroupMember<E> {
   /** The counter of the latest status that each member has answered. */
   private final Map<PeerId, Long> confirmed = new HashMap<>();
 
-  /** The peers that offer the group; null until the directory has been asked. */
-  private @Nullable Set<PeerId> offered;
+  /**
+   * The time on {@link #clockMs} before which no bucket without an owner is taken. It is set when
+   * the directory has been asked.
+   */
+  private long settledMs = Long.MAX_VALUE;
 
-  /** The time on {@link #clockMs} since which each of them offers it. */
+  /** The time on {@link #clockMs} since which each other peer offers the group. */
   private final Map<PeerId, Long> offeredSinceMs = new HashMap<>();
 
   /** A clock that does not run while the process is frozen. */
@@ -149,11 +152,15 @@ public final class GroupMember<E> {
   /** Records that an event from {@link #poll} has been handled. */
   public void complete(Task<E> task) {
     backlog.complete(task);
+    if (leaving && backlog.isDrained(owned)) {
+      // A member that stops later takes over what is left, and needs the final positions.
+      dueCounter = counter + 1;
+    }
   }
 
   /** Sets the other peers that offer the group, after a lookup in the directory. */
   public void onOffered(Set<PeerId> peers) {
-    offered = peers;
+    settledMs = Math.min(settledMs, clockMs + SETTLE_MS);
     offeredSinceMs.keySet().retainAll(peers);
     peers.forEach(peer -> offeredSinceMs.putIfAbsent(peer, clockMs));
   }
@@ -424,7 +431,6 @@ public final class GroupMember<E> {
     for (int bucket = 0; bucket < Backlog.BUCKETS; bucket++) {
       Member target = byId.get(targets[bucket]);
       if (target != null && Backlog.contains(owned, bucket)) {
-
         if (meets(bucket, target) && hasPendingEvents(bucket, target)) {
           release(bucket, target);
         } else if (leaving
@@ -477,9 +483,7 @@ public final class GroupMember<E> {
 
   /** Takes the buckets that have no owner, or whose owner is silent. */
   private void takeOver() {
-    boolean settled =
-        offered != null
-            && clockMs >= (members.keySet().containsAll(offered) ? SETTLE_MS : SILENCE_MS);
+    boolean settled = clockMs >= settledMs && !expectsMember();
     Set<Long> alive = alive();
     Map<Source, Long> gaps = new HashMap<>();
     for (int bucket = 0; bucket < Backlog.BUCKETS; bucket++) {

@@ -88,6 +88,32 @@ class GroupMemberSimTest {
   }
 
   @Test
+  void aMemberThatStartsSlowlyWaitsForThoseThatItHasJustFound() {
+    GroupSimulation group = threeMembers(1);
+    Node slow = group.join();
+    slow.delayLookup(4_000);
+    group.connected = (from, to) -> !from.equals(slow) && !to.equals(slow);
+    group.run(5_000).connected = (from, to) -> true;
+
+    assertThat(group.run(2_000).finish()).matches(Verdict::isExactlyOnce);
+  }
+
+  @Test
+  void membersThatStopTogetherDoNotRepeatEachOthersLastEvents() {
+    SeedRunner.each(
+        20,
+        seed -> {
+          GroupSimulation group = threeMembers(seed);
+          group.maxHandlerMs = 6_000;
+          group.run(100).eventsPerStep = 0;
+          group.run(50).nodes.forEach(Node::leave);
+
+          group.runUntil(() -> group.nodes.stream().noneMatch(node -> node.running));
+          assertThat(group.finish()).matches(Verdict::isExactlyOnce);
+        });
+  }
+
+  @Test
   void theShareOfAKilledMemberMovesWithinFiveSeconds() {
     SeedRunner.each(
         2 * SEEDS,

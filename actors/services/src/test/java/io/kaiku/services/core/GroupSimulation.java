@@ -58,11 +58,18 @@ final class GroupSimulation {
     /** The delay of events on their way to this member. */
     int lagMs = 5;
 
+    /** When it learns which peers offer the group. */
+    private long lookedUpMs;
+
     private final long[] arrivalMs = new long[published.length];
     private final Deque<Runnable> inbox = new ArrayDeque<>();
     private int busy;
     private long statusMs;
     private long sentCounter;
+
+    void delayLookup(long delayMs) {
+      lookedUpMs = nowMs + delayMs;
+    }
 
     /** Leaves as a stopping peer does, which keeps its subscription at first. */
     void leave() {
@@ -87,11 +94,13 @@ final class GroupSimulation {
     private void step() {
       perform(() -> {});
       if (nowMs % GroupMember.TICK_MS == 0) {
-        member.onOffered(
-            nodes.stream()
-                .filter(other -> !other.equals(this) && other.running)
-                .map(other -> other.peer)
-                .collect(Collectors.toSet()));
+        if (nowMs >= lookedUpMs) {
+          member.onOffered(
+              nodes.stream()
+                  .filter(other -> !other.equals(this) && other.running)
+                  .map(other -> other.peer)
+                  .collect(Collectors.toSet()));
+        }
         member.tick(nowMs);
       }
       if (receiving && member.hasHandedOver()) {

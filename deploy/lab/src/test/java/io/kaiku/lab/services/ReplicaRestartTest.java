@@ -16,7 +16,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -27,6 +29,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -80,7 +83,7 @@ class ReplicaRestartTest {
       await("its successor has a share", () -> working.contains(next));
     }
 
-    assertThat(finish()).matches(Verdict::isExactlyOnce);
+    assertThat(finish()).as("repeated: %s", repeats()).matches(Verdict::isExactlyOnce);
     assertThat(requests)
         .isNotEmpty()
         .allSatisfy(request -> assertThat(request.join()).isEqualTo("tea"));
@@ -134,6 +137,22 @@ class ReplicaRestartTest {
     readLog();
     System.out.println(checker.verdict() + ", requests=" + requests.size());
     return checker.verdict();
+  }
+
+  /** Returns the replicas that have handled the first few repeated events. */
+  private List<Map.Entry<String, List<String>>> repeats() throws IOException {
+    return Files.readAllLines(directory.resolve("log")).stream()
+        .map(entry -> entry.split(" ", 3))
+        .collect(
+            Collectors.groupingBy(
+                fields -> fields[1],
+                LinkedHashMap::new,
+                Collectors.mapping(fields -> fields[0], Collectors.toList())))
+        .entrySet()
+        .stream()
+        .filter(event -> event.getValue().size() > 1)
+        .limit(10)
+        .toList();
   }
 
   private void await(String description, BooleanSupplier condition) throws Exception {
