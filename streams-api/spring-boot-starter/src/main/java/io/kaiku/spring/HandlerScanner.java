@@ -1,5 +1,9 @@
 package io.kaiku.spring;
 
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.bus.Delivery;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.rpc.Request;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
@@ -9,8 +13,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Flow;
+import java.util.concurrent.Future;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Publisher;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -19,35 +26,78 @@ import org.springframework.core.MethodIntrospector;
 import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.AnnotationUtils;
+import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
  * Finds the annotated methods and services among the singleton beans, and checks their signatures.
  */
 final class HandlerScanner {
+  /** Types that wrap a payload. The JSON codec would decode an event as one with empty fields. */
+  private static final List<Class<?>> ENVELOPES =
+      List.of(Message.class, Request.class, Delivery.class);
+
+  private static final List<Class<?>> ASYNCHRONOUS =
+      List.of(CompletionStage.class, Future.class, Flow.Publisher.class, Publisher.class);
+
   final List<Annotated<KaikuListener>> listeners = new ArrayList<>();
   final List<Annotated<KaikuResponder>> responders = new ArrayList<>();
   final Map<Class<?>, Object> services = new LinkedHashMap<>();
 
   /** An annotated method, which is called through its bean's proxy so that transactions apply. */
-  record Annotated<A>(A annotation, Object bean, Method method) {
+  record Annotated<A extends Annotation>(A annotation, Object bean, Method method) {
     /** Returns whether the parameter is an envelope of the payload rather than the payload. */
     boolean takes(Class<?> envelope) {
       return method.getParameterTypes()[0] == envelope;
     }
 
     Type payloadType(Class<?> envelope) {
+      ResolvableType payload = payload(envelope);
+      return payload.hasGenerics() ? resolve(payload.getType()) : payload.toClass();
+    }
+
+    private ResolvableType payload(Class<?> envelope) {
       ResolvableType parameter =
           ResolvableType.forMethodParameter(method, 0, AopProxyUtils.ultimateTargetClass(bean));
-      ResolvableType payload = takes(envelope) ? parameter.getGeneric(0) : parameter;
-      if (payload.resolve() == null) {
-        throw new IllegalStateException(method + " does not declare the type of its payload");
+      return takes(envelope) ? parameter.getGeneric(0) : parameter;
+    }
+
+    private void checkParameter(Class<?> envelope) {
+      if (method.getParameterCount() != 1) {
+        throw invalid(
+            "has " + method.getParameterCount() + " parameters",
+            "declare exactly one, which is the payload or a "
+                + envelope.getSimpleName()
+                + " of it");
       }
-      return payload.hasGenerics() ? resolve(payload.getType()) : payload.toClass();
+      Class<?> payload = payload(envelope).resolve();
+      if (payload == null || isAny(payload, ENVELOPES)) {
+        throw invalid(
+            "cannot take " + method.getGenericParameterTypes()[0].getTypeName(),
+            "declare the parameter as the payload's type T, or as " + envelope.getName() + "<T>");
+      }
     }
 
     Type resultType() {
       return resolve(method.getGenericReturnType());
+    }
+
+    /** Returns an error that adds the name of the method to a failure of its registration. */
+    KaikuException rejected(KaikuException cause) {
+      return new KaikuException.Misconfigured(
+          cause.setting(),
+          name() + " cannot be registered: " + StartFailureAnalyzer.problemOf(cause),
+          cause.remedy(),
+          cause);
+    }
+
+    private KaikuException invalid(String problem, String remedy) {
+      return new KaikuException.Misconfigured(
+          "@" + annotation.annotationType().getSimpleName(), name() + " " + problem, remedy);
+    }
+
+    private String name() {
+      return ClassUtils.getQualifiedMethodName(method, AopProxyUtils.ultimateTargetClass(bean));
     }
 
     /** Replaces the type variables of an inherited method. */
@@ -80,14 +130,28 @@ final class HandlerScanner {
         findServices(type, () -> beans.getBean(name));
       }
     }
-    for (Annotated<KaikuResponder> responder : responders) {
-      Class<?> result = responder.method.getReturnType();
-      if (result == void.class || CompletionStage.class.isAssignableFrom(result)) {
-        throw new IllegalStateException(
-            responder.method
-                + " must return the response itself; it runs on a virtual thread, and may block");
+    for (Annotated<KaikuListener> listener : listeners) {
+      listener.checkParameter(Message.class);
+      // The event would count as handled before an asynchronous result has completed or failed.
+      if (listener.method.getReturnType() != void.class) {
+        throw listener.invalid(
+            "returns a result, which would be ignored",
+            "return void, and wait for asynchronous work in the method; it may block");
       }
     }
+    for (Annotated<KaikuResponder> responder : responders) {
+      responder.checkParameter(Request.class);
+      Class<?> result = responder.method.getReturnType();
+      if (result == void.class || isAny(result, ASYNCHRONOUS)) {
+        throw responder.invalid(
+            "returns " + result.getSimpleName(),
+            "return the response itself; the method may block");
+      }
+    }
+  }
+
+  private static boolean isAny(Class<?> type, List<Class<?>> supertypes) {
+    return supertypes.stream().anyMatch(supertype -> supertype.isAssignableFrom(type));
   }
 
   private static <A extends Annotation> void find(
@@ -97,13 +161,6 @@ final class HandlerScanner {
     MethodIntrospector.selectMethods(type, lookup)
         .forEach(
             (method, annotation) -> {
-              if (method.getParameterCount() != 1) {
-                throw new IllegalStateException(
-                    method
-                        + " has @"
-                        + kind.getSimpleName()
-                        + ", so it must have exactly one parameter");
-              }
               Object instance = bean.get();
               Method invocable = AopUtils.selectInvocableMethod(method, instance.getClass());
               ReflectionUtils.makeAccessible(invocable);
@@ -114,12 +171,22 @@ final class HandlerScanner {
   private void findServices(Class<?> type, Supplier<Object> bean) {
     KaikuService annotation = AnnotatedElementUtils.findMergedAnnotation(type, KaikuService.class);
     for (Class<?> served : annotation == null ? new Class<?>[0] : annotation.serves()) {
-      if (!served.isAssignableFrom(type) || services.put(served, bean.get()) != null) {
-        throw new IllegalStateException(
+      if (!served.isAssignableFrom(type)) {
+        throw new KaikuException.Misconfigured(
+            "@KaikuService",
+            type.getName() + " does not implement " + served.getName(),
+            "implement the interface, or remove it from the annotation");
+      }
+      Object other = services.put(served, bean.get());
+      if (other != null) {
+        throw new KaikuException.Misconfigured(
+            "@KaikuService",
             type.getName()
-                + " must implement "
-                + served.getName()
-                + ", and be the only bean that serves it");
+                + " and "
+                + AopProxyUtils.ultimateTargetClass(other).getName()
+                + " both serve "
+                + served.getName(),
+            "serve an interface with one bean");
       }
     }
   }

@@ -32,6 +32,7 @@ public class KaikuAutoConfiguration {
       KaikuProperties properties,
       Environment environment,
       ObjectProvider<EventBusCustomizer> customizers) {
+    MisplacedProperties.reject(environment);
     EventBusBuilder builder = properties.toBuilder();
     Optional.ofNullable(environment.getProperty("spring.application.name"))
         .ifPresent(builder.peer()::name);

@@ -2,6 +2,7 @@ package io.kaiku.spring;
 
 import io.kaiku.spring.HandlerScanner.Annotated;
 import io.kaiku.streams.CallException;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.ConsumerBuilder;
 import io.kaiku.streams.bus.EventBus;
@@ -9,11 +10,13 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.rpc.Request;
 import io.kaiku.streams.topic.Subscription;
 import io.micrometer.observation.transport.Kind;
+import java.lang.annotation.Annotation;
 import java.lang.reflect.Type;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Function;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
@@ -53,8 +56,8 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   public synchronized void start() {
     var found = new HandlerScanner(context.getBeanFactory());
     running = true;
-    found.listeners.forEach(listener -> subscriptions.add(listen(listener)));
-    found.responders.forEach(responder -> registrations.add(respond(responder)));
+    found.listeners.forEach(listener -> subscriptions.add(register(listener, this::listen)));
+    found.responders.forEach(responder -> registrations.add(register(responder, this::respond)));
     found.services.forEach((type, bean) -> registrations.add(serve(type, bean)));
   }
 
@@ -92,6 +95,16 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   public void onApplicationEvent(ContextClosedEvent event) {
     if (event.getApplicationContext().equals(context)) {
       closing = true;
+    }
+  }
+
+  /** Starts a handler, and adds the name of its method to the error if the bus rejects it. */
+  private static <A extends Annotation, R> R register(
+      Annotated<A> handler, Function<Annotated<A>, R> start) {
+    try {
+      return start.apply(handler);
+    } catch (KaikuException e) {
+      throw handler.rejected(e);
     }
   }
 

@@ -8,7 +8,8 @@ import java.lang.annotation.Target;
 
 /**
  * Subscribes a method of a singleton bean to a topic. Its one parameter is the event, or a {@link
- * io.kaiku.streams.bus.Message} of it. Text attributes may have {@code ${…}} placeholders.
+ * io.kaiku.streams.bus.Message} of it, and it returns {@code void}. Text attributes may have {@code
+ * ${…}} placeholders.
  *
  * <pre>{@code
  * @KaikuListener(topic = "orders", group = "billing")

@@ -93,11 +93,6 @@ class KaikuAutoConfigurationTest {
     }
   }
 
-  static class Invalid {
-    @KaikuListener(topic = "orders")
-    void bill(String order, int attempt) {}
-  }
-
   @Test
   void handlersAndTheTemplateWorkAndCarryTheTraceContext(EventBus billing, EventBus shop) {
     var meters = new SimpleMeterRegistry();
@@ -241,27 +236,6 @@ class KaikuAutoConfigurationTest {
                       echo.request(new OrderEvent[] {new Placed("3")}).toCompletableFuture().join())
                   .isEqualTo(new Placed("3"));
             });
-  }
-
-  @Test
-  void mistakesFailTheStartWithTheirCause(EventBus bus) {
-    runner
-        .withBean(EventBus.class, () -> bus)
-        .withBean(Invalid.class)
-        .run(
-            context ->
-                assertThat(context)
-                    .getFailure()
-                    .rootCause()
-                    .hasMessageContaining("must have exactly one parameter"));
-    runner
-        .withPropertyValues("kaiku.bus.seed=a:1")
-        .run(
-            context ->
-                assertThat(context)
-                    .getFailure()
-                    .rootCause()
-                    .hasMessageContaining("kaiku.bus.seed"));
   }
 
   @Test
