@@ -8,6 +8,7 @@ import io.kaiku.streams.bus.ConsumerBuilder;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.rpc.Request;
+import io.kaiku.streams.rpc.ServiceDefinition;
 import io.kaiku.streams.topic.Subscription;
 import io.micrometer.observation.transport.Kind;
 import java.lang.annotation.Annotation;
@@ -163,7 +164,8 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   }
 
   private <S> Registration serve(Class<S> type, Object bean) {
-    return bus.rpc().serve(type, type.cast(bean));
+    ServiceDefinition<S> service = bus.rpc().service(type);
+    return service.serve(ObservedRpc.server(type, service, type.cast(bean), observations));
   }
 
   private String resolve(String text) {

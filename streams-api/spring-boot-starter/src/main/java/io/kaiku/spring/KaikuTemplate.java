@@ -15,12 +15,14 @@ import java.util.stream.Stream;
 import org.springframework.util.ConcurrentLruCache;
 
 /**
- * Publishes events and sends requests, with the codecs of the {@link CodecResolver} and the current
- * trace context. Thread-safe. For anything else, inject the {@link EventBus}.
+ * Publishes events and sends requests with the codecs of the {@link CodecResolver}, and creates RPC
+ * clients. All of them carry the current trace context. Thread-safe. For anything else, inject the
+ * {@link EventBus}.
  */
 public class KaikuTemplate {
   private static final int MAX_CACHED = 1_024;
 
+  private final EventBus bus;
   private final Observations observations;
   private final ConcurrentLruCache<Destination, EventTopic<Object>> topics;
   private final ConcurrentLruCache<Destination, RequestTopic<Object, Object>> subjects;
@@ -28,6 +30,7 @@ public class KaikuTemplate {
   private record Destination(String name, Class<?> sent, Class<?> received) {}
 
   KaikuTemplate(EventBus bus, CodecResolver codecs, Observations observations) {
+    this.bus = bus;
     this.observations = observations;
     this.topics =
         new ConcurrentLruCache<>(MAX_CACHED, key -> bus.topic(key.name, codecOf(codecs, key.sent)));
@@ -71,13 +74,22 @@ public class KaikuTemplate {
             "request",
             Kind.CLIENT,
             subject,
-            trace -> {
-              CallOptions traced = options;
-              for (var header : trace.entrySet()) {
-                traced = traced.withHeader(header.getKey(), header.getValue());
-              }
-              return target.request(request, traced);
-            });
+            trace -> target.request(request, Observations.withHeaders(options, trace)));
+  }
+
+  /**
+   * Returns a client of an RPC interface whose calls are observed. It is thread-safe, so declare it
+   * as a bean. It uses the codecs of RPC, not those of the {@link CodecResolver}.
+   *
+   * @see io.kaiku.streams.rpc.ServiceDefinition
+   */
+  public <S> S client(Class<S> type) {
+    return client(type, CallOptions.defaults());
+  }
+
+  /** Returns an observed client with a timeout, headers or other options. */
+  public <S> S client(Class<S> type, CallOptions options) {
+    return ObservedRpc.client(type, bus.rpc().service(type), options, observations);
   }
 
   @SuppressWarnings("unchecked") // It is given only values of its type.

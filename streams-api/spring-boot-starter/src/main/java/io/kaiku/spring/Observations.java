@@ -2,6 +2,7 @@ package io.kaiku.spring;
 
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.internal.flow.ObservedFuture;
+import io.kaiku.streams.rpc.CallOptions;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationRegistry;
 import io.micrometer.observation.transport.Kind;
@@ -43,11 +44,7 @@ final class Observations {
       String destination,
       Function<Map<String, String>, CompletionStage<T>> send) {
     Map<String, String> headers = new HashMap<>();
-    var context =
-        new SenderContext<Map<String, String>>(
-            (carrier, name, value) -> headers.put(name, value), kind);
-    context.setCarrier(headers);
-    Observation observation = create(operation, destination, context).start();
+    Observation observation = create(operation, destination, sender(kind, headers)).start();
     try {
       CompletionStage<T> sent = send.apply(headers);
       if (observation.isNoop()) {
@@ -86,11 +83,90 @@ final class Observations {
       Map<String, String> headers,
       Observation.CheckedCallable<T, Exception> handler)
       throws Exception {
+    return create(operation, destination, receiver(kind, headers)).observeChecked(handler);
+  }
+
+  /**
+   * Observes an RPC call in the caller.
+   *
+   * @param call receives the headers to add
+   */
+  @Nullable Object callRpc(
+      String service,
+      String method,
+      Observation.CheckedFunction<Map<String, String>, Object, Throwable> call)
+      throws Throwable {
+    Map<String, String> headers = new HashMap<>();
+    return observeRpc(
+        "client", service, method, sender(Kind.CLIENT, headers), () -> call.apply(headers));
+  }
+
+  /** Observes an RPC call in the server. */
+  @Nullable Object serveRpc(
+      String service,
+      String method,
+      Map<String, String> headers,
+      Observation.CheckedCallable<Object, Throwable> handler)
+      throws Throwable {
+    return observeRpc("server", service, method, receiver(Kind.SERVER, headers), handler);
+  }
+
+  /** Returns a copy of the options with further headers. */
+  static CallOptions withHeaders(CallOptions options, Map<String, String> headers) {
+    CallOptions result = options;
+    for (var header : headers.entrySet()) {
+      result = result.withHeader(header.getKey(), header.getValue());
+    }
+    return result;
+  }
+
+  /** Observes a method until it returns or, if it returns a stage, until that completes. */
+  private @Nullable Object observeRpc(
+      String side,
+      String service,
+      String method,
+      Observation.Context context,
+      Observation.CheckedCallable<Object, Throwable> body)
+      throws Throwable {
+    Observation observation =
+        Observation.createNotStarted("kaiku.rpc." + side, () -> context, registry.get())
+            .contextualName(service + "/" + method)
+            .lowCardinalityKeyValue("rpc.system", "kaiku")
+            .lowCardinalityKeyValue("rpc.service", service)
+            .lowCardinalityKeyValue("rpc.method", method)
+            .start();
+    Object result;
+    try {
+      Observation.Scope scope = observation.openScope();
+      try (scope) {
+        result = body.call();
+      }
+    } catch (Throwable e) {
+      stop(observation, e);
+      throw e;
+    }
+    if (result instanceof CompletionStage<?> stage) {
+      var unused = stage.whenComplete((value, failure) -> stop(observation, failure));
+    } else {
+      observation.stop();
+    }
+    return result;
+  }
+
+  private static Observation.Context sender(Kind kind, Map<String, String> headers) {
+    var context =
+        new SenderContext<Map<String, String>>(
+            (carrier, name, value) -> headers.put(name, value), kind);
+    context.setCarrier(headers);
+    return context;
+  }
+
+  private static Observation.Context receiver(Kind kind, Map<String, String> headers) {
     var context =
         new ReceiverContext<Map<String, String>>(
             (carrier, name) -> headers.get(name.toLowerCase(Locale.ROOT)), kind);
     context.setCarrier(headers);
-    return create(operation, destination, context).observeChecked(handler);
+    return context;
   }
 
   private void logIgnored(String topic, Throwable cause) {

@@ -134,8 +134,9 @@ class KaikuAutoConfigurationTest {
                           .toCompletableFuture()
                           .join())
                   .hasMessageContaining("NOT_FOUND");
+              assertThat(template.client(Stock.class).available("a")).isEqualTo(7);
+              assertThat(parents).containsExactly("parent", "parent", "parent", "parent");
               assertThat(shop.rpc().client(Stock.class).available("a")).isEqualTo(7);
-              assertThat(parents).containsExactly("parent", "parent", "parent");
               assertThat(meters.get("kaiku.respond").tag("error", "CallException").timer().count())
                   .isOne();
 
