@@ -20,10 +20,12 @@ import org.yaml.snakeyaml.Yaml;
 
 /** Checks each code block of the manual according to its language. */
 final class Snippets {
-  /** The sources that Java blocks may quote. The build or the embedding check runs all of them. */
+  /**
+   * The sources that Java blocks may quote. The build, the embedding check or the shop runs each.
+   */
   private static final Pattern QUOTABLE =
       Pattern.compile(
-          "(deploy/examples/src/main|deploy/embedding/\\w+/src/main|.*/src/test/java/.*/guide)"
+          "(deploy/examples/src/main|deploy/embedding/\\w+/src/main|deploy/shop/\\w+/src|.*/src/test/java/.*/guide)"
               + "/.*\\.java");
 
   private final Manual manual;

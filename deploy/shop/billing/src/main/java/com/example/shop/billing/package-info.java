@@ -1,0 +1,5 @@
+/** Turns orders into invoices. */
+@NullMarked
+package com.example.shop.billing;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,19 @@
+# The defaults run the shop on one machine. The HTTP port serves only the actuator.
+spring.application.name: inventory
+
+server:
+  address: 127.0.0.1
+  port: 0
+
+kaiku:
+  bus:
+    network: shop
+    data-centre: eu
+    listen: 127.0.0.1:0
+    seeds: 127.0.0.1:4001
+
+management:
+  endpoints.web.exposure.include: health, metrics
+  endpoint.health:
+    probes.enabled: true
+    group.readiness.include: readinessState, kaiku

@@ -1,0 +1,57 @@
+package com.example.shop.orders;
+
+import com.example.shop.api.Inventory;
+import com.example.shop.api.Order;
+import io.kaiku.spring.KaikuTemplate;
+import io.kaiku.streams.CallException;
+import io.kaiku.streams.bus.Meta;
+import java.util.UUID;
+import org.springframework.http.HttpStatus;
+import org.springframework.http.ProblemDetail;
+import org.springframework.web.bind.annotation.ExceptionHandler;
+import org.springframework.web.bind.annotation.GetMapping;
+import org.springframework.web.bind.annotation.PathVariable;
+import org.springframework.web.bind.annotation.PostMapping;
+import org.springframework.web.bind.annotation.RequestBody;
+import org.springframework.web.bind.annotation.ResponseStatus;
+import org.springframework.web.bind.annotation.RestController;
+
+/** Reserves the articles of an order at the inventory service, and then publishes the order. */
+@RestController
+class OrderController {
+  record OrderForm(String sku, int quantity) {}
+
+  private final Inventory inventory;
+  private final KaikuTemplate kaiku;
+
+  OrderController(Inventory inventory, KaikuTemplate kaiku) {
+    this.inventory = inventory;
+    this.kaiku = kaiku;
+  }
+
+  @PostMapping("/orders")
+  @ResponseStatus(HttpStatus.CREATED)
+  Order place(@RequestBody OrderForm form) {
+    long cents = inventory.reserve(form.sku(), form.quantity());
+    Order order = new Order(UUID.randomUUID().toString(), form.sku(), form.quantity(), cents);
+    kaiku.publish(Order.TOPIC, order, Meta.key(order.id())).toCompletableFuture().join();
+    return order;
+  }
+
+  @GetMapping("/stock/{sku}")
+  int stock(@PathVariable String sku) {
+    return inventory.available(sku);
+  }
+
+  @ExceptionHandler
+  ProblemDetail inventoryFailed(CallException failure) {
+    HttpStatus status =
+        switch (failure.code()) {
+          case INVALID_ARGUMENT -> HttpStatus.BAD_REQUEST;
+          case NOT_FOUND -> HttpStatus.NOT_FOUND;
+          case FAILED_PRECONDITION -> HttpStatus.CONFLICT;
+          default -> HttpStatus.SERVICE_UNAVAILABLE;
+        };
+    return ProblemDetail.forStatusAndDetail(status, failure.description());
+  }
+}
