@@ -18,9 +18,11 @@
   </properties>
 
   <dependencies>
+    <!-- The application has it. A transitive dependency would bring back the modules that the Boot 3 starter excludes. -->
     <dependency>
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-streams-api</artifactId>
+      <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
