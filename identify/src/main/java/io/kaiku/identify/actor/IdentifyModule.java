@@ -7,6 +7,8 @@ import io.kaiku.identify.core.IdentifyMessage;
 import io.kaiku.identify.core.IdentifyRpc;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.record.SignedRecord;
 import io.kaiku.node.PeerHandle;
@@ -26,6 +28,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -45,7 +48,14 @@ public final class IdentifyModule
     }
   }
 
-  private record Waiter(PeerId remote, CompletableFuture<Identified> result) {}
+  /**
+   * A call of {@link #identify}.
+   *
+   * @param queried whether the actor has received its query. Until then, a failure may be that of
+   *     an earlier connection.
+   */
+  private record Waiter(
+      Identify.Command.Query query, CompletableFuture<Identified> result, AtomicBoolean queried) {}
 
   private final IdentifySettings settings;
   private final Set<Waiter> waiters = ConcurrentHashMap.newKeySet();
@@ -69,7 +79,9 @@ public final class IdentifyModule
    * @return the remote peer's identity; fails with {@link FailedException}
    */
   public CompletionStage<Identified> identify(PeerHandle peer, PeerId remote) {
-    var waiter = new Waiter(remote, new CompletableFuture<>());
+    var waiter =
+        new Waiter(
+            new Identify.Command.Query(remote), new CompletableFuture<>(), new AtomicBoolean());
     Consumer<String> fail =
         reason -> waiter.result.completeExceptionally(new FailedException(remote, reason));
     // One timeout for opening the stream, and one for the response.
@@ -80,7 +92,7 @@ public final class IdentifyModule
             .in(timeoutMs, () -> fail.accept("no response within " + timeoutMs + " ms"));
     waiters.add(waiter);
     var actor = peer.protocol(this);
-    actor.tell(new Identify.Command.Query(remote));
+    actor.tell(waiter.query);
     if (actor.isClosed()) {
       fail.accept("the local peer has stopped");
     }
@@ -110,8 +122,18 @@ public final class IdentifyModule
   }
 
   @Override
-  protected Identify machine(ProtocolContext context) {
-    return new Identify(localMessage(context.self()));
+  @SuppressWarnings("ReferenceEquality") // Each waiter has its own instance of an equal query.
+  protected Machine<Identify.Command, IdentifyRpc, Identify.Timer, IdentifyEvent> machine(
+      ProtocolContext context) {
+    var identify = new Identify(localMessage(context.self()));
+    return (in, nowMs, out) -> {
+      if (in instanceof In.Do(Identify.Command.Query query)) {
+        waiters.stream()
+            .filter(waiter -> waiter.query == query)
+            .forEach(waiter -> waiter.queried.set(true));
+      }
+      identify.handle(in, nowMs, out);
+    };
   }
 
   @Override
@@ -156,13 +178,15 @@ public final class IdentifyModule
     switch (event) {
       case Identified identified -> {
         store(identified, context);
-        resultsFor(peer).forEach(result -> result.complete(identified));
+        waitersFor(peer).forEach(waiter -> waiter.result.complete(identified));
       }
       case IdentifyEvent.Failed failed -> {
         context.tools().counters().count("identify.unanswered");
         context.tools().log().note("identify.unanswered", peer, failed::reason);
         var cause = new FailedException(peer, failed.reason());
-        resultsFor(peer).forEach(result -> result.completeExceptionally(cause));
+        waitersFor(peer)
+            .filter(waiter -> waiter.queried.get())
+            .forEach(waiter -> waiter.result.completeExceptionally(cause));
       }
       case IdentifyEvent.AddressObserved observed ->
           context.swarm().peer(peer).stream()
@@ -184,8 +208,8 @@ public final class IdentifyModule
     }
   }
 
-  private Stream<CompletableFuture<Identified>> resultsFor(PeerId remote) {
-    return waiters.stream().filter(waiter -> waiter.remote.equals(remote)).map(Waiter::result);
+  private Stream<Waiter> waitersFor(PeerId remote) {
+    return waiters.stream().filter(waiter -> waiter.query.peer().equals(remote));
   }
 
   /** Publishes the protocols last, because modules that react to them read the peer's addresses. */
