@@ -56,7 +56,10 @@ final class ApiDocGenerator {
               .toList();
       boolean whole = publicTypes.stream().allMatch(one -> one.contains("$") || api.contains(one));
       update(file, MARK, "\n *\n * <p>" + mark(offered, whole) + "\n */", outdated);
-      documented.addAll(documented(offered, whole).stream().map(one -> folder + one).toList());
+      // The modules below streams-api have a Javadoc of their own.
+      if (!path.startsWith("streams-api/") || path.startsWith("streams-api" + SOURCES)) {
+        documented.addAll(documented(offered, whole).stream().map(one -> folder + one).toList());
+      }
     }
     String includes =
         documented.stream()

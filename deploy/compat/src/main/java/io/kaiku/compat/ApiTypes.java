@@ -24,8 +24,8 @@ import org.objectweb.asm.tree.MethodNode;
  */
 final class ApiTypes {
   /**
-   * The roots of the API: Peer and EventBus, and the types that users need although no signature
-   * mentions them.
+   * The roots of the API: Peer and EventBus, the types that users need although no signature
+   * mentions them, and those of the Spring Boot starter and the test kit.
    */
   private static final List<String> ENTRY_POINTS =
       List.of(
@@ -34,7 +34,16 @@ final class ApiTypes {
           "io/kaiku/streams/KaikuException",
           "io/kaiku/streams/Keys",
           "io/kaiku/streams/codec/CodecException",
-          "io/kaiku/kernel/net/SubstreamResetException");
+          "io/kaiku/kernel/net/SubstreamResetException",
+          "io/kaiku/spring/CodecResolver",
+          "io/kaiku/spring/EventBusCustomizer",
+          "io/kaiku/spring/KaikuListener",
+          "io/kaiku/spring/KaikuResponder",
+          "io/kaiku/spring/KaikuService",
+          "io/kaiku/spring/KaikuTemplate",
+          "io/kaiku/testkit/Inbox",
+          "io/kaiku/testkit/KaikuExtension",
+          "io/kaiku/testkit/TestNetwork");
 
   /**
    * Matches the descriptor of a constructor or static method that is public only because Peer calls

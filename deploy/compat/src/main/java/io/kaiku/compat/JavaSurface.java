@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
@@ -72,6 +73,10 @@ final class JavaSurface implements Surface {
       var options = new JarArchiveComparatorOptions();
       options.setAccessModifier(AccessModifier.PROTECTED);
       options.setNoAnnotations(true);
+      // The test kit implements an interface of JUnit, which its users provide.
+      options
+          .getIgnoreMissingClasses()
+          .setIgnoreMissingClassRegularExpression(List.of(Pattern.compile("org\\.junit\\..*")));
       options.setClassPathMode(JarArchiveComparatorOptions.ClassPathMode.TWO_SEPARATE_CLASSPATHS);
       options.setOldClassPath(entries(current.with(oldJar)));
       options.setNewClassPath(entries(current));

@@ -3,7 +3,9 @@
  * io.kaiku.spring.KaikuResponder}, {@link io.kaiku.spring.KaikuService} and {@link
  * io.kaiku.spring.KaikuTemplate}.
  *
- * <p><b>Internal.</b> Any release may change or remove these types.
+ * <p><b>Partly API:</b> {@code CodecResolver}, {@code EventBusCustomizer}, {@code KaikuListener},
+ * {@code KaikuResponder}, {@code KaikuService}, {@code KaikuTemplate}. All other types are
+ * internal.
  */
 @NullMarked
 package io.kaiku.spring;

@@ -2,7 +2,7 @@
  * A network of event buses in memory, for the tests of an application. Start at {@link
  * io.kaiku.testkit.TestNetwork}.
  *
- * <p><b>Internal.</b> Any release may change or remove these types.
+ * <p><b>API.</b> Later releases keep these types compatible.
  */
 @NullMarked
 package io.kaiku.testkit;
