@@ -94,14 +94,13 @@ public final class DirectoryModule
 
   private static <K> CompletableFuture<Boolean> await(
       Map<K, CompletableFuture<Boolean>> waits, K key) {
-    var created = new CompletableFuture<Boolean>();
-    CompletableFuture<Boolean> existing = waits.putIfAbsent(key, created);
-    if (existing != null) {
-      return existing;
-    }
-    return created
-        .completeOnTimeout(false, TIMEOUT_MS, TimeUnit.MILLISECONDS)
-        .whenComplete((answered, failure) -> waits.remove(key, created));
+    CompletableFuture<Boolean> shared =
+        waits.computeIfAbsent(
+            key,
+            same ->
+                new CompletableFuture<Boolean>()
+                    .completeOnTimeout(false, TIMEOUT_MS, TimeUnit.MILLISECONDS));
+    return shared.whenComplete((answered, failure) -> waits.remove(key, shared));
   }
 
   private synchronized Command localState(LocalPeer self) {

@@ -67,8 +67,8 @@ public final class GroupMember<E> {
   private final Map<PeerId, Long> confirmed = new HashMap<>();
 
   /**
-   * The time on {@link #clockMs} before which no bucket without an owner is taken. It is set when
-   * the directory has been asked.
+   * The time on {@link #clockMs} before which no bucket without an owner is taken. It is set after
+   * the first lookup.
    */
   private long settledMs = Long.MAX_VALUE;
 

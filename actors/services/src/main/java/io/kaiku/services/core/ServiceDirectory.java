@@ -67,7 +67,10 @@ public final class ServiceDirectory
   public record SetLocal(long token, List<Multiaddr> addresses, Map<String, Integer> services)
       implements Command {}
 
-  /** Asks the neighbours for the offers of a service; {@link LookedUp} follows. */
+  /**
+   * Asks the neighbours for the offers of a service; {@link LookedUp} follows, unless all requests
+   * fail.
+   */
   public record Lookup(String protocol) implements Command {}
 
   /** An output for the local peer. */
@@ -126,7 +129,7 @@ public final class ServiceDirectory
   private final Map<Long, Request> requests = new HashMap<>();
 
   /** The number of unanswered requests of each lookup. */
-  private final Map<String, Integer> lookups = new HashMap<>();
+  private final Map<String, OpenLookup> lookups = new HashMap<>();
 
   private SetLocal local = new SetLocal(0, List.of(), Collections.emptyMap());
   private long announced;
@@ -162,8 +165,8 @@ public final class ServiceDirectory
             id,
             request.lookup().isEmpty() ? DirectoryMessage.EMPTY : providersOf(request.lookup()));
       }
-      case In.Answered(long id, var response) -> onResponse(id, response);
-      case In.Failed(long id, var reason) -> onResponse(id, DirectoryMessage.EMPTY);
+      case In.Answered(long id, var response) -> onResponse(id, response, true);
+      case In.Failed(long id, var reason) -> onResponse(id, DirectoryMessage.EMPTY, false);
       case In.Fired(var timer) -> tick();
       default -> throw in.unexpected();
     }
@@ -206,11 +209,20 @@ public final class ServiceDirectory
     neighbours.put(peer, neighbour);
   }
 
+  private static final class OpenLookup {
+    int requests;
+    boolean answered;
+
+    OpenLookup(int requests) {
+      this.requests = requests;
+    }
+  }
+
   private void lookUp(String protocol) {
     List<Neighbour> asked = neighbours.values().stream().limit(LOOKUP_PEERS).toList();
     if (asked.isEmpty()) {
       out.emit(new LookedUp(protocol));
-    } else if (lookups.putIfAbsent(protocol, asked.size()) == null) {
+    } else if (lookups.putIfAbsent(protocol, new OpenLookup(asked.size())) == null) {
       asked.forEach(peer -> ask(new Request(peer, protocol, 0), List.of()));
     }
   }
@@ -220,7 +232,7 @@ public final class ServiceDirectory
     out.ask(request.to.id, lastRequest, new DirectoryMessage(pushed, request.lookup));
   }
 
-  private void onResponse(long id, DirectoryMessage response) {
+  private void onResponse(long id, DirectoryMessage response, boolean answered) {
     Request request = requests.remove(id);
     if (request == null) {
       return;
@@ -230,9 +242,14 @@ public final class ServiceDirectory
       // What a failed push has lost follows with the next renewal.
       request.to.pushing = false;
       request.to.confirmed = Math.max(request.to.confirmed, request.token);
-    } else if (lookups.computeIfPresent(request.lookup, (same, open) -> open == 1 ? null : open - 1)
-            == null
-        || !response.offers().isEmpty()) {
+      return;
+    }
+    OpenLookup lookup = Objects.requireNonNull(lookups.get(request.lookup));
+    lookup.answered |= answered;
+    if (--lookup.requests == 0) {
+      lookups.remove(request.lookup);
+    }
+    if (!response.offers().isEmpty() || (lookup.requests == 0 && lookup.answered)) {
       out.emit(new LookedUp(request.lookup));
     }
   }
