@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 
 /**
- * The properties under {@code kaiku.bus}. Those under {@code kaiku} itself are the library's own
- * settings.
+ * The properties under {@code kaiku.bus}. The library's own settings go below {@code
+ * kaiku.bus.settings}.
  */
 @ConfigurationProperties(value = "kaiku.bus", ignoreUnknownFields = false)
 public class KaikuProperties {

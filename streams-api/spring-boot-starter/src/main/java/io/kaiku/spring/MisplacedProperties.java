@@ -29,8 +29,9 @@ final class MisplacedProperties {
    * @throws KaikuException.Misconfigured with the correct name of the first misplaced property
    */
   static void reject(Environment environment) {
+    // Unlike defaultReference, this leaves out the system properties, which may set kaiku.bus.
     Set<String> sections =
-        ConfigFactory.defaultReference(KaikuException.class.getClassLoader())
+        ConfigFactory.defaultReferenceUnresolved(KaikuException.class.getClassLoader())
             .getObject("kaiku")
             .keySet();
     var checked = new UnboundElementsSourceFilter();

@@ -1,7 +1,9 @@
 package io.kaiku.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
+import com.typesafe.config.ConfigFactory;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.Event;
 import io.kaiku.streams.bus.EventBus;
@@ -24,6 +26,8 @@ import org.springframework.boot.diagnostics.FailureAnalysis;
 import org.springframework.boot.diagnostics.FailureAnalyzer;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.util.TestPropertyValues;
+import org.springframework.core.env.StandardEnvironment;
 import org.springframework.core.io.support.SpringFactoriesLoader;
 
 /** Checks that a mistake in a handler or a property fails the start, and what Boot then reports. */
@@ -144,6 +148,21 @@ class StartFailureTest {
   })
   void anInvalidPropertyIsNamed(String property, String problem, String remedy) {
     assertReported(runner.withPropertyValues(property), problem, remedy);
+  }
+
+  @Test
+  void aSystemPropertyOfTheBusDoesNotMakeItsOtherPropertiesMisplaced() {
+    var environment = new StandardEnvironment();
+    TestPropertyValues.of("kaiku.bus.network=shop").applyTo(environment);
+
+    TestPropertyValues.of("kaiku.bus.data-centre=eu")
+        .applyToSystemProperties(
+            () -> {
+              ConfigFactory.invalidateCaches();
+              assertThatCode(() -> MisplacedProperties.reject(environment))
+                  .doesNotThrowAnyException();
+            });
+    ConfigFactory.invalidateCaches();
   }
 
   @Test
