@@ -97,6 +97,10 @@
                 <relocation>
                   <pattern>io.netty</pattern>
                   <shadedPattern>io.kaiku.shaded.io.netty</shadedPattern>
+                  <excludes>
+                    <!-- The system property that error messages and the manual name. -->
+                    <exclude>io.netty.native.workdir</exclude>
+                  </excludes>
                 </relocation>
                 <!-- Netty derives the names of its native libraries from the package prefix. -->
                 <relocation>
