@@ -22,6 +22,7 @@
     <module>identify</module>
     <module>dht-kademlia</module>
     <module>gossipsub</module>
+    <module>gossipsub/durable</module>
     <module>streams-api</module>
     <module>streams-api/testkit</module>
     <module>streams-api/spring-boot-starter</module>

@@ -1,0 +1,96 @@
+package io.kaiku.durable.core.store;
+
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import java.util.List;
+import java.util.SortedMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The batches of one topic, and a small map of state that belongs to them. Not thread-safe; any
+ * method may block.
+ *
+ * <p>Writes are visible at once, and durable after the next {@link #sync}. After a crash, any
+ * subset of the unsynced writes may remain, each whole or not at all. All that a store reports
+ * after it was opened is durable.
+ *
+ * <p>A store never returns damaged data. It treats a damaged batch as one that it lacks, so that
+ * the keeper fetches it again. Damage to a value makes its key return an older value or none.
+ *
+ * <p>A write throws {@link StoreException.Full} if there is no space, and then has no effect. After
+ * a {@link StoreException.Failed}, every method throws it again.
+ */
+public interface TopicStore {
+
+  /** The most bytes in a key or a value of the state. */
+  int MAX_STATE_BYTES = 2 << 20;
+
+  /** Adds a batch, in any order. The caller ensures that it overlaps nothing in {@link #held}. */
+  void append(StoredBatch batch);
+
+  /** Makes all earlier writes durable. It does no I/O if there are none. */
+  void sync();
+
+  /** Returns the streams of which a batch is held, in their natural order. */
+  List<StreamId> streams();
+
+  /** Returns the numbers of the events of a stream that are held, without I/O. */
+  Ranges held(StreamId stream);
+
+  /**
+   * Returns the batch that contains an event, or null if it is not held. If it turns out to be
+   * damaged, it is removed from {@link #held}, and {@link #takeDamaged} reports it.
+   */
+  @Nullable StoredBatch read(StreamId stream, long number);
+
+  /**
+   * Returns the timestamp of the batch that contains an event, or -1 if it is not held. It is much
+   * cheaper than {@link #read}.
+   */
+  long timeOf(StreamId stream, long number);
+
+  /**
+   * Returns the timestamp of the newest batch that is held of a stream, or -1 if there is none. It
+   * needs no I/O, and may still count a damaged batch.
+   */
+  long newestTimeOf(StreamId stream);
+
+  /**
+   * Verifies about this many bytes of batches, continuing where the last call has ended. Damage has
+   * the same effect as in {@link #read}.
+   *
+   * @return whether a pass over all batches has been completed
+   */
+  boolean scrub(long bytes);
+
+  /** Returns the streams in which damage has been found since the last call, or while opening. */
+  List<StreamId> takeDamaged();
+
+  /** Returns the highest event number of each stream that {@link #dropBefore} would delete now. */
+  SortedMap<StreamId, Long> expiring(long horizonMs);
+
+  /**
+   * Deletes batches whose timestamp is before a time. The store may keep some for longer, because
+   * it deletes in larger units, but repeated calls with a later time delete all in the end. A crash
+   * may undo a deletion. It works on a full disk.
+   */
+  void dropBefore(long horizonMs);
+
+  /**
+   * Returns the earliest horizon for which {@link #dropBefore} frees space, or -1 if there are no
+   * batches.
+   */
+  long nextHorizonMs();
+
+  /** Returns about how much space the batches take, without I/O. */
+  long bytes();
+
+  /** Returns all state as it was when the topic was opened or has been changed since. */
+  SortedMap<Bytes, Bytes> state();
+
+  /**
+   * Sets a value of the state, or removes it if it is null. This keeps working for a long time when
+   * there is no space left for batches.
+   */
+  void put(Bytes key, @Nullable Bytes value);
+}
