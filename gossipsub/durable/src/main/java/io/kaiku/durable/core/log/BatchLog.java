@@ -1,0 +1,266 @@
+package io.kaiku.durable.core.log;
+
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import java.io.IOException;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/** The batches of one topic, as a sequence of segments of which only the last can be active. */
+final class BatchLog {
+  private final Volume volume;
+  private final String topic;
+  private final String directory;
+  private final TreeMap<Long, Segment> segments = new TreeMap<>();
+  private final Catalog catalog = new Catalog();
+  private final TreeSet<StreamId> damaged = new TreeSet<>();
+  private long lastNumber;
+  private long bytes;
+
+  /** The timestamp of the oldest batch that was appended to the last segment. */
+  private long oldestActiveMs = Long.MAX_VALUE;
+
+  // A pass of the scrubber goes from the newest segment to the oldest, so appends cannot prolong
+  // it.
+  private long scrubbing = Long.MAX_VALUE;
+  private long[] scrubLocations = new long[0];
+  private int scrubbed;
+
+  /** Recovers the batches from a directory whose listing is durable. */
+  BatchLog(Volume volume, String topic, String directory, List<String> listing) throws IOException {
+    this.volume = volume;
+    this.topic = topic;
+    this.directory = directory;
+    var orphans = new LinkedHashSet<>(FileName.select(listing, Segment.INDEX_SUFFIX));
+    for (FileName name : FileName.select(listing, Segment.SUFFIX)) {
+      orphans.remove(name);
+      var segment = new Segment(volume, topic, directory, name);
+      // Numbers can repeat if a backup was copied over the directory.
+      lastNumber = Math.max(lastNumber + 1, name.number());
+      segments.put(lastNumber, segment);
+      segment.open(damaged::add).forEach(run -> catalog.add(lastNumber, run));
+      bytes += segment.bytes();
+    }
+    for (FileName name : orphans) {
+      var lost = new Segment(volume, topic, directory, name);
+      Summary summary = lost.readSummary();
+      if (summary != null) {
+        summary.runs().forEach(run -> damaged.add(run.stream()));
+      }
+      lost.deleteIndex();
+    }
+  }
+
+  Catalog catalog() {
+    return catalog;
+  }
+
+  long bytes() {
+    return bytes;
+  }
+
+  void append(StoredBatch batch) throws IOException {
+    volume.reserve.restore();
+    Segment segment = segments.get(lastNumber);
+    if (segment == null || !segment.accepts(batch.body().size())) {
+      segment = roll();
+    }
+    long before = segment.bytes();
+    segment.append(batch);
+    bytes += segment.bytes() - before;
+    oldestActiveMs = Math.min(oldestActiveMs, batch.timeMs());
+    catalog.add(
+        lastNumber, new Summary.Run(batch.stream(), batch.first(), batch.last(), batch.timeMs()));
+  }
+
+  private Segment roll() throws IOException {
+    seal();
+    var name = new FileName(lastNumber + 1, volume.random.nextLong());
+    var segment = new Segment(volume, topic, directory, name);
+    segment.create();
+    volume.disk.syncDirectory(directory);
+    segments.put(++lastNumber, segment);
+    return segment;
+  }
+
+  void sync() throws IOException {
+    Segment last = segments.get(lastNumber);
+    if (last != null) {
+      last.sync();
+    }
+  }
+
+  void seal() throws IOException {
+    Segment last = segments.get(lastNumber);
+    if (last != null) {
+      last.seal();
+    }
+    oldestActiveMs = Long.MAX_VALUE;
+  }
+
+  @Nullable StoredBatch read(StreamId stream, long number) throws IOException {
+    for (Location found; (found = locate(stream, number)) != null; ) {
+      StoredBatch batch = segment(found.segment).read(stream, found.slot);
+      if (batch != null) {
+        return batch;
+      }
+      rebuild(found.segment, stream, number);
+    }
+    return null;
+  }
+
+  long timeOf(StreamId stream, long number) throws IOException {
+    Location found = locate(stream, number);
+    return found == null ? -1 : found.slot.timeMs();
+  }
+
+  private record Location(long segment, Index.Slot slot) {}
+
+  private @Nullable Location locate(StreamId stream, long number) throws IOException {
+    for (long segment; (segment = catalog.segmentOf(stream, number)) >= 0; ) {
+      Index index = segment(segment).index();
+      Index.Slot slot = index == null ? null : index.find(stream, number);
+      if (slot != null) {
+        return new Location(segment, slot);
+      }
+      rebuild(segment, stream, 0);
+    }
+    return null;
+  }
+
+  /**
+   * Verifies a whole segment, and forgets its damaged batches. No batch returns that was forgotten
+   * before.
+   *
+   * @param suspect an event of the stream whose batch is forgotten even if it is intact this time,
+   *     so that a read ends on an unreliable disk; 0 for none
+   */
+  private void rebuild(long number, @Nullable StreamId stream, long suspect) throws IOException {
+    Segment segment = segment(number);
+    SortedMap<StreamId, Ranges> before = catalog.heldIn(other -> other == number);
+    bytes -= segment.bytes();
+    List<Summary.Run> runs =
+        segment.rebuild(
+            batch ->
+                before.getOrDefault(batch.stream(), Ranges.EMPTY).runEnd(batch.first())
+                        >= batch.last()
+                    && !(batch.stream().equals(stream)
+                        && batch.first() <= suspect
+                        && suspect <= batch.last()));
+    bytes += segment.bytes();
+    catalog.remove(other -> other == number);
+    runs.forEach(run -> catalog.add(number, run));
+    before.forEach(
+        (affected, ranges) -> {
+          if (!ranges.minus(catalog.held(affected)).isEmpty()) {
+            damaged.add(affected);
+          }
+        });
+  }
+
+  boolean scrub(long budget) throws IOException {
+    long verified = 0;
+    while (true) {
+      Segment segment = segments.get(scrubbing);
+      if (segment == null || scrubbed == scrubLocations.length) {
+        if (!scrubNextSegment()) {
+          return true;
+        }
+      } else if (verified > 0 && verified >= budget) {
+        return false;
+      } else {
+        long location = scrubLocations[scrubbed++];
+        verified += (int) location;
+        if (!segment.isIntact((int) (location >> 32), (int) location)) {
+          rebuild(scrubbing, null, 0);
+          verified += segment.bytes();
+          scrubbed = scrubLocations.length;
+        }
+      }
+    }
+  }
+
+  private boolean scrubNextSegment() throws IOException {
+    Map.Entry<Long, Segment> next = segments.lowerEntry(scrubbing);
+    scrubbing = next == null ? Long.MAX_VALUE : next.getKey();
+    scrubLocations = new long[0];
+    scrubbed = 0;
+    if (next == null) {
+      return false;
+    }
+    if (next.getValue().index() == null) {
+      rebuild(scrubbing, null, 0);
+    }
+    scrubLocations = Objects.requireNonNull(next.getValue().index()).locations();
+    return true;
+  }
+
+  List<StreamId> takeDamaged() {
+    List<StreamId> streams = List.copyOf(damaged);
+    damaged.clear();
+    return streams;
+  }
+
+  SortedMap<StreamId, Long> expiring(long horizonMs) {
+    SortedMap<Long, Segment> expired = expired(horizonMs);
+    SortedMap<StreamId, Long> highest = new TreeMap<>();
+    if (!expired.isEmpty()) {
+      catalog
+          .heldIn(expired::containsKey)
+          .forEach((stream, ranges) -> highest.put(stream, ranges.highest()));
+    }
+    return highest;
+  }
+
+  void dropBefore(long horizonMs) throws IOException {
+    SortedMap<Long, Segment> expired = expired(horizonMs);
+    if (!expired.isEmpty()) {
+      // Indexes go first, because an index without its segment is reported as damage.
+      for (Segment segment : expired.values()) {
+        segment.deleteIndex();
+      }
+      volume.disk.syncDirectory(directory);
+      for (Segment segment : expired.values()) {
+        segment.deleteLog();
+        bytes -= segment.bytes();
+      }
+      volume.disk.syncDirectory(directory);
+      segments.keySet().removeAll(expired.keySet());
+      catalog.remove(expired::containsKey);
+    }
+    if (oldestActiveMs < horizonMs) {
+      // Otherwise a trickle of new batches would keep the old ones of a quiet topic.
+      seal();
+    }
+  }
+
+  long nextHorizonMs() {
+    return segments.values().stream()
+        .filter(segment -> segment.newestMs() >= 0)
+        .mapToLong(segment -> segment.newestMs() + 1)
+        .min()
+        .orElse(-1);
+  }
+
+  private SortedMap<Long, Segment> expired(long horizonMs) {
+    SortedMap<Long, Segment> expired = new TreeMap<>();
+    segments.forEach(
+        (number, segment) -> {
+          if (segment.newestMs() < horizonMs) {
+            expired.put(number, segment);
+          }
+        });
+    return expired;
+  }
+
+  private Segment segment(long number) {
+    return Objects.requireNonNull(segments.get(number));
+  }
+}

@@ -1,0 +1,195 @@
+package io.kaiku.durable.core.log;
+
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.durable.core.store.StoreLimits;
+import io.kaiku.durable.core.store.TopicStore;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.disk.Disk;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Locale;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.random.RandomGenerator;
+import java.util.regex.Pattern;
+
+/**
+ * An event store of append-only segment files, with a directory for each topic. The design page
+ * "Event stores" describes the format.
+ */
+public final class LogStore implements EventStore {
+  static final int VERSION = 1;
+
+  private static final String FORMAT = "kaiku-store";
+  private static final String NAME = "/name";
+  private static final Pattern TOPIC_DIRECTORY = Pattern.compile("[a-z0-9_]{0,32}-[0-9a-f]{40}");
+
+  /** What a directory may contain before it is formatted. */
+  private static final List<String> UNFORMATTED =
+      List.of(FORMAT + ".1", FORMAT + ".2", "lost+found");
+
+  /**
+   * The sizes of a store. They may change between openings.
+   *
+   * @param segmentBytes the size at which a segment is sealed, at most 1 GiB
+   * @param reserveBytes the space that is held back for state and recovery. The state can change
+   *     indefinitely on a full disk if this is four times its size.
+   * @param indexCacheBytes the heap for the indexes of sealed segments, for all topics together
+   */
+  public record Options(int segmentBytes, long reserveBytes, long indexCacheBytes) {
+
+    /** Segments of 64 MiB, a reserve of 16 MiB, and an index cache of 32 MiB. */
+    public static final Options DEFAULT = new Options(64 << 20, 16 << 20, 32 << 20);
+
+    public Options {
+      if (segmentBytes < 1 || segmentBytes > 1 << 30 || reserveBytes < 0 || indexCacheBytes < 0) {
+        throw new IllegalArgumentException(
+            "the segment size must be 1 byte to 1 GiB, and the other sizes must not be negative");
+      }
+    }
+  }
+
+  private final Volume volume;
+  private final Disk disk;
+  private final Bytes id;
+  private final TreeSet<String> names = new TreeSet<>();
+  private final TreeMap<String, TopicLog> opened = new TreeMap<>();
+
+  /**
+   * Opens the store on a disk, or creates one if the disk is empty. The store closes the disk, also
+   * if opening fails.
+   *
+   * @param random the source of the id and the salts, which publishers must be unable to predict
+   * @throws StoreException.Failed if the disk holds other files or another version, or fails
+   * @throws StoreException.Full if there is no space to create a store
+   */
+  public static LogStore open(Disk disk, RandomGenerator random, Options options) {
+    var volume = new Volume(disk, random, options);
+    try {
+      return volume.call(() -> new LogStore(volume));
+    } catch (RuntimeException | Error e) {
+      disk.close();
+      throw e;
+    }
+  }
+
+  private LogStore(Volume volume) throws IOException {
+    this.volume = volume;
+    this.disk = volume.disk;
+    List<String> listing = disk.list("");
+    this.id = format(volume, listing);
+    for (String directory : listing) {
+      if (TOPIC_DIRECTORY.matcher(directory).matches()) {
+        new Marker(disk, directory + NAME)
+            .read().stream()
+                .filter(name -> directoryOf(name).equals(directory))
+                .forEach(name -> names.add(name.utf8()));
+      }
+    }
+    try {
+      volume.reserve.restore();
+    } catch (Disk.Full full) {
+      // The store opens all the same. Each append tries again, and reports the lack of space.
+    }
+    disk.syncDirectory("");
+  }
+
+  /** Checks or creates the format marker, which is the version followed by the id. */
+  private static Bytes format(Volume volume, List<String> listing) throws IOException {
+    var marker = new Marker(volume.disk, FORMAT);
+    List<Bytes> copies = marker.read();
+    for (Bytes copy : copies) {
+      int version = copy.size() < 4 ? 0 : copy.beInt(0);
+      if (version != VERSION || copy.size() != 4 + ID_BYTES) {
+        throw volume.stop(
+            "has format version %d, but this release reads only version %d; use the release that wrote it"
+                .formatted(version, VERSION),
+            null);
+      }
+    }
+    Bytes value;
+    if (!copies.isEmpty()) {
+      value = copies.getFirst();
+    } else if (UNFORMATTED.containsAll(listing)) {
+      byte[] fresh = new byte[4 + ID_BYTES];
+      volume.random.nextBytes(fresh);
+      value = Bytes.wrap(ByteBuffer.wrap(fresh).putInt(VERSION).array());
+    } else {
+      throw volume.stop(
+          "cannot be opened: the directory is not empty, and has no intact file %s.1 or %s.2; use an empty directory, or restore one of them from a backup"
+              .formatted(FORMAT, FORMAT),
+          null);
+    }
+    marker.write(value, volume.reserve);
+    // Any other file without a durable marker would make the directory look foreign.
+    volume.disk.syncDirectory("");
+    return value.slice(4).compact();
+  }
+
+  @Override
+  public Bytes id() {
+    volume.check();
+    return id;
+  }
+
+  @Override
+  public TopicStore topic(String name) {
+    volume.check();
+    TopicLog topic = opened.get(name);
+    if (topic == null) {
+      Bytes encoded = StoreLimits.encodeTopic(name);
+      topic = volume.call(() -> openTopic(name, encoded));
+      opened.put(name, topic);
+      names.add(name);
+    }
+    return topic;
+  }
+
+  private TopicLog openTopic(String name, Bytes encoded) throws IOException {
+    String directory = directoryOf(encoded);
+    if (!disk.list("").contains(directory)) {
+      volume.reserve.use(() -> disk.createDirectory(directory));
+      disk.syncDirectory("");
+    }
+    try {
+      new Marker(disk, directory + NAME).write(encoded, volume.reserve);
+    } catch (Disk.Full full) {
+      // A topic with data opens even if there is no space to repair its name.
+      if (disk.list(directory).stream().allMatch(file -> file.startsWith("name."))) {
+        throw full;
+      }
+    }
+    return new TopicLog(volume, name, directory);
+  }
+
+  /** Returns a name that is safe on any file system: a prefix for people, and a hash. */
+  private static String directoryOf(Bytes name) {
+    String prefix =
+        new String(name.toArray(), 0, Math.min(32, name.size()), StandardCharsets.ISO_8859_1)
+            .replaceAll("[^A-Za-z0-9]", "_")
+            .toLowerCase(Locale.ROOT);
+    return prefix + "-" + Sha256.of(name).slice(0, 20).hex();
+  }
+
+  @Override
+  public List<String> topics() {
+    volume.check();
+    return List.copyOf(names);
+  }
+
+  @Override
+  public void close() {
+    try {
+      if (!volume.isStopped()) {
+        opened.values().forEach(TopicLog::close);
+      }
+    } finally {
+      volume.stop("is closed", null);
+      disk.close();
+    }
+  }
+}

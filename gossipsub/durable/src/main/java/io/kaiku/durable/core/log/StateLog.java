@@ -1,0 +1,126 @@
+package io.kaiku.durable.core.log;
+
+import io.kaiku.durable.core.store.StateMap;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.disk.Disk;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state of a topic as a log of changes. Compaction writes the current values to a new file,
+ * which replaces the old one by its higher number.
+ *
+ * <p>The body of a record is the key followed by the value. Its metadata is the size of the key (4
+ * bytes), and a byte that is 0 for a removal and otherwise 1.
+ */
+final class StateLog {
+  private static final String SUFFIX = ".state";
+  private static final String TEMPORARY = "/state.tmp";
+
+  private final Volume volume;
+  private final Disk disk;
+  private final String directory;
+  private final StateMap values = new StateMap();
+
+  /** The garbage that is tolerated in any case. It must fit the reserve several times. */
+  private final long slack;
+
+  /** Null until the first change, so that opening needs no space. */
+  private @Nullable RecordFile file;
+
+  private long number;
+  private long end;
+  private long retryCompactionAt;
+  private boolean dirty;
+
+  /** Recovers the state from a directory whose listing is durable. */
+  StateLog(Volume volume, String directory, List<String> listing) throws IOException {
+    this.volume = volume;
+    this.disk = volume.disk;
+    this.directory = directory;
+    this.slack = Math.min(volume.options.segmentBytes(), volume.options.reserveBytes() / 16);
+    disk.delete(directory + TEMPORARY);
+    for (FileName name : FileName.select(listing, SUFFIX)) {
+      if (file != null) {
+        disk.delete(file.path());
+      }
+      file = name.file(disk, directory, SUFFIX);
+      number = name.number();
+    }
+    if (file != null) {
+      end = file.recover(volume.reserve, this::replay, metadata -> {});
+    }
+  }
+
+  StateMap values() {
+    return values;
+  }
+
+  void put(Bytes key, @Nullable Bytes value) throws IOException {
+    if (file != null && end > Math.max(retryCompactionAt, 2 * values.bytes() + slack)) {
+      try {
+        volume.reserve.use(this::compact);
+      } catch (Disk.Full full) {
+        // The change itself may still fit.
+        retryCompactionAt = end + slack;
+      }
+    }
+    volume.reserve.use(() -> end += append(file == null ? compact() : file, end, key, value));
+    dirty = true;
+    values.put(key, value);
+  }
+
+  void sync() throws IOException {
+    if (dirty && file != null) {
+      disk.sync(file.path());
+      dirty = false;
+    }
+  }
+
+  private RecordFile compact() throws IOException {
+    RecordFile next =
+        new FileName(number + 1, volume.random.nextLong()).file(disk, directory, SUFFIX);
+    var temporary = new RecordFile(disk, directory + TEMPORARY, next.salt());
+    long size = 0;
+    try {
+      disk.create(temporary.path());
+      for (var entry : values.snapshot().entrySet()) {
+        size += append(temporary, size, entry.getKey(), entry.getValue());
+      }
+      disk.sync(temporary.path());
+      disk.rename(temporary.path(), next.path());
+    } catch (Disk.Full full) {
+      disk.delete(temporary.path());
+      throw full;
+    }
+    disk.syncDirectory(directory);
+    RecordFile old = file;
+    file = next;
+    number++;
+    end = size;
+    retryCompactionAt = 0;
+    dirty = false;
+    if (old != null) {
+      disk.delete(old.path());
+    }
+    return next;
+  }
+
+  private static int append(RecordFile target, long position, Bytes key, @Nullable Bytes value)
+      throws IOException {
+    var metadata = ByteBuffer.allocate(5).putInt(key.size()).put((byte) (value == null ? 0 : 1));
+    return target.append(
+        position, Bytes.wrap(metadata.array()), value == null ? key : key.concat(value));
+  }
+
+  private void replay(RecordFile.Entry entry) {
+    Bytes metadata = entry.metadata();
+    Bytes body = entry.body();
+    if (metadata.size() == 5 && metadata.beU32(0) <= body.size()) {
+      int keySize = metadata.beInt(0);
+      values.put(body.slice(0, keySize), metadata.at(4) == 0 ? null : body.slice(keySize));
+    }
+  }
+}

@@ -1,0 +1,118 @@
+package io.kaiku.durable.core.log;
+
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.StoreLimits;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.durable.core.store.TopicStore;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import java.io.IOException;
+import java.util.List;
+import java.util.SortedMap;
+import org.jspecify.annotations.Nullable;
+
+/** The directory of one topic. It checks arguments, and stops the store if an operation fails. */
+final class TopicLog implements TopicStore {
+  private final Volume volume;
+  private final String name;
+  private final BatchLog batches;
+  private final StateLog state;
+
+  TopicLog(Volume volume, String name, String directory) throws IOException {
+    this.volume = volume;
+    this.name = name;
+    // A killed process may have left names that are visible but not durable.
+    volume.disk.syncDirectory(directory);
+    List<String> listing = volume.disk.list(directory);
+    this.state = new StateLog(volume, directory, listing);
+    this.batches = new BatchLog(volume, name, directory, listing);
+  }
+
+  @Override
+  public void append(StoredBatch batch) {
+    StoreLimits.checkBatch(batch, name, held(batch.stream()));
+    volume.run(() -> batches.append(batch));
+  }
+
+  @Override
+  public void sync() {
+    volume.run(batches::sync);
+    volume.run(state::sync);
+  }
+
+  @Override
+  public List<StreamId> streams() {
+    return volume.call(() -> batches.catalog().streams());
+  }
+
+  @Override
+  public Ranges held(StreamId stream) {
+    volume.check();
+    return batches.catalog().held(stream);
+  }
+
+  @Override
+  public @Nullable StoredBatch read(StreamId stream, long number) {
+    return volume.<@Nullable StoredBatch>call(() -> batches.read(stream, number));
+  }
+
+  @Override
+  public long timeOf(StreamId stream, long number) {
+    return volume.call(() -> batches.timeOf(stream, number));
+  }
+
+  @Override
+  public long newestTimeOf(StreamId stream) {
+    volume.check();
+    return batches.catalog().newestMs(stream);
+  }
+
+  @Override
+  public boolean scrub(long bytes) {
+    return volume.call(() -> batches.scrub(bytes));
+  }
+
+  @Override
+  public List<StreamId> takeDamaged() {
+    return volume.call(batches::takeDamaged);
+  }
+
+  @Override
+  public SortedMap<StreamId, Long> expiring(long horizonMs) {
+    return volume.call(() -> batches.expiring(horizonMs));
+  }
+
+  @Override
+  public void dropBefore(long horizonMs) {
+    volume.run(() -> batches.dropBefore(horizonMs));
+  }
+
+  @Override
+  public long nextHorizonMs() {
+    return volume.call(batches::nextHorizonMs);
+  }
+
+  @Override
+  public long bytes() {
+    return volume.call(batches::bytes);
+  }
+
+  @Override
+  public SortedMap<Bytes, Bytes> state() {
+    return volume.call(() -> state.values().snapshot());
+  }
+
+  @Override
+  public void put(Bytes key, @Nullable Bytes value) {
+    volume.check();
+    StoreLimits.checkState(key, value);
+    state.values().checkRoom(key, value, name);
+    volume.run(() -> state.put(key, value));
+  }
+
+  /** Syncs the topic and seals its last segment, so that the next opening need not recover it. */
+  void close() {
+    sync();
+    volume.run(batches::seal);
+  }
+}

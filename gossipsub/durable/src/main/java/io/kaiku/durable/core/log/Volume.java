@@ -1,0 +1,79 @@
+package io.kaiku.durable.core.log;
+
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.kernel.disk.Disk;
+import java.io.IOException;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/** What the topics of a store share: the disk, its reserve, the index cache, and a failure. */
+final class Volume {
+
+  /** An operation of the store that returns a result. */
+  interface Call<T extends @Nullable Object> {
+    T call() throws IOException;
+  }
+
+  final Disk disk;
+  final RandomGenerator random;
+  final LogStore.Options options;
+  final Reserve reserve;
+  final IndexCache indexes;
+  private StoreException.@Nullable Failed failure;
+
+  Volume(Disk disk, RandomGenerator random, LogStore.Options options) {
+    this.disk = disk;
+    this.random = random;
+    this.options = options;
+    this.reserve = new Reserve(disk, options.reserveBytes());
+    this.indexes = new IndexCache(options.indexCacheBytes());
+  }
+
+  /** Throws if the store has stopped. */
+  void check() {
+    if (failure != null) {
+      throw new StoreException.Failed(String.valueOf(failure.getMessage()), failure.getCause());
+    }
+  }
+
+  boolean isStopped() {
+    return failure != null;
+  }
+
+  /** Runs an operation. Any failure but a lack of space stops the store. */
+  <T extends @Nullable Object> T call(Call<T> operation) {
+    check();
+    try {
+      return operation.call();
+    } catch (Disk.Full full) {
+      throw new StoreException.Full(
+          "the store in %s has no space left (%s); free space, or shorten the retention"
+              .formatted(disk, full.getMessage()),
+          full);
+    } catch (StoreException.Failed refusal) {
+      throw refusal;
+    } catch (IOException | RuntimeException e) {
+      throw stop("has stopped after an error (" + e + "); check the disk, then restart", e);
+    } catch (Error e) {
+      // The files and the memory may disagree now.
+      stop("has stopped after an error (" + e + "); restart", e);
+      throw e;
+    }
+  }
+
+  void run(Reserve.Write operation) {
+    call(
+        () -> {
+          operation.run();
+          return true;
+        });
+  }
+
+  /** Makes all later operations fail, and returns their exception. */
+  StoreException.Failed stop(String reason, @Nullable Throwable cause) {
+    if (failure == null) {
+      failure = new StoreException.Failed("the store in " + disk + " " + reason, cause);
+    }
+    return failure;
+  }
+}
