@@ -63,6 +63,10 @@ sealed interface SimInode {
     void flipBit(long bit) {
       visible.flipBit(bit);
       durable.flipBit(bit);
+      if (bit / 8 < size()) {
+        // Otherwise syncing an earlier write would undo the damage.
+        unsynced.add(new Change((int) (bit / 8), read(bit / 8, 1)));
+      }
     }
 
     /** Cuts off the end of the file, as damage does: durably, but without syncing the rest. */
@@ -153,7 +157,7 @@ sealed interface SimInode {
   /** A directory. */
   final class Directory implements SimInode {
     /** A creation, deletion or rename, each of which is atomic. */
-    private record Change(@Nullable String removed, @Nullable String added, SimInode inode) {
+    private record Link(@Nullable String removed, @Nullable String added, SimInode inode) {
       void applyTo(TreeMap<String, SimInode> entries) {
         if (removed != null) {
           entries.remove(removed, inode);
@@ -166,10 +170,10 @@ sealed interface SimInode {
 
     final TreeMap<String, SimInode> visible = new TreeMap<>();
     private final TreeMap<String, SimInode> durable = new TreeMap<>();
-    private final List<Change> unsynced = new ArrayList<>();
+    private final List<Link> unsynced = new ArrayList<>();
 
     void change(@Nullable String removed, @Nullable String added, SimInode inode) {
-      var change = new Change(removed, added, inode);
+      var change = new Link(removed, added, inode);
       change.applyTo(visible);
       unsynced.add(change);
     }
