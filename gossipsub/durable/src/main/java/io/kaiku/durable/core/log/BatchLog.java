@@ -100,18 +100,21 @@ final class BatchLog {
   void seal() throws IOException {
     Segment last = segments.get(lastNumber);
     if (last != null) {
-      last.seal();
+      catalog.coalesce(lastNumber, last.seal());
     }
     oldestActiveMs = Long.MAX_VALUE;
   }
 
   @Nullable StoredBatch read(StreamId stream, long number) throws IOException {
+    long suspect = 0;
     for (Location found; (found = locate(stream, number)) != null; ) {
       StoredBatch batch = segment(found.segment).read(stream, found.slot);
       if (batch != null) {
         return batch;
       }
-      rebuild(found.segment, stream, number);
+      // One bad read may be transient, and must not cost a batch that is intact.
+      rebuild(found.segment, stream, suspect);
+      suspect = number;
     }
     return null;
   }
@@ -209,7 +212,7 @@ final class BatchLog {
   }
 
   SortedMap<StreamId, Long> expiring(long horizonMs) {
-    SortedMap<Long, Segment> expired = expired(horizonMs);
+    Map<Long, Segment> expired = expired(horizonMs);
     SortedMap<StreamId, Long> highest = new TreeMap<>();
     if (!expired.isEmpty()) {
       catalog
@@ -220,7 +223,7 @@ final class BatchLog {
   }
 
   void dropBefore(long horizonMs) throws IOException {
-    SortedMap<Long, Segment> expired = expired(horizonMs);
+    Map<Long, Segment> expired = expired(horizonMs);
     if (!expired.isEmpty()) {
       // Indexes go first, because an index without its segment is reported as damage.
       for (Segment segment : expired.values()) {
@@ -249,8 +252,8 @@ final class BatchLog {
         .orElse(-1);
   }
 
-  private SortedMap<Long, Segment> expired(long horizonMs) {
-    SortedMap<Long, Segment> expired = new TreeMap<>();
+  private Map<Long, Segment> expired(long horizonMs) {
+    Map<Long, Segment> expired = new TreeMap<>();
     segments.forEach(
         (number, segment) -> {
           if (segment.newestMs() < horizonMs) {

@@ -30,6 +30,17 @@ final class Catalog {
         .add(segment, run.first(), run.last(), run.newestMs());
   }
 
+  /** Replaces the runs of the newest segment, which appends out of order have left in pieces. */
+  void coalesce(long segment, List<Summary.Run> whole) {
+    for (Summary.Run run : whole) {
+      Runs runs = streams.get(run.stream());
+      while (runs != null && runs.end > 0 && runs.fields[runs.end - WIDTH + SEGMENT] == segment) {
+        runs.end -= WIDTH;
+      }
+    }
+    whole.forEach(run -> add(segment, run));
+  }
+
   List<StreamId> streams() {
     return List.copyOf(streams.keySet());
   }
@@ -102,6 +113,7 @@ final class Catalog {
         end += WIDTH;
         fields[at + SEGMENT] = segment;
         fields[at + FIRST] = first;
+        fields[at + NEWEST] = timeMs;
       }
       fields[at + LAST] = last;
       fields[at + NEWEST] = Math.max(fields[at + NEWEST], timeMs);

@@ -106,8 +106,12 @@ public final class LogStore implements EventStore {
       int version = copy.size() < 4 ? 0 : copy.beInt(0);
       if (version != VERSION || copy.size() != 4 + ID_BYTES) {
         throw volume.stop(
-            "has format version %d, but this release reads only version %d; use the release that wrote it"
-                .formatted(version, VERSION),
+            String.format(
+                Locale.ROOT,
+                "has format version %d, but this release reads only version %d; use the release"
+                    + " that wrote it",
+                version,
+                VERSION),
             null);
       }
     }
@@ -120,8 +124,12 @@ public final class LogStore implements EventStore {
       value = Bytes.wrap(ByteBuffer.wrap(fresh).putInt(VERSION).array());
     } else {
       throw volume.stop(
-          "cannot be opened: the directory is not empty, and has no intact file %s.1 or %s.2; use an empty directory, or restore one of them from a backup"
-              .formatted(FORMAT, FORMAT),
+          String.format(
+              Locale.ROOT,
+              "cannot be opened: the directory is not empty, and has no intact file %s.1 or %s.2;"
+                  + " use an empty directory, or restore one of them from a backup",
+              FORMAT,
+              FORMAT),
           null);
     }
     marker.write(value, volume.reserve);

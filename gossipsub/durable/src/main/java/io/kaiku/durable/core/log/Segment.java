@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * that the segment is durable. Apart from that it is a cache, and may be missing.
  */
 final class Segment {
-  static final String SUFFIX = ".log";
+  static final String SUFFIX = ".segment";
   static final String INDEX_SUFFIX = ".index";
   static final int MAX_RECORD_BYTES = StoredBatch.MAX_BYTES + 128;
 
@@ -82,13 +82,12 @@ final class Segment {
     }
   }
 
-  /** Syncs the segment and writes its index, if it is active. */
-  void seal() throws IOException {
-    if (active != null) {
-      sync();
-      save(active);
-      active = null;
-    }
+  /** Syncs an active segment, writes its index, and returns its runs. Otherwise it returns none. */
+  List<Summary.Run> seal() throws IOException {
+    Index index = active;
+    sync();
+    active = null;
+    return index == null ? List.of() : save(index);
   }
 
   /** Returns the summary in the index file, or null if that is missing or damaged. */

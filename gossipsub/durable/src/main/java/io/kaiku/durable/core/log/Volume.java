@@ -3,6 +3,7 @@ package io.kaiku.durable.core.log;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.kernel.disk.Disk;
 import java.io.IOException;
+import java.util.Locale;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -47,8 +48,11 @@ final class Volume {
       return operation.call();
     } catch (Disk.Full full) {
       throw new StoreException.Full(
-          "the store in %s has no space left (%s); free space, or shorten the retention"
-              .formatted(disk, full.getMessage()),
+          String.format(
+              Locale.ROOT,
+              "the store in %s has no space left (%s); free space, or shorten the retention",
+              disk,
+              full.getMessage()),
           full);
     } catch (StoreException.Failed refusal) {
       throw refusal;

@@ -3,7 +3,10 @@ package io.kaiku.durable.core.store;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.List;
 
-/** The storage of one keeper. Only one process at a time can open it. Not thread-safe. */
+/**
+ * The storage of one keeper. Only one process at a time can open it. Not thread-safe: a store and
+ * all its topics share caches and files, so only one thread at a time may use any of them.
+ */
 public interface EventStore extends AutoCloseable {
 
   /** The size of an {@link #id}. */
@@ -17,6 +20,9 @@ public interface EventStore extends AutoCloseable {
 
   /**
    * Returns the part of the store that holds a topic, creating and recovering it at the first call.
+   *
+   * @throws StoreException.Full if there is no space to create it
+   * @throws IllegalArgumentException if {@link StoreLimits#encodeTopic} rejects the name
    */
   TopicStore topic(String name);
 

@@ -2,6 +2,7 @@ package io.kaiku.durable.core.store;
 
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.Collections;
+import java.util.Locale;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -21,8 +22,11 @@ public final class StateMap {
   public void checkRoom(Bytes key, @Nullable Bytes value, String topic) {
     if (bytes - size(key, values.get(key)) + size(key, value) > Math.max(bytes, MAX_BYTES)) {
       throw new StoreException.Full(
-          "the state of topic %s would exceed %d MiB; delete subscriptions that are not needed"
-              .formatted(topic, MAX_BYTES >> 20),
+          String.format(
+              Locale.ROOT,
+              "the state of topic %s would exceed %d MiB; delete subscriptions that are not needed",
+              topic,
+              MAX_BYTES >> 20),
           null);
     }
   }

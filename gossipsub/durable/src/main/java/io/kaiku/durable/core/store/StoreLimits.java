@@ -2,6 +2,7 @@ package io.kaiku.durable.core.store;
 
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** The checks of arguments that all stores share. Each throws {@link IllegalArgumentException}. */
@@ -32,14 +33,23 @@ public final class StoreLimits {
     if (!isValid(batch.first(), batch.count(), batch.timeMs())
         || batch.body().size() > StoredBatch.MAX_BYTES) {
       throw new IllegalArgumentException(
-          "a batch is outside the limits of a store: first %d, count %d, time %d, %d bytes"
-              .formatted(batch.first(), batch.count(), batch.timeMs(), batch.body().size()));
+          String.format(
+              Locale.ROOT,
+              "a batch is outside the limits of a store: first %d, count %d, time %d, %d bytes",
+              batch.first(),
+              batch.count(),
+              batch.timeMs(),
+              batch.body().size()));
     }
     if (batch.first() <= held.highest()
         && !held.intersect(Ranges.of(batch.first(), batch.last())).isEmpty()) {
       throw new IllegalArgumentException(
-          "events %d to %d of %s overlap stored events"
-              .formatted(batch.first(), batch.last(), batch.stream()));
+          String.format(
+              Locale.ROOT,
+              "events %d to %d of %s overlap stored events",
+              batch.first(),
+              batch.last(),
+              batch.stream()));
     }
   }
 

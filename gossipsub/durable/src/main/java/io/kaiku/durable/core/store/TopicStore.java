@@ -17,15 +17,20 @@ import org.jspecify.annotations.Nullable;
  * <p>A store never returns damaged data. It treats a damaged batch as one that it lacks, so that
  * the keeper fetches it again. Damage to a value makes its key return an older value or none.
  *
- * <p>A write throws {@link StoreException.Full} if there is no space, and then has no effect. After
- * a {@link StoreException.Failed}, every method throws it again.
+ * <p>A write throws {@link StoreException.Full} if there is no space, and then has no effect. A
+ * store that detects this too late throws {@link StoreException.Failed} instead; {@link #sync}
+ * never throws {@code Full}. After a {@code Failed}, every method of the store and of all its
+ * topics throws it again.
  */
 public interface TopicStore {
 
   /** The most bytes in a key or a value of the state. */
   int MAX_STATE_BYTES = 2 << 20;
 
-  /** Adds a batch, in any order. The caller ensures that it overlaps nothing in {@link #held}. */
+  /**
+   * Adds a batch, in any order. It throws {@link IllegalArgumentException} if the batch overlaps
+   * {@link #held}, or is invalid or of another topic.
+   */
   void append(StoredBatch batch);
 
   /** Makes all earlier writes durable. It does no I/O if there are none. */
@@ -44,8 +49,8 @@ public interface TopicStore {
   @Nullable StoredBatch read(StreamId stream, long number);
 
   /**
-   * Returns the timestamp of the batch that contains an event, or -1 if it is not held. It is much
-   * cheaper than {@link #read}.
+   * Returns the timestamp of the batch that contains an event, or -1 if it is not held. It reads no
+   * body, but may find damage as {@link #read} does.
    */
   long timeOf(StreamId stream, long number);
 
@@ -63,10 +68,17 @@ public interface TopicStore {
    */
   boolean scrub(long bytes);
 
-  /** Returns the streams in which damage has been found since the last call, or while opening. */
+  /**
+   * Returns the streams in which damage has been found since the last call, or while opening.
+   * Opening cannot always tell damage from a torn write, so it may report too much or too little;
+   * {@link #held} is exact about what it has found.
+   */
   List<StreamId> takeDamaged();
 
-  /** Returns the highest event number of each stream that {@link #dropBefore} would delete now. */
+  /**
+   * Returns the highest event number of each stream that {@link #dropBefore} would delete now.
+   * Batches with lower numbers have expired too, but may be deleted later.
+   */
   SortedMap<StreamId, Long> expiring(long horizonMs);
 
   /**
@@ -85,12 +97,13 @@ public interface TopicStore {
   /** Returns about how much space the batches take, without I/O. */
   long bytes();
 
-  /** Returns all state as it was when the topic was opened or has been changed since. */
+  /** Returns an unmodifiable copy of all state, including unsynced changes. */
   SortedMap<Bytes, Bytes> state();
 
   /**
    * Sets a value of the state, or removes it if it is null. This keeps working for a long time when
-   * there is no space left for batches.
+   * there is no space left for batches. It throws {@link StoreException.Full} if the state would
+   * exceed {@link StateMap#MAX_BYTES}.
    */
   void put(Bytes key, @Nullable Bytes value);
 }

@@ -15,15 +15,21 @@ import static org.assertj.core.api.Assertions.entry;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.EventStoreContract;
 import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.StateMap;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.disk.Disk;
 import io.kaiku.simkit.SeedRunner;
 import io.kaiku.simkit.SimDisk;
 import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.util.List;
+import java.util.Locale;
 import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -67,7 +73,7 @@ class LogStoreTest extends EventStoreContract {
     reopen();
     appendEvents(topic, A, 1, 1_000);
     store.close();
-    assertThat(bytesReadBy(this::openTopic)).isLessThan(500L * files(disk, ".log").size());
+    assertThat(bytesReadBy(this::openTopic)).isLessThan(500L * files(disk, ".segment").size());
     assertThat(bytesReadBy(() -> topic.timeOf(A, 1))).isBetween(1_000L, 8_000L);
     assertThat(bytesReadBy(() -> topic.timeOf(A, 2))).isZero();
     assertThat(topic.timeOf(A, 1_000)).isEqualTo(10_000);
@@ -81,14 +87,14 @@ class LogStoreTest extends EventStoreContract {
     for (int number = 1; number <= Index.MAX_BATCHES + 1; number++) {
       topic.append(batch(A, number, 1, 0, 0));
     }
-    assertThat(files(disk, ".log")).hasSize(2);
+    assertThat(files(disk, ".segment")).hasSize(2);
   }
 
   @Test
   void damageToAnyByteOfASegmentLosesOneBatch() throws IOException {
     appendEvents(topic, A, 1, 3);
     topic.sync();
-    String segment = files(disk, ".log").getFirst();
+    String segment = files(disk, ".segment").getFirst();
     long size = disk.size(segment);
     for (long position = 0; position < size; position++) {
       SimDisk copy = disk.copy();
@@ -102,7 +108,7 @@ class LogStoreTest extends EventStoreContract {
   @Test
   void aRecordInsideABodyIsNeverTakenForOne() throws Exception {
     topic.append(event(A, 1));
-    String segment = files(disk, ".log").getFirst();
+    String segment = files(disk, ".segment").getFirst();
     Bytes real = content(disk, segment);
     topic.put(KEY, KEY);
     // The forger knows the format and the position, but not the salt.
@@ -123,7 +129,7 @@ class LogStoreTest extends EventStoreContract {
   void recoveryCutsOffATornTail() throws Exception {
     appendEvents(topic, A, 1, 2);
     topic.sync();
-    String segment = files(disk, ".log").getFirst();
+    String segment = files(disk, ".segment").getFirst();
     long size = disk.size(segment);
     topic.append(event(A, 3));
     disk.truncate(segment, size + 30);
@@ -152,7 +158,7 @@ class LogStoreTest extends EventStoreContract {
   void openingReportsASegmentThatIsMissingOrShort(boolean missing) throws Exception {
     appendEvents(topic, A, 1, 60);
     store.close();
-    String first = files(disk, ".log").getFirst();
+    String first = files(disk, ".segment").getFirst();
     if (missing) {
       disk.delete(first);
     } else {
@@ -179,6 +185,41 @@ class LogStoreTest extends EventStoreContract {
     openTopic();
     assertThat(topic.read(A, 3)).isNull();
     assertThat(topic.read(A, 2)).isEqualTo(event(A, 2));
+  }
+
+  @Test
+  void aTransientlyBadReadCostsNothing() {
+    store.close();
+    var garbled = new AtomicBoolean();
+    InvocationHandler flaky =
+        (self, method, arguments) ->
+            method.getName().equals("read") && garbled.getAndSet(false)
+                ? noise(1, (int) arguments[2])
+                : method.invoke(disk, arguments);
+    var unreliable =
+        (Disk)
+            Proxy.newProxyInstance(Disk.class.getClassLoader(), new Class<?>[] {Disk.class}, flaky);
+    topic = LogStore.open(unreliable, random, SMALL).topic(TOPIC);
+    topic.append(event(A, 1));
+    garbled.set(true);
+    assertThat(topic.read(A, 1)).isEqualTo(event(A, 1));
+    assertThat(garbled).isFalse();
+    assertThat(topic.takeDamaged()).isEmpty();
+  }
+
+  @Test
+  void theStateHasALimit() {
+    var state = new StateMap();
+    Bytes value = Bytes.wrap(new byte[TopicStore.MAX_STATE_BYTES]);
+    for (int i = 0; i < 31; i++) {
+      state.put(noise(i, 8), value);
+    }
+    assertThatThrownBy(() -> state.checkRoom(KEY, value, TOPIC))
+        .isInstanceOf(StoreException.Full.class)
+        .hasMessageContaining("64 MiB");
+    state.checkRoom(noise(0, 8), value, TOPIC);
+    state.put(noise(0, 8), null);
+    state.checkRoom(KEY, value, TOPIC);
   }
 
   @Test
@@ -297,7 +338,7 @@ class LogStoreTest extends EventStoreContract {
   @ParameterizedTest
   @ValueSource(ints = {0, LogStore.VERSION + 1})
   void anotherVersionIsRefusedUntouched(int version) throws IOException {
-    Bytes value = Bytes.fromHex("%08x".formatted(version)).concat(store.id());
+    Bytes value = Bytes.fromHex(String.format(Locale.ROOT, "%08x", version)).concat(store.id());
     // An upgrade that was interrupted has replaced only one copy.
     disk.write("kaiku-store.2", 0, new RecordFile(disk, "", 0).encode(0, Bytes.EMPTY, value));
     long operations = disk.operations();

@@ -6,6 +6,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 
 /** Test data for stores. The sample store depends on these values, so they must not change. */
@@ -16,7 +17,7 @@ public final class Batches {
   public static StreamId stream(String topic, int index) {
     try {
       PeerId author = PeerId.fromBytes(Bytes.fromHex("1220").concat(noise(index, 32)));
-      return new StreamId(topic, author, Bytes.fromHex("%032x".formatted(index)));
+      return new StreamId(topic, author, Bytes.fromHex(String.format(Locale.ROOT, "%032x", index)));
     } catch (MalformedException e) {
       throw new AssertionError(e);
     }
