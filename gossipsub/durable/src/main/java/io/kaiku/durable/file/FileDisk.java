@@ -1,0 +1,218 @@
+package io.kaiku.durable.file;
+
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.disk.Disk;
+import java.io.IOException;
+import java.nio.channels.AsynchronousFileChannel;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.LinkedHashMap;
+import java.util.List;
+
+/**
+ * A locked directory of a POSIX file system. It keeps at most {@value #MAX_OPEN_FILES} files open,
+ * with up to two descriptors each. Interrupting a thread does not affect it.
+ */
+public final class FileDisk implements Disk {
+  static final int MAX_OPEN_FILES = 128;
+
+  private final Path root;
+  private final DirectoryLock lock;
+  private final LinkedHashMap<String, OpenFile> files = new LinkedHashMap<>(16, 0.75f, true);
+  private boolean closed;
+
+  private FileDisk(Path root, DirectoryLock lock) {
+    this.root = root;
+    this.lock = lock;
+  }
+
+  /**
+   * Locks a directory. If it does not exist, it is created with access for its owner only.
+   *
+   * @throws StoreException.Failed if it is in use, or cannot be created or locked
+   */
+  public static FileDisk open(Path directory) {
+    try {
+      createDurably(directory.toAbsolutePath());
+      Path root = directory.toRealPath();
+      return new FileDisk(root, DirectoryLock.acquire(root));
+    } catch (IOException e) {
+      throw new StoreException.Failed(
+          "the store in "
+              + directory
+              + " cannot be opened ("
+              + e
+              + "); it needs a writable directory",
+          e);
+    }
+  }
+
+  private static void createDurably(Path directory) throws IOException {
+    Path parent = directory.getParent();
+    if (parent == null) {
+      return;
+    }
+    if (!Files.isDirectory(directory)) {
+      createDurably(parent);
+      Files.createDirectories(
+          directory,
+          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    }
+    // An existing directory may be just as new, if a process was killed or a script created it.
+    if (Files.isReadable(parent) && Files.isWritable(parent)) {
+      force(parent);
+    }
+  }
+
+  @Override
+  public List<String> list(String directory) throws IOException {
+    try (var entries = Files.list(resolve(directory))) {
+      return entries
+          .map(entry -> entry.getFileName().toString())
+          .filter(name -> !(directory.isEmpty() && name.equals(DirectoryLock.FILE)))
+          .sorted()
+          .toList();
+    }
+  }
+
+  @Override
+  public void createDirectory(String directory) throws IOException {
+    try {
+      Files.createDirectory(resolve(directory));
+    } catch (IOException e) {
+      throw NoSpace.translate(e);
+    }
+  }
+
+  @Override
+  public void create(String file) throws IOException {
+    try {
+      Files.createFile(resolve(file));
+    } catch (IOException e) {
+      throw NoSpace.translate(e);
+    }
+  }
+
+  @Override
+  public long size(String file) throws IOException {
+    try {
+      return Files.size(resolve(file));
+    } catch (NoSuchFileException e) {
+      return -1;
+    }
+  }
+
+  @Override
+  public Bytes read(String file, long position, int length) throws IOException {
+    return file(file).read(position, length);
+  }
+
+  @Override
+  public void write(String file, long position, Bytes data) throws IOException {
+    // Outside the try block: this may sync another file, and that failure is never Full.
+    OpenFile target = file(file);
+    try {
+      target.write(position, data);
+    } catch (IOException e) {
+      throw NoSpace.translate(e);
+    }
+  }
+
+  @Override
+  public void truncate(String file, long size) throws IOException {
+    file(file).truncate(size);
+  }
+
+  @Override
+  public void sync(String file) throws IOException {
+    file(file).sync();
+  }
+
+  @Override
+  public void syncDirectory(String directory) throws IOException {
+    force(resolve(directory));
+  }
+
+  @Override
+  public void rename(String from, String to) throws IOException {
+    evict(from);
+    try {
+      Files.move(resolve(from), resolve(to), StandardCopyOption.ATOMIC_MOVE);
+    } catch (IOException e) {
+      throw NoSpace.translate(e);
+    }
+  }
+
+  @Override
+  public void delete(String file) throws IOException {
+    // An open file would keep its space.
+    OpenFile open = files.remove(file);
+    if (open != null) {
+      open.close();
+    }
+    Files.deleteIfExists(resolve(file));
+  }
+
+  @Override
+  public void close() {
+    if (!closed) {
+      closed = true;
+      files.values().forEach(OpenFile::close);
+      files.clear();
+      lock.release();
+    }
+  }
+
+  @Override
+  public String toString() {
+    return root.toString();
+  }
+
+  int openFiles() {
+    return files.size();
+  }
+
+  private OpenFile file(String name) throws IOException {
+    OpenFile file = files.get(name);
+    if (file == null) {
+      if (files.size() == MAX_OPEN_FILES) {
+        evict(files.firstEntry().getKey());
+      }
+      file = new OpenFile(resolve(name));
+      files.put(name, file);
+    }
+    return file;
+  }
+
+  /** Closes a file. It syncs first, because Linux may forget the write error of a closed file. */
+  private void evict(String name) throws IOException {
+    OpenFile file = files.remove(name);
+    if (file != null) {
+      try {
+        if (file.isDirty()) {
+          file.sync();
+        }
+      } finally {
+        file.close();
+      }
+    }
+  }
+
+  private Path resolve(String path) throws IOException {
+    if (closed) {
+      throw new IOException(root + " is closed");
+    }
+    return root.resolve(path);
+  }
+
+  private static void force(Path directory) throws IOException {
+    try (var channel = AsynchronousFileChannel.open(directory, StandardOpenOption.READ)) {
+      channel.force(true);
+    }
+  }
+}

@@ -1,0 +1,45 @@
+package io.kaiku.durable.file;
+
+import io.kaiku.kernel.disk.Disk;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * Recognises ENOSPC. Java reports an error number only as the C library's text, which depends on
+ * the locale, so this class learns the text from a write to {@code /dev/full}.
+ */
+final class NoSpace {
+  private static final String ENGLISH = "No space left on device";
+  private static final List<String> REASONS =
+      List.of(localText(), ENGLISH, "Disk quota exceeded", "Disc quota exceeded", "Quota exceeded");
+
+  private NoSpace() {}
+
+  /** Returns a {@link Disk.Full} if the failure is a lack of space, and otherwise the failure. */
+  static IOException translate(IOException failure) {
+    String reason = reason(failure);
+    return REASONS.contains(reason) ? new Disk.Full(reason, failure) : failure;
+  }
+
+  /** Returns the message without the path, which could contain any text. */
+  private static String reason(IOException failure) {
+    return String.valueOf(
+        failure instanceof FileSystemException named ? named.getReason() : failure.getMessage());
+  }
+
+  private static String localText() {
+    Path device = Path.of("/dev/full");
+    if (Files.isWritable(device) && !Files.isRegularFile(device)) {
+      try (var out = new FileOutputStream(device.toFile())) {
+        out.write(0);
+      } catch (IOException e) {
+        return reason(e);
+      }
+    }
+    return ENGLISH;
+  }
+}
