@@ -1,0 +1,190 @@
+package io.kaiku.durable.postgres;
+
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** The batches of a topic, with those that have not been written yet. */
+final class BatchTable {
+  private static final String OF_STREAM = " FROM kaiku_batches WHERE topic = ? AND stream = ?";
+  private static final String AT_OR_BEFORE =
+      OF_STREAM + " AND first <= ? ORDER BY first DESC LIMIT 1";
+
+  private final Session session;
+  private final String name;
+  private final int topic;
+  private final StreamTable streams;
+  private final List<StoredBatch> unwritten = new ArrayList<>();
+
+  BatchTable(Session session, String name, int topic, StreamTable streams) {
+    this.session = session;
+    this.name = name;
+    this.topic = topic;
+    this.streams = streams;
+  }
+
+  void append(StoredBatch batch) {
+    unwritten.add(batch);
+    streams.add(
+        new StreamTable.Summary(
+            batch.stream(),
+            Ranges.of(batch.first(), batch.last()),
+            batch.timeMs(),
+            (long) batch.body().size() + StreamTable.ROW_BYTES));
+  }
+
+  /** Writes the appended batches in the current transaction. */
+  void write() throws SQLException {
+    List<List<Object>> rows = new ArrayList<>();
+    for (StoredBatch batch : unwritten) {
+      Bytes stream = Columns.encode(batch.stream());
+      rows.add(
+          List.of(
+              topic,
+              stream,
+              batch.first(),
+              batch.count(),
+              batch.timeMs(),
+              crc(batch),
+              batch.body()));
+    }
+    // A row can exist without being held, if the summary of its stream was lost.
+    session.updateEach(
+        """
+        INSERT INTO kaiku_batches VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT (topic, stream, first)
+        DO UPDATE SET count = excluded.count, time_ms = excluded.time_ms, crc = excluded.crc,
+          body = excluded.body\
+        """,
+        rows);
+    unwritten.clear();
+  }
+
+  /** Returns the batch with an event, or null if its row is missing or damaged. */
+  @Nullable StoredBatch read(StreamId stream, long number) throws SQLException {
+    StoredBatch buffered = findUnwritten(stream, number);
+    if (buffered != null) {
+      return buffered;
+    }
+    Row row = rowAtOrBefore(stream, number);
+    return row != null && row.isIntact() && row.batch.last() >= number ? row.batch : null;
+  }
+
+  /** Returns the timestamp of the batch with an event, or -1 if its row is missing. */
+  long timeOf(StreamId stream, long number) throws SQLException {
+    StoredBatch buffered = findUnwritten(stream, number);
+    if (buffered != null) {
+      return buffered.timeMs();
+    }
+    List<Long> times =
+        session.query(
+            "SELECT time_ms, first + count" + AT_OR_BEFORE,
+            row -> row.getLong(2) > number ? row.getLong(1) : -1,
+            topic,
+            Columns.encode(stream),
+            number);
+    return times.isEmpty() ? -1 : times.getFirst();
+  }
+
+  /**
+   * Forgets an event that cannot be read, and all others between the adjacent intact rows. The
+   * numbers of a damaged row cannot be trusted to say which events it held.
+   */
+  void forget(StreamId stream, long number) throws SQLException {
+    Bytes key = Columns.encode(stream);
+    long bytes = 0;
+    Row before = rowAtOrBefore(stream, number);
+    while (before != null && !(before.isIntact() && before.batch.last() < number)) {
+      session.update("DELETE" + OF_STREAM + " AND first = ?", topic, key, before.batch.first());
+      bytes += before.batch.body().size() + StreamTable.ROW_BYTES;
+      before = rowAtOrBefore(stream, number);
+    }
+    String next = "SELECT coalesce(min(first), ?)" + OF_STREAM + " AND first > ?";
+    long end =
+        session
+            .query(next, row -> row.getLong(1), Long.MAX_VALUE - 1, topic, key, number)
+            .getFirst();
+    Ranges lost =
+        Ranges.of(before == null ? 1 : before.batch.last() + 1, Math.max(number, end - 1));
+    streams.remove(new StreamTable.Summary(stream, lost, -1, bytes));
+  }
+
+  SortedMap<StreamId, Long> expiring(long horizonMs) throws SQLException {
+    SortedMap<StreamId, Long> highest = new TreeMap<>();
+    session
+        .query(
+            """
+            SELECT stream, max(first + count - 1) FROM kaiku_batches
+            WHERE topic = ? AND time_ms < ? GROUP BY stream\
+            """,
+            row -> Map.entry(Columns.stream(name, row.getBytes(1)), row.getLong(2)),
+            topic,
+            horizonMs)
+        .forEach(entry -> highest.put(entry.getKey(), entry.getValue()));
+    return highest;
+  }
+
+  /** Deletes batches in the current transaction. */
+  void dropBefore(long horizonMs) throws SQLException {
+    String delete =
+        """
+        WITH deleted AS (DELETE FROM kaiku_batches WHERE topic = ? AND time_ms < ?
+          RETURNING stream, first, count, time_ms, octet_length(body) AS size)
+        """;
+    session
+        .query(
+            delete + StreamTable.SUMMARISE + " FROM deleted GROUP BY stream",
+            streams::summary,
+            topic,
+            horizonMs)
+        .forEach(streams::remove);
+  }
+
+  long nextHorizonMs() throws SQLException {
+    String oldest = "SELECT coalesce(min(time_ms) + 1, -1) FROM kaiku_batches WHERE topic = ?";
+    return session.query(oldest, row -> row.getLong(1), topic).getFirst();
+  }
+
+  private record Row(StoredBatch batch, int crc) {
+    boolean isIntact() {
+      return crc == BatchTable.crc(batch);
+    }
+  }
+
+  private @Nullable Row rowAtOrBefore(StreamId stream, long number) throws SQLException {
+    List<Row> rows =
+        session.query(
+            "SELECT first, count, time_ms, body, crc" + AT_OR_BEFORE,
+            row -> {
+              Bytes body = Bytes.wrap(row.getBytes(4));
+              return new Row(
+                  new StoredBatch(stream, row.getLong(1), row.getInt(2), row.getLong(3), body),
+                  row.getInt(5));
+            },
+            topic,
+            Columns.encode(stream),
+            number);
+    return rows.isEmpty() ? null : rows.getFirst();
+  }
+
+  private @Nullable StoredBatch findUnwritten(StreamId stream, long number) {
+    for (StoredBatch batch : unwritten) {
+      if (batch.first() <= number && number <= batch.last() && batch.stream().equals(stream)) {
+        return batch;
+      }
+    }
+    return null;
+  }
+
+  private static int crc(StoredBatch batch) {
+    return Columns.crc(
+        Columns.encode(batch.stream()), batch.body(), batch.first(), batch.count(), batch.timeMs());
+  }
+}

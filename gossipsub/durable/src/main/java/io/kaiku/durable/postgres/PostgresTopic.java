@@ -1,0 +1,199 @@
+package io.kaiku.durable.postgres;
+
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.StoreLimits;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.durable.core.store.TopicStore;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One topic in PostgreSQL. Writes are buffered until a sync, or until the buffer is full, and then
+ * committed together. No transaction stays open between calls.
+ */
+final class PostgresTopic implements TopicStore {
+  private static final int MAX_BUFFERED_BYTES = 4 << 20;
+
+  /** What each write counts at least, which limits the buffer to 1,024 of them. */
+  private static final int MIN_WRITE_BYTES = MAX_BUFFERED_BYTES / 1_024;
+
+  private final Session session;
+  private final String name;
+  private final StreamTable streams;
+  private final BatchTable batches;
+  private final StateTable state;
+  private final TreeSet<StreamId> damaged = new TreeSet<>();
+  private int bufferedBytes;
+
+  // The scrubber goes from the last event of a stream to its first, so appends cannot prolong it.
+  private @Nullable StreamId scrubbing;
+  private long scrubUpTo;
+
+  /** Loads the topic in the current transaction. */
+  PostgresTopic(Session session, String name, int topic) throws SQLException {
+    this.session = session;
+    this.name = name;
+    this.streams = new StreamTable(session, name, topic);
+    this.batches = new BatchTable(session, name, topic, streams);
+    this.state = new StateTable(session, topic);
+  }
+
+  @Override
+  public void append(StoredBatch batch) {
+    StoreLimits.checkBatch(batch, name, held(batch.stream()));
+    batches.append(batch);
+    buffered(batch.body().size());
+  }
+
+  @Override
+  public void put(Bytes key, @Nullable Bytes value) {
+    session.check();
+    StoreLimits.checkState(key, value);
+    state.values().checkRoom(key, value, name);
+    state.put(key, value);
+    buffered(key.size() + (value == null ? 0 : value.size()));
+  }
+
+  private void buffered(int bytes) {
+    bufferedBytes += Math.max(bytes, MIN_WRITE_BYTES);
+    if (bufferedBytes >= MAX_BUFFERED_BYTES) {
+      sync();
+    }
+  }
+
+  @Override
+  public void sync() {
+    session.check();
+    if (bufferedBytes > 0) {
+      commit(() -> {});
+    }
+  }
+
+  /** Commits the buffered writes, and then a change that sees them. */
+  private void commit(Session.Action change) {
+    session.run(
+        () ->
+            session.transaction(
+                () -> {
+                  batches.write();
+                  state.write();
+                  change.run();
+                  streams.write();
+                }));
+    bufferedBytes = 0;
+  }
+
+  @Override
+  public List<StreamId> streams() {
+    session.check();
+    return List.copyOf(streams.ids());
+  }
+
+  @Override
+  public Ranges held(StreamId stream) {
+    session.check();
+    return streams.get(stream).held();
+  }
+
+  @Override
+  public @Nullable StoredBatch read(StreamId stream, long number) {
+    if (!held(stream).contains(number)) {
+      return null;
+    }
+    StoredBatch batch = session.<@Nullable StoredBatch>call(() -> batches.read(stream, number));
+    if (batch == null) {
+      // One bad read may be transient, and must not cost a batch that is intact.
+      batch = session.<@Nullable StoredBatch>call(() -> batches.read(stream, number));
+    }
+    if (batch == null) {
+      commit(() -> batches.forget(stream, number));
+      damaged.add(stream);
+    }
+    return batch;
+  }
+
+  @Override
+  public long timeOf(StreamId stream, long number) {
+    if (!held(stream).contains(number)) {
+      return -1;
+    }
+    long timeMs = session.call(() -> batches.timeOf(stream, number));
+    if (timeMs >= 0) {
+      return timeMs;
+    }
+    StoredBatch batch = read(stream, number);
+    return batch == null ? -1 : batch.timeMs();
+  }
+
+  @Override
+  public long newestTimeOf(StreamId stream) {
+    session.check();
+    return streams.get(stream).newestMs();
+  }
+
+  @Override
+  public boolean scrub(long bytes) {
+    session.check();
+    long verified = 0;
+    while (true) {
+      StreamId stream = scrubbing;
+      long number = stream == null ? 0 : held(stream).intersect(Ranges.of(1, scrubUpTo)).highest();
+      if (stream == null || number == 0) {
+        var ahead = stream == null ? streams.ids() : streams.ids().tailSet(stream, false);
+        scrubbing = ahead.isEmpty() ? null : ahead.first();
+        if (scrubbing == null) {
+          return true;
+        }
+        scrubUpTo = held(scrubbing).highest();
+      } else if (verified > 0 && verified >= bytes) {
+        return false;
+      } else {
+        StoredBatch batch = read(stream, number);
+        scrubUpTo = (batch == null ? number : batch.first()) - 1;
+        verified += StreamTable.ROW_BYTES + (batch == null ? 0 : batch.body().size());
+      }
+    }
+  }
+
+  @Override
+  public List<StreamId> takeDamaged() {
+    session.check();
+    List<StreamId> taken = List.copyOf(damaged);
+    damaged.clear();
+    return taken;
+  }
+
+  @Override
+  public SortedMap<StreamId, Long> expiring(long horizonMs) {
+    sync();
+    return session.call(() -> batches.expiring(horizonMs));
+  }
+
+  @Override
+  public void dropBefore(long horizonMs) {
+    commit(() -> batches.dropBefore(horizonMs));
+  }
+
+  @Override
+  public long nextHorizonMs() {
+    sync();
+    return session.call(batches::nextHorizonMs);
+  }
+
+  @Override
+  public long bytes() {
+    session.check();
+    return streams.bytes();
+  }
+
+  @Override
+  public SortedMap<Bytes, Bytes> state() {
+    session.check();
+    return state.values().snapshot();
+  }
+}

@@ -1,0 +1,227 @@
+package io.kaiku.durable.postgres;
+
+import static io.kaiku.durable.core.store.Batches.appendEvents;
+import static io.kaiku.durable.core.store.Batches.batch;
+import static io.kaiku.durable.core.store.Batches.event;
+import static io.kaiku.durable.core.store.Batches.readAll;
+import static io.kaiku.durable.core.store.Batches.scrubAll;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.entry;
+
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.core.store.EventStoreContract;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.kernel.bytes.Bytes;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Runs against a real server, with a schema for each test. It fails if none is installed. */
+@Tag("system")
+class PostgresStoreTest extends EventStoreContract {
+  private static final AtomicInteger SCHEMAS = new AtomicInteger();
+  private static PostgresServer server;
+
+  private final String schema = "test" + SCHEMAS.incrementAndGet();
+
+  @BeforeAll
+  static void startServer(@TempDir Path directory) throws Exception {
+    server = new PostgresServer(directory);
+  }
+
+  @AfterAll
+  static void stopServer() throws Exception {
+    server.stop();
+  }
+
+  @Override
+  protected EventStore open() throws SQLException {
+    execute("CREATE SCHEMA IF NOT EXISTS " + schema);
+    return PostgresStore.open(server.dataSource(schema));
+  }
+
+  @Override
+  protected void crash() throws SQLException {
+    execute(
+        "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity"
+            + " WHERE application_name = current_schema() AND pid <> pg_backend_pid()");
+  }
+
+  @Override
+  protected void damage(Bytes stored) throws SQLException {
+    String flip = " SET @ = set_bit(@, 0, 1 - get_bit(@, 0)) WHERE @ = '\\x" + stored.hex() + "'";
+    execute("UPDATE kaiku_batches" + flip.replace("@", "body"));
+    execute("UPDATE kaiku_state" + flip.replace("@", "value"));
+  }
+
+  @Test
+  void syncedWritesSurviveAKillOfAServerThatCommitsAsynchronously() throws Exception {
+    for (int round = 0; round < 20; round++) {
+      appendEvents(topic, A, 10 * round + 1, 10 * round + 10);
+      topic.put(KEY, Bytes.utf8("round " + round));
+      topic.sync();
+    }
+    topic.append(event(A, 201));
+    server.killAndRestart();
+    assertThatThrownBy(topic::sync)
+        .isInstanceOf(StoreException.Failed.class)
+        .hasMessageContainingAll(schema, "restart");
+    assertThatThrownBy(() -> topic.held(A)).isInstanceOf(StoreException.Failed.class);
+    reopen();
+    assertThat(readAll(topic))
+        .hasSize(200)
+        .allMatch(batch -> batch.equals(event(A, batch.first())));
+    assertThat(topic.state()).containsExactly(entry(KEY, Bytes.utf8("round 19")));
+  }
+
+  @Test
+  void refusesAServerWithoutFsyncAlsoAfterOpening() throws Exception {
+    execute("ALTER SYSTEM SET fsync = off");
+    try {
+      execute("SELECT pg_reload_conf()");
+      // The reload reaches the connection of the store asynchronously.
+      assertThatThrownBy(
+              () -> {
+                for (long number = 1; number < 100_000; number++) {
+                  topic.append(event(A, number));
+                  topic.sync();
+                }
+              })
+          .hasMessageContaining("fsync=off");
+      store.close();
+      assertThatThrownBy(this::open)
+          .isInstanceOf(StoreException.Failed.class)
+          .hasMessageContaining("fsync=off");
+    } finally {
+      execute("ALTER SYSTEM RESET fsync");
+      server.killAndRestart();
+    }
+  }
+
+  @Test
+  void refusesASecondOpener() {
+    assertThatThrownBy(this::open)
+        .isInstanceOf(StoreException.Failed.class)
+        .hasMessageContainingAll(schema, "already open");
+    topic.append(event(A, 1));
+    topic.sync();
+    assertThatThrownBy(this::open).hasMessageContaining("already open");
+  }
+
+  @Test
+  void releasesItsLockWhenAPoolKeepsTheConnection() throws Exception {
+    store.close();
+    try (Connection pooled = server.dataSource(schema).getConnection()) {
+      Connection lent =
+          proxy(
+              Connection.class,
+              (self, method, arguments) ->
+                  method.getName().equals("close") ? null : method.invoke(pooled, arguments));
+      PostgresStore.open(proxy(DataSource.class, (self, method, arguments) -> lent)).close();
+      openTopic();
+      assertThat(pooled.isClosed()).isFalse();
+    }
+  }
+
+  @Test
+  void refusesAnotherVersionAndAMissingSchema() throws Exception {
+    store.close();
+    execute("UPDATE kaiku_store SET version = 2");
+    assertThatThrownBy(this::open)
+        .isInstanceOf(StoreException.Failed.class)
+        .hasMessageContainingAll("schema version [2]", "only version 1");
+    assertThatThrownBy(() -> PostgresStore.open(server.dataSource("absent")))
+        .isInstanceOf(StoreException.Failed.class)
+        .hasMessageContaining("no existing schema");
+  }
+
+  @Test
+  void opensWithoutReadingBatches() throws Exception {
+    appendEvents(topic, A, 1, 10);
+    store.close();
+    execute("ALTER TABLE kaiku_batches RENAME TO hidden");
+    openTopic();
+    assertThat(topic.held(A)).isEqualTo(Ranges.of(1, 10));
+    assertThat(topic.newestTimeOf(A)).isEqualTo(100);
+  }
+
+  @Test
+  void buffersALimitedNumberOfWrites() throws Exception {
+    appendEvents(topic, A, 1, 1_100);
+    crashAndReopen();
+    assertThat(topic.held(A)).isEqualTo(Ranges.of(1, 1_024));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "DELETE FROM kaiku_batches",
+        "UPDATE kaiku_batches SET count = 1",
+        "UPDATE kaiku_batches SET count = 100",
+        "UPDATE kaiku_batches SET time_ms = 7",
+        "UPDATE kaiku_batches SET first = 5"
+      })
+  void aDamagedRowCostsOnlyItsBatch(String damage) throws Exception {
+    for (int first = 1; first < 10; first += 3) {
+      topic.append(batch(A, first, 3, first, 10));
+    }
+    topic.sync();
+    execute(damage + " WHERE first = 4");
+    scrubAll(topic, 1);
+    assertThat(topic.takeDamaged()).containsExactly(A);
+    assertThat(topic.held(A)).isEqualTo(Ranges.of(1, 9).minus(Ranges.of(4, 6)));
+    topic.append(batch(A, 4, 3, 4, 10));
+    reopen();
+    assertThat(readAll(topic)).hasSize(3);
+  }
+
+  @Test
+  void aDamagedSummaryIsComputedAgain() throws Exception {
+    appendEvents(topic, A, 1, 10);
+    long bytes = topic.bytes();
+    store.close();
+    execute("UPDATE kaiku_streams SET held = '{[1,99)}', bytes = 0");
+    openTopic();
+    assertThat(topic.held(A)).isEqualTo(Ranges.of(1, 10));
+    assertThat(topic.bytes()).isEqualTo(bytes);
+  }
+
+  @Test
+  void anErrorDoesNotQuoteEvents() throws Exception {
+    execute(
+        "CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS"
+            + " 'BEGIN RAISE disk_full USING MESSAGE = ''no space''; END';"
+            + " CREATE TRIGGER refuse BEFORE INSERT ON kaiku_batches EXECUTE FUNCTION refuse()");
+    topic.append(event(A, 1));
+    assertThatThrownBy(topic::sync)
+        .isInstanceOf(StoreException.Failed.class)
+        .hasMessageContaining("no space")
+        .hasMessageNotContaining("INSERT");
+  }
+
+  private static <T> T proxy(Class<T> type, InvocationHandler handler) {
+    return type.cast(
+        Proxy.newProxyInstance(
+            PostgresStoreTest.class.getClassLoader(), new Class<?>[] {type}, handler));
+  }
+
+  private void execute(String sql) throws SQLException {
+    try (Connection connection = server.dataSource(schema).getConnection();
+        var statement = connection.createStatement()) {
+      statement.execute(sql);
+    }
+  }
+}
