@@ -83,6 +83,7 @@ final class ArchitectureRules {
           "nat." + protocol, List.of("nat.proto", "nat.udp", "reach", "node", "swarm", "kernel"));
     }
     allowed.put("services", List.of("node", "swarm", "kernel"));
+    allowed.put("durable", List.of("gossipsub", "node", "swarm", "kernel"));
     allowed.put("overlay", List.of("gossipsub", "node", "swarm", "kernel"));
     allowed.put(
         "streams",
