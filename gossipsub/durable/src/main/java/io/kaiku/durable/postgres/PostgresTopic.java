@@ -8,6 +8,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -105,16 +106,20 @@ final class PostgresTopic implements TopicStore {
     if (!held(stream).contains(number)) {
       return null;
     }
-    StoredBatch batch = session.<@Nullable StoredBatch>call(() -> batches.read(stream, number));
+    StoredBatch batch = readOnce(stream, number);
     if (batch == null) {
       // One bad read may be transient, and must not cost a batch that is intact.
-      batch = session.<@Nullable StoredBatch>call(() -> batches.read(stream, number));
+      batch = readOnce(stream, number);
     }
     if (batch == null) {
       commit(() -> batches.forget(stream, number));
       damaged.add(stream);
     }
     return batch;
+  }
+
+  private @Nullable StoredBatch readOnce(StreamId stream, long number) {
+    return session.call(() -> Optional.ofNullable(batches.read(stream, number))).orElse(null);
   }
 
   @Override

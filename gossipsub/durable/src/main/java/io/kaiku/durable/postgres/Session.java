@@ -21,7 +21,7 @@ final class Session {
   private static final int FETCH_ROWS = 32;
 
   /** An operation that returns a result. */
-  interface Call<T extends @Nullable Object> {
+  interface Call<T> {
     T call() throws SQLException;
   }
 
@@ -89,7 +89,7 @@ final class Session {
   }
 
   /** Runs an operation. Any failure stops the store. */
-  <T extends @Nullable Object> T call(Call<T> operation) {
+  <T> T call(Call<T> operation) {
     check();
     try {
       return operation.call();

@@ -8,6 +8,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
@@ -53,7 +54,7 @@ final class TopicLog implements TopicStore {
 
   @Override
   public @Nullable StoredBatch read(StreamId stream, long number) {
-    return volume.<@Nullable StoredBatch>call(() -> batches.read(stream, number));
+    return volume.call(() -> Optional.ofNullable(batches.read(stream, number))).orElse(null);
   }
 
   @Override

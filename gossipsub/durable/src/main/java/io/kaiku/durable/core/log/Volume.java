@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 final class Volume {
 
   /** An operation of the store that returns a result. */
-  interface Call<T extends @Nullable Object> {
+  interface Call<T> {
     T call() throws IOException;
   }
 
@@ -42,7 +42,7 @@ final class Volume {
   }
 
   /** Runs an operation. Any failure but a lack of space stops the store. */
-  <T extends @Nullable Object> T call(Call<T> operation) {
+  <T> T call(Call<T> operation) {
     check();
     try {
       return operation.call();
