@@ -1,0 +1,230 @@
+package io.kaiku.durable.core.rpc;
+
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A message about one durable topic. Any message may be lost: each request is idempotent and is
+ * repeated until its response arrives.
+ *
+ * <p>A {@code version} is that of the sender's manifest. A client counts a response towards a
+ * quorum only once it knows that version.
+ */
+public sealed interface DurableMessage {
+
+  /** The most entries in a map of streams. */
+  int MAX_STREAMS = 16_384;
+
+  /** The most batches in a message. */
+  int MAX_BATCHES = 2_048;
+
+  /**
+   * The most bytes in the name of a topic, a data centre or a subscription, and in a subject
+   * pattern.
+   */
+  int MAX_TEXT_BYTES = 512;
+
+  /** Returns whether a text is within {@link #MAX_TEXT_BYTES}. */
+  static boolean fitsText(String text) {
+    return Bytes.utf8(text).size() <= MAX_TEXT_BYTES;
+  }
+
+  /**
+   * Requests a {@link Description}. Clients send it every second, which also shows that the keeper
+   * is alive.
+   */
+  record Describe(long client, long sentMs, long version) implements DurableMessage {}
+
+  /**
+   * The response to {@link Describe}.
+   *
+   * @param manifest null if the client has a later one
+   * @param clockMs the keeper's time of day
+   * @param refusal why the keeper would refuse this client's batches now
+   */
+  record Description(
+      long client,
+      long sentMs,
+      @Nullable Manifest manifest,
+      long clockMs,
+      Bytes store,
+      @Nullable Refusal refusal)
+      implements DurableMessage {}
+
+  /**
+   * Requests that batches of the sender be stored.
+   *
+   * @param stable the number up to which the stream has met the acknowledgement rule
+   */
+  record Append(Bytes epoch, long stable, List<Bytes> batches) implements DurableMessage {}
+
+  /**
+   * The response to {@link Append}.
+   *
+   * @param events those that are synced, or else those that were refused
+   */
+  record Ack(Bytes epoch, long version, Bytes store, Ranges events, @Nullable Refusal refusal)
+      implements DurableMessage {}
+
+  /**
+   * A place in the changes of a keeper.
+   *
+   * @param incarnation random at each start of the keeper, whose changes then begin again
+   */
+  record Cursor(long incarnation, long change) {
+    public static final Cursor START = new Cursor(0, 0);
+  }
+
+  /** Requests the batches that contain events from {@code first} to {@code last}. */
+  record Want(StreamId stream, long first, long last) {
+    /** The most in one {@link Read}. */
+    public static final int MAX_COUNT = 1_024;
+  }
+
+  /**
+   * Requests a {@link Page}. It replaces an earlier request of the same client.
+   *
+   * @param replica whether a keeper asks, which also gets subscriptions and events that are not
+   *     stable
+   * @param waitMs how long the keeper may wait until there is something to send
+   */
+  record Read(
+      long client,
+      long request,
+      long version,
+      boolean replica,
+      Cursor cursor,
+      List<Want> wants,
+      long waitMs)
+      implements DurableMessage {}
+
+  /**
+   * The response to {@link Read}.
+   *
+   * @param batches the wanted batches, the oldest first
+   * @param truncated whether more of them are available at once
+   */
+  record Page(long client, long request, Changes changes, List<Bytes> batches, boolean truncated)
+      implements DurableMessage {}
+
+  /**
+   * What has changed at a keeper since a {@link Cursor}.
+   *
+   * @param complete whether the new cursor is at the end of the changes
+   * @param horizonMs the time before which events have expired
+   * @param replica null for a reader
+   */
+  record Changes(
+      Cursor cursor,
+      boolean complete,
+      long horizonMs,
+      List<StreamState> streams,
+      @Nullable ReplicaChanges replica) {}
+
+  /**
+   * The changes that only other keepers receive.
+   *
+   * @param manifest null if the requester has a later one
+   * @param proposalMs the horizon that this keeper proposes
+   */
+  record ReplicaChanges(
+      @Nullable Manifest manifest,
+      Bytes store,
+      long proposalMs,
+      List<Definition> definitions,
+      List<Progress> progress) {}
+
+  /**
+   * Some of the progress of a subscription.
+   *
+   * @param usedMs when a member was last reading
+   */
+  record Progress(
+      String name, Generation generation, long usedMs, Map<StreamId, BucketOffsets> offsets) {}
+
+  /** Requests the position of a time, and the generation of a subscription. */
+  record Locate(long client, long request, String name, long timeMs) implements DurableMessage {}
+
+  /**
+   * The response to {@link Locate}.
+   *
+   * @param position the last stable event of each stream that is known to precede the time
+   */
+  record Located(
+      long client,
+      long request,
+      long version,
+      @Nullable Definition definition,
+      Map<StreamId, Long> position)
+      implements DurableMessage {}
+
+  /**
+   * Requests that a generation of a subscription be stored, unless the keeper has a greater one.
+   */
+  record Define(long client, long request, Definition definition) implements DurableMessage {}
+
+  /** The response to {@link Define}, after the sync. */
+  record Defined(long client, long request, long version) implements DurableMessage {}
+
+  /**
+   * Requests the leases of some buckets.
+   *
+   * @param renewal whether a majority has already accepted the token
+   */
+  record Claim(long buckets, long token, boolean renewal) {}
+
+  /**
+   * Commits a member's progress and states all its claims. It releases the member's other leases.
+   *
+   * @param available whether the member wants a share of the buckets
+   * @param reading whether it has read since its last heartbeat
+   */
+  record Heartbeat(
+      long client,
+      long request,
+      String name,
+      Generation generation,
+      boolean available,
+      boolean reading,
+      List<Claim> claims,
+      Map<StreamId, BucketOffsets> offsets)
+      implements DurableMessage {}
+
+  /**
+   * The result of the claims of a {@link Heartbeat}.
+   *
+   * @param granted the buckets whose lease has begun or was renewed
+   * @param outbid the buckets that need a token above {@code highestToken}
+   * @param members the available members
+   */
+  record Leases(long granted, long outbid, long highestToken, List<Long> members) {
+    /** The most members of a subscription. */
+    public static final int MAX_MEMBERS = 256;
+
+    /** How long a lease lasts. */
+    public static final long DURATION_MS = 10_000;
+  }
+
+  /**
+   * The response to {@link Heartbeat}, after the sync.
+   *
+   * @param definition null unless it replaces the member's generation
+   * @param progress has offsets only if a new lease was granted
+   */
+  record Grant(
+      long client,
+      long request,
+      long version,
+      long horizonMs,
+      @Nullable Definition definition,
+      Progress progress,
+      Leases leases)
+      implements DurableMessage {}
+
+  /** The response to a request of a reader or manager that the keeper refuses. */
+  record Refused(long client, long request, Refusal refusal) implements DurableMessage {}
+}

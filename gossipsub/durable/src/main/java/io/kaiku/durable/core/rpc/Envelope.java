@@ -1,0 +1,379 @@
+package io.kaiku.durable.core.rpc;
+
+import static io.kaiku.durable.core.rpc.ValueDecoder.each;
+import static io.kaiku.durable.core.rpc.ValueDecoder.number;
+import static io.kaiku.kernel.proto.ProtoBytes.toByteString;
+
+import com.google.protobuf.ByteString;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.DurableMessage.Changes;
+import io.kaiku.durable.core.rpc.DurableMessage.Claim;
+import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
+import io.kaiku.durable.core.rpc.DurableMessage.Define;
+import io.kaiku.durable.core.rpc.DurableMessage.Defined;
+import io.kaiku.durable.core.rpc.DurableMessage.Describe;
+import io.kaiku.durable.core.rpc.DurableMessage.Description;
+import io.kaiku.durable.core.rpc.DurableMessage.Grant;
+import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
+import io.kaiku.durable.core.rpc.DurableMessage.Leases;
+import io.kaiku.durable.core.rpc.DurableMessage.Locate;
+import io.kaiku.durable.core.rpc.DurableMessage.Located;
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
+import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
+import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.proto.Wire;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.proto.ProtoBytes;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** A message with its topic, and their encoding. */
+public record Envelope(String topic, DurableMessage message) {
+
+  /** The largest encoding. */
+  public static final int MAX_BYTES = 8 << 20;
+
+  /** Returns the encoding, without a length prefix. */
+  public Bytes encode() {
+    var wire = Wire.Envelope.newBuilder().setTopic(topic);
+    var filled =
+        switch (message) {
+          case Describe request ->
+              wire.setClient(request.client())
+                  .setVersion(request.version())
+                  .setDescribe(Wire.Describe.newBuilder().setSentMs(request.sentMs()));
+          case Description response -> encode(response, wire);
+          case Append request ->
+              wire.addAllBatches(toWire(request.batches()))
+                  .setAppend(
+                      Wire.Append.newBuilder()
+                          .setEpoch(toByteString(request.epoch()))
+                          .setStable(request.stable()));
+          case Ack response ->
+              wire.setVersion(response.version())
+                  .setStore(toByteString(response.store()))
+                  .setRefusal(codeOf(response.refusal()))
+                  .setAck(
+                      Wire.Ack.newBuilder()
+                          .setEpoch(toByteString(response.epoch()))
+                          .addAllEvents(ValueEncoder.ranges(response.events())));
+          case Read request -> encode(request, wire);
+          case Page response -> encode(response, wire);
+          case Locate request ->
+              wire.setClient(request.client())
+                  .setRequest(request.request())
+                  .setLocate(
+                      Wire.Locate.newBuilder().setName(request.name()).setTimeMs(request.timeMs()));
+          case Located response -> encode(response, wire);
+          case Define request ->
+              wire.setClient(request.client())
+                  .setRequest(request.request())
+                  .setDefine(ValueEncoder.definition(request.definition()));
+          case Defined response ->
+              wire.setClient(response.client())
+                  .setRequest(response.request())
+                  .setVersion(response.version())
+                  .setDefined(true);
+          case Heartbeat request -> encode(request, wire);
+          case Grant response -> encode(response, wire);
+          case Refused response ->
+              wire.setClient(response.client())
+                  .setRequest(response.request())
+                  .setRefusal(codeOf(response.refusal()))
+                  .setRefused(true);
+        };
+    return ProtoBytes.encode(filled.build());
+  }
+
+  private static Wire.Envelope.Builder encode(Description response, Wire.Envelope.Builder wire) {
+    var body =
+        Wire.Description.newBuilder().setSentMs(response.sentMs()).setClockMs(response.clockMs());
+    if (response.manifest() != null) {
+      body.setManifest(ValueEncoder.manifest(response.manifest()));
+    }
+    return wire.setClient(response.client())
+        .setStore(toByteString(response.store()))
+        .setRefusal(codeOf(response.refusal()))
+        .setDescription(body);
+  }
+
+  private static Wire.Envelope.Builder encode(Read request, Wire.Envelope.Builder wire) {
+    var body =
+        Wire.Read.newBuilder()
+            .setReplica(request.replica())
+            .setIncarnation(request.cursor().incarnation())
+            .setChange(request.cursor().change())
+            .setWaitMs(request.waitMs());
+    request
+        .wants()
+        .forEach(
+            want ->
+                body.addWants(
+                    Wire.Want.newBuilder()
+                        .setStream(ValueEncoder.stream(want.stream()))
+                        .setFirst(want.first())
+                        .setLast(want.last())));
+    return wire.setClient(request.client())
+        .setRequest(request.request())
+        .setVersion(request.version())
+        .setRead(body);
+  }
+
+  private static Wire.Envelope.Builder encode(Page response, Wire.Envelope.Builder wire) {
+    Changes changes = response.changes();
+    var body =
+        Wire.Page.newBuilder()
+            .setIncarnation(changes.cursor().incarnation())
+            .setChange(changes.cursor().change())
+            .setComplete(changes.complete())
+            .setTruncated(response.truncated())
+            .setHorizonMs(changes.horizonMs());
+    changes.streams().forEach(state -> body.addStreams(ValueEncoder.streamState(state)));
+    ReplicaChanges replica = changes.replica();
+    if (replica != null) {
+      var extra = Wire.ReplicaChanges.newBuilder().setProposalMs(replica.proposalMs());
+      if (replica.manifest() != null) {
+        extra.setManifest(ValueEncoder.manifest(replica.manifest()));
+      }
+      replica
+          .definitions()
+          .forEach(definition -> extra.addDefinitions(ValueEncoder.definition(definition)));
+      replica.progress().forEach(progress -> extra.addProgress(ValueEncoder.progress(progress)));
+      body.setReplica(extra);
+      wire.setStore(toByteString(replica.store()));
+    }
+    return wire.setClient(response.client())
+        .setRequest(response.request())
+        .addAllBatches(toWire(response.batches()))
+        .setPage(body);
+  }
+
+  private static Wire.Envelope.Builder encode(Located response, Wire.Envelope.Builder wire) {
+    var body = Wire.Located.newBuilder().addAllPosition(ValueEncoder.position(response.position()));
+    if (response.definition() != null) {
+      body.setDefinition(ValueEncoder.definition(response.definition()));
+    }
+    return wire.setClient(response.client())
+        .setRequest(response.request())
+        .setVersion(response.version())
+        .setLocated(body);
+  }
+
+  private static Wire.Envelope.Builder encode(Heartbeat request, Wire.Envelope.Builder wire) {
+    var body =
+        Wire.Heartbeat.newBuilder()
+            .setAvailable(request.available())
+            .setReading(request.reading())
+            .setProgress(
+                ValueEncoder.progress(
+                    new Progress(request.name(), request.generation(), 0, request.offsets())));
+    request
+        .claims()
+        .forEach(
+            claim ->
+                body.addClaims(
+                    Wire.Claim.newBuilder()
+                        .setBuckets(claim.buckets())
+                        .setToken(claim.token())
+                        .setRenewal(claim.renewal())));
+    return wire.setClient(request.client()).setRequest(request.request()).setHeartbeat(body);
+  }
+
+  private static Wire.Envelope.Builder encode(Grant response, Wire.Envelope.Builder wire) {
+    Leases leases = response.leases();
+    var body =
+        Wire.Grant.newBuilder()
+            .setHorizonMs(response.horizonMs())
+            .setProgress(ValueEncoder.progress(response.progress()))
+            .setGranted(leases.granted())
+            .setOutbid(leases.outbid())
+            .setHighestToken(leases.highestToken())
+            .addAllMembers(leases.members());
+    if (response.definition() != null) {
+      body.setDefinition(ValueEncoder.definition(response.definition()));
+    }
+    return wire.setClient(response.client())
+        .setRequest(response.request())
+        .setVersion(response.version())
+        .setGrant(body);
+  }
+
+  private static List<ByteString> toWire(List<Bytes> batches) {
+    return batches.stream().map(ProtoBytes::toByteString).toList();
+  }
+
+  private static int codeOf(@Nullable Refusal refusal) {
+    return refusal == null ? 0 : refusal.ordinal() + 1;
+  }
+
+  /** Decodes a message. Returns null for a kind that a later release has added. */
+  public static @Nullable Envelope decode(Bytes encoded) throws MalformedException {
+    Wire.Envelope wire = EnvelopeLimits.ENVELOPE.parse(encoded, Wire.Envelope.parser());
+    var values = new ValueDecoder(wire.getTopic());
+    long client = wire.getClient();
+    long request = number(wire.getRequest());
+    long version = number(wire.getVersion());
+    DurableMessage message =
+        switch (wire.getBodyCase()) {
+          case DESCRIBE -> new Describe(client, wire.getDescribe().getSentMs(), version);
+          case DESCRIPTION -> {
+            Wire.Description body = wire.getDescription();
+            yield new Description(
+                client,
+                body.getSentMs(),
+                body.hasManifest() ? ValueDecoder.manifest(body.getManifest()) : null,
+                number(body.getClockMs()),
+                storeOf(wire),
+                refusalOf(wire));
+          }
+          case APPEND ->
+              new Append(
+                  epoch(wire.getAppend().getEpoch()),
+                  number(wire.getAppend().getStable()),
+                  batchesOf(wire));
+          case ACK ->
+              new Ack(
+                  epoch(wire.getAck().getEpoch()),
+                  version,
+                  storeOf(wire),
+                  ValueDecoder.ranges(wire.getAck().getEventsList()),
+                  refusalOf(wire));
+          case READ -> {
+            Wire.Read body = wire.getRead();
+            List<Want> wants =
+                each(
+                    body.getWantsList(),
+                    want ->
+                        new Want(
+                            values.stream(want.getStream()),
+                            Math.max(1, number(want.getFirst())),
+                            number(want.getLast())));
+            yield new Read(
+                client,
+                request,
+                version,
+                body.getReplica(),
+                new Cursor(body.getIncarnation(), number(body.getChange())),
+                wants,
+                number(body.getWaitMs()));
+          }
+          case PAGE ->
+              new Page(
+                  client,
+                  request,
+                  changesOf(wire, values),
+                  batchesOf(wire),
+                  wire.getPage().getTruncated());
+          case LOCATE ->
+              new Locate(
+                  client,
+                  request,
+                  wire.getLocate().getName(),
+                  number(wire.getLocate().getTimeMs()));
+          case LOCATED -> {
+            Wire.Located body = wire.getLocated();
+            yield new Located(
+                client,
+                request,
+                version,
+                body.hasDefinition() ? values.definition(body.getDefinition()) : null,
+                values.position(body.getPositionList()));
+          }
+          case DEFINE -> new Define(client, request, values.definition(wire.getDefine()));
+          case DEFINED -> new Defined(client, request, version);
+          case HEARTBEAT -> {
+            Wire.Heartbeat body = wire.getHeartbeat();
+            Progress progress = values.progress(body.getProgress());
+            List<Claim> claims =
+                each(
+                    body.getClaimsList(),
+                    claim ->
+                        new Claim(
+                            claim.getBuckets(), number(claim.getToken()), claim.getRenewal()));
+            yield new Heartbeat(
+                client,
+                request,
+                progress.name(),
+                progress.generation(),
+                body.getAvailable(),
+                body.getReading(),
+                claims,
+                progress.offsets());
+          }
+          case GRANT -> {
+            Wire.Grant body = wire.getGrant();
+            var leases =
+                new Leases(
+                    body.getGranted(),
+                    body.getOutbid(),
+                    number(body.getHighestToken()),
+                    List.copyOf(body.getMembersList()));
+            yield new Grant(
+                client,
+                request,
+                version,
+                number(body.getHorizonMs()),
+                body.hasDefinition() ? values.definition(body.getDefinition()) : null,
+                values.progress(body.getProgress()),
+                leases);
+          }
+          case REFUSED ->
+              new Refused(
+                  client, request, Objects.requireNonNullElse(refusalOf(wire), Refusal.UNKNOWN));
+          case BODY_NOT_SET -> null;
+        };
+    return message == null ? null : new Envelope(wire.getTopic(), message);
+  }
+
+  private static Changes changesOf(Wire.Envelope wire, ValueDecoder values)
+      throws MalformedException {
+    Wire.Page page = wire.getPage();
+    Wire.ReplicaChanges extra = page.getReplica();
+    ReplicaChanges replica =
+        page.hasReplica()
+            ? new ReplicaChanges(
+                extra.hasManifest() ? ValueDecoder.manifest(extra.getManifest()) : null,
+                storeOf(wire),
+                number(extra.getProposalMs()),
+                each(extra.getDefinitionsList(), values::definition),
+                each(extra.getProgressList(), values::progress))
+            : null;
+    return new Changes(
+        new Cursor(page.getIncarnation(), number(page.getChange())),
+        page.getComplete(),
+        number(page.getHorizonMs()),
+        each(page.getStreamsList(), values::streamState),
+        replica);
+  }
+
+  private static List<Bytes> batchesOf(Wire.Envelope wire) {
+    return wire.getBatchesList().stream().map(ProtoBytes::fromByteString).toList();
+  }
+
+  private static Bytes storeOf(Wire.Envelope wire) {
+    return ProtoBytes.fromByteString(wire.getStore());
+  }
+
+  private static Bytes epoch(ByteString wire) throws MalformedException {
+    if (wire.size() != StreamId.EPOCH_BYTES) {
+      throw new MalformedException("an epoch has " + wire.size() + " bytes");
+    }
+    return ProtoBytes.fromByteString(wire);
+  }
+
+  private static @Nullable Refusal refusalOf(Wire.Envelope wire) {
+    int code = wire.getRefusal();
+    return code == 0
+        ? null
+        : code > 0 && code <= Refusal.values().length
+            ? Refusal.values()[code - 1]
+            : Refusal.UNKNOWN;
+  }
+}

@@ -1,0 +1,125 @@
+package io.kaiku.durable.core.rpc;
+
+import static io.kaiku.durable.core.rpc.DurableMessage.MAX_TEXT_BYTES;
+
+import io.kaiku.durable.core.rpc.DurableMessage.Leases;
+import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.proto.ProtoLimits;
+
+/** The limits of the messages in {@code durable.proto}, which are checked before one is parsed. */
+final class EnvelopeLimits {
+
+  private static final int PEER_BYTES = 64;
+  private static final int STREAM_BYTES = StreamId.EPOCH_BYTES + PEER_BYTES;
+  private static final int VARINT_BYTES = 10;
+  private static final int RANGES_BYTES = 2 * StreamState.MAX_INTERVALS * VARINT_BYTES;
+
+  private static final ProtoLimits PEERS =
+      message("PeerList").repeatedBytes(1, Manifest.MAX_ALLOWED, PEER_BYTES).build();
+
+  private static final ProtoLimits MANIFEST =
+      message("Manifest", 1, 4, 5, 6, 7, 8)
+          .repeated(
+              2,
+              Manifest.MAX_KEEPERS,
+              message("Keeper").bytes(1, PEER_BYTES).bytes(2, MAX_TEXT_BYTES).build())
+          .repeatedBytes(3, Manifest.MAX_KEEPERS, PEER_BYTES)
+          .nested(9, PEERS)
+          .nested(10, PEERS)
+          .nested(11, PEERS)
+          .build();
+
+  private static final ProtoLimits GENERATION = message("Generation", 1, 2, 3).build();
+
+  private static final ProtoLimits OFFSETS =
+      message("Offsets", 2)
+          .bytes(1, STREAM_BYTES)
+          .bytes(3, BucketOffsets.BUCKETS * VARINT_BYTES)
+          .build();
+
+  private static final ProtoLimits DEFINITION =
+      message("Definition", 3)
+          .bytes(1, MAX_TEXT_BYTES)
+          .nested(2, GENERATION)
+          .repeatedBytes(4, Definition.MAX_SUBJECTS, MAX_TEXT_BYTES)
+          .repeated(5, DurableMessage.MAX_STREAMS, OFFSETS)
+          .build();
+
+  private static final ProtoLimits PROGRESS =
+      message("Progress", 3)
+          .bytes(1, MAX_TEXT_BYTES)
+          .nested(2, GENERATION)
+          .repeated(4, DurableMessage.MAX_STREAMS, OFFSETS)
+          .build();
+
+  private static final ProtoLimits PAGE =
+      message("Page", 1, 2, 3, 4, 5)
+          .repeated(
+              6,
+              DurableMessage.MAX_STREAMS,
+              message("StreamState", 4, 5)
+                  .bytes(1, STREAM_BYTES)
+                  .bytes(2, RANGES_BYTES)
+                  .bytes(3, RANGES_BYTES)
+                  .build())
+          .nested(
+              7,
+              message("ReplicaChanges", 2)
+                  .nested(1, MANIFEST)
+                  .repeated(3, 1_024, DEFINITION)
+                  .repeated(4, 1_024, PROGRESS)
+                  .build())
+          .build();
+
+  static final ProtoLimits ENVELOPE =
+      message("Envelope", 2, 3, 4, 5, 19, 22)
+          .maxFields(16 * DurableMessage.MAX_STREAMS)
+          .bytes(1, MAX_TEXT_BYTES)
+          .bytes(6, EventStore.ID_BYTES)
+          .repeatedBytes(7, DurableMessage.MAX_BATCHES, StoredBatch.MAX_BYTES)
+          .nested(10, message("Describe", 1).build())
+          .nested(11, message("Description", 1, 3).nested(2, MANIFEST).build())
+          .nested(12, message("Append", 2).bytes(1, StreamId.EPOCH_BYTES).build())
+          .nested(13, message("Ack").bytes(1, StreamId.EPOCH_BYTES).bytes(2, RANGES_BYTES).build())
+          .nested(
+              14,
+              message("Read", 1, 2, 3, 5)
+                  .repeated(4, Want.MAX_COUNT, message("Want", 2, 3).bytes(1, STREAM_BYTES).build())
+                  .build())
+          .nested(15, PAGE)
+          .nested(16, message("Locate", 2).bytes(1, MAX_TEXT_BYTES).build())
+          .nested(
+              17,
+              message("Located")
+                  .nested(1, DEFINITION)
+                  .repeated(2, DurableMessage.MAX_STREAMS, OFFSETS)
+                  .build())
+          .nested(18, DEFINITION)
+          .nested(
+              20,
+              message("Heartbeat", 2, 4)
+                  .nested(1, PROGRESS)
+                  .repeated(3, BucketOffsets.BUCKETS, message("Claim", 1, 2, 3).build())
+                  .build())
+          .nested(
+              21,
+              message("Grant", 1, 4, 5, 6)
+                  .nested(2, DEFINITION)
+                  .nested(3, PROGRESS)
+                  .bytes(7, Leases.MAX_MEMBERS * Long.BYTES)
+                  .build())
+          .build();
+
+  private EnvelopeLimits() {}
+
+  private static ProtoLimits.Builder message(String name, int... scalars) {
+    ProtoLimits.Builder limits = ProtoLimits.message(name).maxBytes(Envelope.MAX_BYTES);
+    for (int scalar : scalars) {
+      limits.scalar(scalar);
+    }
+    return limits;
+  }
+}

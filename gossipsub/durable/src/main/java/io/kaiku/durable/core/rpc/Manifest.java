@@ -1,0 +1,173 @@
+package io.kaiku.durable.core.rpc;
+
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Names the keepers of a topic, and the rules that they apply. The operator writes it, because
+ * keepers that appointed themselves could acknowledge into a set that no reader asks later.
+ *
+ * @param version from 1; each change needs a higher one
+ * @param keepers the data centre of each keeper
+ * @param retired former keepers that may still have batches to hand over
+ * @param copies the number of different stores that must have synced an event before it is
+ *     acknowledged
+ * @param dataCentres the number of data centres that those stores must be in
+ */
+public record Manifest(
+    long version,
+    SequencedMap<PeerId, String> keepers,
+    List<PeerId> retired,
+    int copies,
+    int dataCentres,
+    Retention retention,
+    Access access) {
+
+  /** The most keepers, and the most retired ones. */
+  public static final int MAX_KEEPERS = 9;
+
+  /** The most peers in an access list. */
+  public static final int MAX_ALLOWED = 1_024;
+
+  /**
+   * Limits what a keeper holds.
+   *
+   * @param discardsOldest whether old events are deleted at the size limit; otherwise new ones are
+   *     refused
+   */
+  public record Retention(long maxAgeMs, long maxBytes, boolean discardsOldest) {
+    /** Checks the limits. */
+    public Retention {
+      require(
+          maxAgeMs > 0 && maxAgeMs <= Batch.MAX_NUMBER && maxBytes > 0,
+          "the age and the size limit must be positive");
+    }
+  }
+
+  /**
+   * The peers that may use a topic. Null allows all peers.
+   *
+   * @param readers may replay, and be members of subscriptions
+   * @param managers may create, reset and delete subscriptions
+   */
+  public record Access(
+      @Nullable List<PeerId> publishers,
+      @Nullable List<PeerId> readers,
+      @Nullable List<PeerId> managers) {
+    public static final Access OPEN = new Access(null, null, null);
+
+    /** Checks the sizes of the lists. */
+    public Access {
+      require(
+          Stream.of(publishers, readers, managers)
+              .allMatch(list -> list == null || list.size() <= MAX_ALLOWED),
+          "an access list can have at most " + MAX_ALLOWED + " peers");
+    }
+
+    public boolean mayPublish(PeerId peer) {
+      return publishers == null || publishers.contains(peer);
+    }
+
+    public boolean mayRead(PeerId peer) {
+      return readers == null || readers.contains(peer);
+    }
+
+    public boolean mayManage(PeerId peer) {
+      return managers == null ? mayRead(peer) : managers.contains(peer);
+    }
+  }
+
+  /** Checks that the keepers can meet the acknowledgement rule. */
+  public Manifest {
+    require(version > 0, "the version must be at least 1");
+    require(
+        !keepers.isEmpty() && keepers.size() <= MAX_KEEPERS && retired.size() <= MAX_KEEPERS,
+        "a topic needs 1 to " + MAX_KEEPERS + " keepers, and can have as many retired ones");
+    require(Collections.disjoint(keepers.keySet(), retired), "a keeper cannot also be retired");
+    require(
+        copies >= 1 && copies <= keepers.size(),
+        "copies must be 1 to the number of keepers, " + keepers.size());
+    require(
+        keepers.values().stream().allMatch(DurableMessage::fitsText),
+        "the name of a data centre is too long");
+    long available = Math.min(copies, keepers.values().stream().distinct().count());
+    require(
+        dataCentres >= 1 && dataCentres <= available,
+        "these keepers and copies allow 1 to " + available + " data centres");
+    keepers = Collections.unmodifiableSequencedMap(new LinkedHashMap<>(keepers));
+    retired = List.copyOf(retired);
+  }
+
+  /** Returns what a client needs to know. */
+  public Manifest withoutAccessLists() {
+    return new Manifest(version, keepers, retired, copies, dataCentres, retention, Access.OPEN);
+  }
+
+  public boolean isKeeper(PeerId peer) {
+    return keepers.containsKey(peer);
+  }
+
+  /** Returns the least number of keepers of which any two sets overlap. */
+  public int majority() {
+    return keepers.size() / 2 + 1;
+  }
+
+  /** Returns whether a majority of the keepers is among some peers. */
+  public boolean isMajority(Collection<PeerId> peers) {
+    return keepers.keySet().stream().filter(peers::contains).count() >= majority();
+  }
+
+  /**
+   * Returns whether some copies meet the acknowledgement rule.
+   *
+   * @param stores the store id of each peer that has a copy. Peers that are not keepers do not
+   *     count, and those that share a store count once.
+   */
+  public boolean isMetBy(Map<PeerId, Bytes> stores) {
+    Set<Bytes> distinct = new HashSet<>();
+    Set<String> places = new HashSet<>();
+    keepers.forEach(
+        (keeper, dataCentre) -> {
+          Bytes store = stores.get(keeper);
+          if (store != null && distinct.add(store)) {
+            places.add(dataCentre);
+          }
+        });
+    return distinct.size() >= copies && places.size() >= dataCentres;
+  }
+
+  /** Returns whether the rule could be met without some of the keepers. */
+  public boolean canBeMetWithout(Collection<PeerId> excluded) {
+    Map<PeerId, Bytes> others = new HashMap<>();
+    keepers.keySet().stream()
+        .filter(keeper -> !excluded.contains(keeper))
+        .forEach(keeper -> others.put(keeper, keeper.bytes()));
+    return isMetBy(others);
+  }
+
+  /**
+   * Returns the time before which a stream's last event must lie for the stream to be forgotten.
+   * Until then, a subscription can learn how many of its events it has missed.
+   */
+  public long forgetBeforeMs(long horizonMs) {
+    return horizonMs - 2 * retention.maxAgeMs;
+  }
+
+  private static void require(boolean condition, String problem) {
+    if (!condition) {
+      throw new IllegalArgumentException(problem);
+    }
+  }
+}

@@ -1,0 +1,50 @@
+package io.kaiku.durable.core.rpc;
+
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** Decodes and authenticates the batches of a message. */
+public final class SignedBatches {
+  private SignedBatches() {}
+
+  /**
+   * Returns the batches in their order, or null unless all are well-formed, belong to the topic,
+   * have an allowed author and carry its signature.
+   */
+  public static @Nullable List<Batch> verify(
+      String topic,
+      List<Bytes> encoded,
+      Predicate<PeerId> isAllowed,
+      Predicate<GossipMessage> isSigned) {
+    List<Batch> batches = new ArrayList<>();
+    Map<StreamId, List<Batch>> byStream = new LinkedHashMap<>();
+    for (Bytes body : encoded) {
+      Batch batch;
+      try {
+        batch = GossipMessage.decodeBatch(body).batch();
+      } catch (MalformedException e) {
+        return null;
+      }
+      if (!batch.stream().topic().equals(topic)
+          || batch.last() > Batch.MAX_NUMBER
+          || !isAllowed.test(batch.stream().author())) {
+        return null;
+      }
+      batches.add(batch);
+      byStream.computeIfAbsent(batch.stream(), stream -> new ArrayList<>()).add(batch);
+    }
+    return byStream.values().stream().allMatch(run -> Batch.areAuthentic(run, isSigned))
+        ? batches
+        : null;
+  }
+}

@@ -1,0 +1,156 @@
+package io.kaiku.durable.core.rpc;
+
+import com.google.protobuf.ByteString;
+import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.proto.Wire;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.proto.ProtoBytes;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+
+/** Converts the values that keepers exchange and store from protobuf, and checks their ranges. */
+public final class ValueDecoder {
+
+  /** The limit of all numbers and times, which keeps their sums from overflowing. */
+  private static final long MAX_NUMBER = 2 * Batch.MAX_NUMBER;
+
+  private final String topic;
+
+  /** Creates a decoder for the values of a topic. */
+  public ValueDecoder(String topic) {
+    this.topic = topic;
+  }
+
+  public static Manifest manifest(Wire.Manifest wire) throws MalformedException {
+    SequencedMap<PeerId, String> keepers = new LinkedHashMap<>();
+    for (Wire.Keeper keeper : wire.getKeepersList()) {
+      keepers.put(
+          PeerId.fromBytes(ProtoBytes.fromByteString(keeper.getPeer())), keeper.getDataCentre());
+    }
+    try {
+      var access =
+          new Manifest.Access(
+              wire.hasPublishers() ? peers(wire.getPublishers().getPeersList()) : null,
+              wire.hasReaders() ? peers(wire.getReaders().getPeersList()) : null,
+              wire.hasManagers() ? peers(wire.getManagers().getPeersList()) : null);
+      return new Manifest(
+          number(wire.getVersion()),
+          keepers,
+          peers(wire.getRetiredList()),
+          wire.getCopies(),
+          wire.getDataCentres(),
+          new Manifest.Retention(wire.getMaxAgeMs(), wire.getMaxBytes(), wire.getDiscardsOldest()),
+          access);
+    } catch (IllegalArgumentException e) {
+      throw new MalformedException("a manifest is invalid: " + e.getMessage(), e);
+    }
+  }
+
+  public static List<PeerId> peers(List<ByteString> wire) throws MalformedException {
+    return each(wire, peer -> PeerId.fromBytes(ProtoBytes.fromByteString(peer)));
+  }
+
+  public StreamState streamState(Wire.StreamState wire) throws MalformedException {
+    return new StreamState(
+        stream(wire.getStream()),
+        ranges(wire.getHeldList()),
+        ranges(wire.getGoneList()),
+        number(wire.getStable()),
+        number(wire.getLastMs()));
+  }
+
+  public Definition definition(Wire.Definition wire) throws MalformedException {
+    return new Definition(
+        wire.getName(),
+        generation(wire.getGeneration()),
+        wire.getDeleted(),
+        List.copyOf(wire.getSubjectsList()),
+        position(wire.getStartList()));
+  }
+
+  public Progress progress(Wire.Progress wire) throws MalformedException {
+    Map<StreamId, BucketOffsets> offsets = new LinkedHashMap<>();
+    for (Wire.Offsets entry : wire.getOffsetsList()) {
+      offsets.put(stream(entry.getStream()), offsets(entry));
+    }
+    return new Progress(
+        wire.getName(), generation(wire.getGeneration()), number(wire.getUsedMs()), offsets);
+  }
+
+  Map<StreamId, Long> position(List<Wire.Offsets> wire) throws MalformedException {
+    Map<StreamId, Long> position = new LinkedHashMap<>();
+    for (Wire.Offsets entry : wire) {
+      position.put(stream(entry.getStream()), number(entry.getLowest()));
+    }
+    return position;
+  }
+
+  StreamId stream(ByteString wire) throws MalformedException {
+    Bytes bytes = ProtoBytes.fromByteString(wire);
+    if (bytes.size() <= StreamId.EPOCH_BYTES) {
+      throw new MalformedException("a stream id has no author");
+    }
+    return new StreamId(
+        topic,
+        PeerId.fromBytes(bytes.slice(StreamId.EPOCH_BYTES).compact()),
+        bytes.slice(0, StreamId.EPOCH_BYTES).compact());
+  }
+
+  static Ranges ranges(List<Long> bounds) throws MalformedException {
+    if (bounds.size() % 2 != 0
+        || bounds.size() > 2 * StreamState.MAX_INTERVALS
+        || bounds.contains(0L)) {
+      throw new MalformedException("a set of events is malformed or has too many intervals");
+    }
+    Ranges ranges = Ranges.EMPTY;
+    for (int i = 0; i < bounds.size(); i += 2) {
+      ranges = ranges.union(Ranges.of(number(bounds.get(i)), number(bounds.get(i + 1))));
+    }
+    return ranges;
+  }
+
+  private static BucketOffsets offsets(Wire.Offsets wire) throws MalformedException {
+    long lowest = number(wire.getLowest());
+    if (wire.getDistancesCount() == 0) {
+      return BucketOffsets.of(lowest);
+    }
+    if (wire.getDistancesCount() != BucketOffsets.BUCKETS) {
+      throw new MalformedException("a position has " + wire.getDistancesCount() + " buckets");
+    }
+    List<Long> offsets =
+        each(wire.getDistancesList(), distance -> number(lowest + number(distance)));
+    return BucketOffsets.of(offsets::get);
+  }
+
+  private static Generation generation(Wire.Generation wire) throws MalformedException {
+    return new Generation(number(wire.getChanges()), number(wire.getCreatedMs()), wire.getNonce());
+  }
+
+  static long number(long value) throws MalformedException {
+    if (value < 0 || value > MAX_NUMBER) {
+      throw new MalformedException("a number or a time is out of range");
+    }
+    return value;
+  }
+
+  interface Conversion<W, V> {
+    V apply(W wire) throws MalformedException;
+  }
+
+  static <W, V> List<V> each(List<W> wire, Conversion<W, V> conversion) throws MalformedException {
+    List<V> values = new ArrayList<>(wire.size());
+    for (W one : wire) {
+      values.add(conversion.apply(one));
+    }
+    return Collections.unmodifiableList(values);
+  }
+}

@@ -1,0 +1,118 @@
+package io.kaiku.durable.core.rpc;
+
+import com.google.protobuf.ByteString;
+import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.proto.Wire;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.proto.ProtoBytes;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Converts the values that keepers exchange and store to protobuf. */
+public final class ValueEncoder {
+  private ValueEncoder() {}
+
+  public static Wire.Manifest manifest(Manifest manifest) {
+    var wire =
+        Wire.Manifest.newBuilder()
+            .setVersion(manifest.version())
+            .addAllRetired(peers(manifest.retired()))
+            .setCopies(manifest.copies())
+            .setDataCentres(manifest.dataCentres())
+            .setMaxAgeMs(manifest.retention().maxAgeMs())
+            .setMaxBytes(manifest.retention().maxBytes())
+            .setDiscardsOldest(manifest.retention().discardsOldest());
+    manifest
+        .keepers()
+        .forEach(
+            (peer, dataCentre) ->
+                wire.addKeepers(
+                    Wire.Keeper.newBuilder()
+                        .setPeer(ProtoBytes.toByteString(peer.bytes()))
+                        .setDataCentre(dataCentre)));
+    setList(manifest.access().publishers(), wire::setPublishers);
+    setList(manifest.access().readers(), wire::setReaders);
+    setList(manifest.access().managers(), wire::setManagers);
+    return wire.build();
+  }
+
+  private static void setList(@Nullable List<PeerId> list, Consumer<Wire.PeerList> setter) {
+    if (list != null) {
+      setter.accept(Wire.PeerList.newBuilder().addAllPeers(peers(list)).build());
+    }
+  }
+
+  public static List<ByteString> peers(List<PeerId> peers) {
+    return peers.stream().map(peer -> ProtoBytes.toByteString(peer.bytes())).toList();
+  }
+
+  public static Wire.StreamState streamState(StreamState state) {
+    return Wire.StreamState.newBuilder()
+        .setStream(stream(state.stream()))
+        .addAllHeld(ranges(state.held()))
+        .addAllGone(ranges(state.gone()))
+        .setStable(state.stable())
+        .setLastMs(state.lastMs())
+        .build();
+  }
+
+  public static Wire.Definition definition(Definition definition) {
+    return Wire.Definition.newBuilder()
+        .setName(definition.name())
+        .setGeneration(generation(definition.generation()))
+        .setDeleted(definition.deleted())
+        .addAllSubjects(definition.subjects())
+        .addAllStart(position(definition.start()))
+        .build();
+  }
+
+  public static Wire.Progress progress(Progress progress) {
+    var wire =
+        Wire.Progress.newBuilder()
+            .setName(progress.name())
+            .setGeneration(generation(progress.generation()))
+            .setUsedMs(progress.usedMs());
+    progress.offsets().forEach((stream, offsets) -> wire.addOffsets(offsets(stream, offsets)));
+    return wire.build();
+  }
+
+  static List<Wire.Offsets> position(Map<StreamId, Long> position) {
+    return position.entrySet().stream()
+        .map(entry -> offsets(entry.getKey(), BucketOffsets.of(entry.getValue())))
+        .toList();
+  }
+
+  static ByteString stream(StreamId stream) {
+    return ProtoBytes.toByteString(stream.epoch().concat(stream.author().bytes()));
+  }
+
+  static List<Long> ranges(Ranges ranges) {
+    return IntStream.range(0, ranges.size())
+        .boxed()
+        .flatMap(i -> Stream.of(ranges.first(i), ranges.last(i)))
+        .toList();
+  }
+
+  private static Wire.Offsets offsets(StreamId stream, BucketOffsets offsets) {
+    long lowest = offsets.lowest(-1);
+    var wire = Wire.Offsets.newBuilder().setStream(stream(stream)).setLowest(lowest);
+    for (int bucket = 0; !offsets.isUniform() && bucket < BucketOffsets.BUCKETS; bucket++) {
+      wire.addDistances(offsets.get(bucket) - lowest);
+    }
+    return wire.build();
+  }
+
+  private static Wire.Generation generation(Generation generation) {
+    return Wire.Generation.newBuilder()
+        .setChanges(generation.changes())
+        .setCreatedMs(generation.createdMs())
+        .setNonce(generation.nonce())
+        .build();
+  }
+}
