@@ -1,0 +1,174 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.SignedBatches;
+import io.kaiku.durable.core.rpc.StreamState;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.id.PeerId;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Stores the batches of publishers, and acknowledges them after the sync.
+ *
+ * <p>It takes batches in any order. A keeper that is catching up can therefore count as a copy of
+ * new events at once.
+ */
+final class Appender {
+
+  /**
+   * How far a timestamp may be ahead of this keeper's clock. A later one would delay the deletion
+   * of its whole segment.
+   */
+  private static final long MAX_CLOCK_LEAD_MS = 300_000;
+
+  /** The most gaps that a publisher can leave in its stream. */
+  private static final int MAX_INTERVALS = 1_024;
+
+  /**
+   * How long the disk counts as full after a failed write. It exceeds the interval of a publisher's
+   * retries.
+   */
+  private static final long FULL_MS = 5_000;
+
+  private final KeeperContext context;
+  private final StreamIndex streams;
+  private final Map<StreamId, Ranges> unacknowledged = new LinkedHashMap<>();
+  private long fullUntilMs = Long.MIN_VALUE;
+
+  Appender(KeeperContext context, StreamIndex streams) {
+    this.context = context;
+    this.streams = streams;
+  }
+
+  /** Returns why a peer's new batches would be refused now, or null. */
+  @Nullable Refusal refusalFor(PeerId publisher) {
+    if (!context.manifest.access().mayPublish(publisher)) {
+      return Refusal.DENIED;
+    }
+    if (!context.manifest.isKeeper(context.self)) {
+      return Refusal.RETIRED;
+    }
+    if (isOverSizeLimit()) {
+      return Refusal.SIZE_LIMIT;
+    }
+    return context.nowMs < fullUntilMs ? Refusal.DISK_FULL : null;
+  }
+
+  private boolean isOverSizeLimit() {
+    Manifest.Retention retention = context.manifest.retention();
+    return !retention.discardsOldest() && context.store.bytes() >= retention.maxBytes();
+  }
+
+  void onAppend(PeerId from, Append request) {
+    var id = new StreamId(context.topic, from, request.epoch());
+    StreamIndex.KeptStream known = streams.get(id);
+    if (known != null && context.manifest.access().mayPublish(from)) {
+      streams.markStable(known, request.stable());
+    }
+    if (request.batches().isEmpty()) {
+      return;
+    }
+    Refusal refusal = refusalFor(from);
+    if (refusal == Refusal.DENIED || refusal == Refusal.RETIRED) {
+      refuse(id, Ranges.EMPTY, refusal);
+      return;
+    }
+    List<Batch> batches =
+        SignedBatches.verify(context.topic, request.batches(), from::equals, context.isSigned);
+    if (batches == null || !batches.stream().allMatch(batch -> batch.stream().equals(id))) {
+      refuse(id, Ranges.of(1, Batch.MAX_NUMBER), Refusal.INVALID);
+      return;
+    }
+    for (Batch batch : batches) {
+      Ranges events = Ranges.of(batch.first(), batch.last());
+      refusal = accept(batch, events);
+      if (refusal == null) {
+        unacknowledged.merge(id, events, Ranges::union);
+      } else {
+        refuse(id, events, refusal);
+      }
+    }
+  }
+
+  private @Nullable Refusal accept(Batch batch, Ranges events) {
+    StreamId id = batch.stream();
+    // Reading verifies the stored copy, so a damaged one is never acknowledged.
+    StoredBatch stored = context.store.read(id, batch.first());
+    if (stored != null) {
+      return stored.body().equals(batch.message().encoded()) ? null : Refusal.FORK;
+    }
+    Ranges held = context.store.held(id);
+    StreamIndex.KeptStream known = streams.get(id);
+    if (!held.intersect(events).isEmpty()) {
+      return Refusal.FORK;
+    }
+    if (batch.header().timeMs() < context.horizonMs
+        || (known != null && known.gone.contains(batch.first()))) {
+      return Refusal.EXPIRED;
+    }
+    if (batch.header().timeMs() > context.clockMs + MAX_CLOCK_LEAD_MS) {
+      return Refusal.FUTURE;
+    }
+    if (!streams.hasRoomFor(id)
+        || held.union(events).size() > Math.max(held.size(), MAX_INTERVALS)) {
+      return Refusal.TOO_MANY;
+    }
+    if (isOverSizeLimit()) {
+      return Refusal.SIZE_LIMIT;
+    }
+    return write(batch) ? null : Refusal.DISK_FULL;
+  }
+
+  /**
+   * Adds a verified batch that overlaps nothing in the store. Returns false if there is no space.
+   */
+  boolean write(Batch batch) {
+    try {
+      context.store.append(
+          new StoredBatch(
+              batch.stream(),
+              batch.first(),
+              batch.count(),
+              batch.header().timeMs(),
+              batch.message().encoded()));
+    } catch (StoreException.Full e) {
+      if (context.nowMs >= fullUntilMs) {
+        context.out.emit(new KeeperEvent.Full(String.valueOf(e.getMessage())));
+      }
+      fullUntilMs = context.nowMs + FULL_MS;
+      return false;
+    }
+    fullUntilMs = Long.MIN_VALUE;
+    streams.onStoreChanged(batch.stream());
+    return true;
+  }
+
+  void onSynced() {
+    unacknowledged.forEach(
+        (id, events) -> {
+          // A read since the append may have found damage.
+          Ranges synced = events.intersect(context.store.held(id)).limit(StreamState.MAX_INTERVALS);
+          context.out.send(
+              id.author(),
+              new Ack(id.epoch(), context.manifest.version(), context.storeId, synced, null));
+        });
+    unacknowledged.clear();
+  }
+
+  void refuse(StreamId id, Ranges events, Refusal refusal) {
+    context.out.send(
+        id.author(),
+        new Ack(id.epoch(), context.manifest.version(), context.storeId, events, refusal));
+    context.out.emit(new KeeperEvent.Rejected(id.author(), refusal));
+  }
+}

@@ -1,0 +1,373 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.DurableMessage.Define;
+import io.kaiku.durable.core.rpc.DurableMessage.Defined;
+import io.kaiku.durable.core.rpc.DurableMessage.Describe;
+import io.kaiku.durable.core.rpc.DurableMessage.Description;
+import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
+import io.kaiku.durable.core.rpc.DurableMessage.Locate;
+import io.kaiku.durable.core.rpc.DurableMessage.Located;
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
+import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.machine.PeerLink;
+import io.kaiku.kernel.machine.Reason;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.function.LongUnaryOperator;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Stores and replicates one durable topic, and serves its readers. There is no leader: each stream
+ * has one writer, so keepers cannot disagree on it and merge by union.
+ *
+ * <p>It calls its store directly, so it must run on a thread that may block. Requests only write.
+ * One sync follows for all that have arrived, and only then is anything acknowledged or announced.
+ */
+public final class Keeper
+    implements Machine<Keeper.Command, DurableMessage, Keeper.Timer, KeeperEvent> {
+  private static final long TICK_MS = 250;
+  private static final long EXPIRY_MS = 1_000;
+  private static final long GIVE_UP_TIMEOUT_MS = 10_000;
+
+  /** The time in which the scrub verifies all batches. */
+  private static final long SCRUB_PASS_MS = 86_400_000;
+
+  private static final long MIN_SCRUB_BYTES = 4 << 10;
+
+  private final KeeperContext context;
+  private final LongUnaryOperator clock;
+  private final ManifestGuard manifests;
+  private final StreamIndex streams;
+  private final Appender appender;
+  private final Replicator replicator;
+  private final SubscriptionTable subscriptions;
+  private final Expiry expiry;
+  private final ReadServer reads;
+  private final List<Map.Entry<PeerId, DurableMessage>> afterSync = new ArrayList<>();
+  private final Map<StreamId, Ranges> givingUp = new LinkedHashMap<>();
+  private long giveUpMs;
+  private boolean syncScheduled;
+  private boolean failed;
+  private long expiryDueMs;
+  private long forgetDueMs;
+
+  /** What the runtime and the operator can request. */
+  public enum Command {
+    /** Starts the timers. It must be the first input. */
+    START,
+    /**
+     * Declares the {@linkplain KeeperStatus#unavailable unavailable} events lost, so that readers
+     * are notified and go on. It has no effect unless all keepers, also the retired ones, confirm
+     * within ten seconds that they lack them.
+     */
+    GIVE_UP
+  }
+
+  /** The timers of a keeper. */
+  public enum Timer {
+    TICK,
+    SYNC
+  }
+
+  /**
+   * The configuration of a keeper.
+   *
+   * @param forced whether the manifest may follow the stored one with any set of keepers
+   * @param clock converts the monotonic time of a step into the time of day
+   */
+  public record Config(
+      String topic,
+      PeerId self,
+      Manifest manifest,
+      boolean forced,
+      Predicate<GossipMessage> isSigned,
+      LongUnaryOperator clock) {}
+
+  /**
+   * Opens the topic in a store.
+   *
+   * @throws IllegalArgumentException if the manifest cannot follow the stored one
+   * @throws StoreException if the store fails
+   */
+  public Keeper(Config config, EventStore store, RandomGenerator random, long nowMs) {
+    context = new KeeperContext(config.topic, config.self, config.manifest, store, config.isSigned);
+    clock = config.clock;
+    context.nowMs = nowMs;
+    context.store.sync(); // A keeper that has crashed in this process may have left writes.
+    var saved = new SavedState(config.topic, context.store);
+    context.horizonMs = saved.horizonMs;
+    manifests = new ManifestGuard(context, saved, config.forced);
+    streams = new StreamIndex(context, saved.streams);
+    appender = new Appender(context, streams);
+    replicator = new Replicator(context, streams, appender, random.nextLong(1L << 40));
+    subscriptions = new SubscriptionTable(context, streams, saved);
+    expiry = new Expiry(context, streams);
+    reads =
+        new ReadServer(context, streams, subscriptions, expiry, random.nextLong(1, Long.MAX_VALUE));
+    expiryDueMs = nowMs;
+    forgetDueMs = nowMs;
+  }
+
+  @Override
+  public void handle(
+      In<Command, DurableMessage, Timer> in,
+      long nowMs,
+      Outbox<DurableMessage, Timer, KeeperEvent> out) {
+    context.nowMs = nowMs;
+    context.clockMs = clock.applyAsLong(nowMs);
+    context.out = out;
+    if (failed) {
+      if (in instanceof In.Received(PeerId from, DurableMessage request)) {
+        refuse(from, request, Refusal.STORE_FAILED);
+      }
+      return;
+    }
+    try {
+      dispatch(in);
+    } catch (StoreException.Full e) {
+      onStateFull(in, e);
+    } catch (StoreException.Failed e) {
+      failed = true;
+      out.emit(new KeeperEvent.Failed(String.valueOf(e.getMessage())));
+    }
+  }
+
+  /** Refuses a request whose state did not fit. Everything else goes on. */
+  private void onStateFull(In<Command, DurableMessage, Timer> in, StoreException.Full cause) {
+    context.out.emit(new KeeperEvent.Full(String.valueOf(cause.getMessage())));
+    if (in instanceof In.Received(PeerId from, DurableMessage message)) {
+      refuse(from, message, Refusal.DISK_FULL);
+      if (message instanceof Page) {
+        replicator.restart(from);
+      }
+    }
+    scheduleSync();
+  }
+
+  private void dispatch(In<Command, DurableMessage, Timer> in) {
+    switch (in) {
+      case In.Fired(Timer timer) when timer == Timer.SYNC -> {
+        sync();
+        return;
+      }
+      case In.Fired(Timer timer) -> tick();
+      case In.Do(Command command) when command == Command.START -> tick();
+      case In.Do(Command command) -> beginGiveUp();
+      case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message);
+      case In.PeerUp(PeerId peer, PeerLink link) -> replicator.onConnected(peer);
+      case In.PeerDown(PeerId peer) -> reads.onDisconnected(peer);
+      case In.Unreachable(PeerId peer, Reason why) -> {}
+      default -> throw in.unexpected();
+    }
+    scheduleSync();
+  }
+
+  private void scheduleSync() {
+    if (!syncScheduled) {
+      syncScheduled = true;
+      context.out.after(0, Timer.SYNC);
+    }
+  }
+
+  private void onMessage(PeerId from, DurableMessage message) {
+    Refusal refusal = refusalOf(from, message);
+    if (refusal != null) {
+      refuse(from, message, refusal);
+      return;
+    }
+    long version = context.manifest.version();
+    switch (message) {
+      case Describe request -> describe(from, request, appender.refusalFor(from));
+      case Append request -> appender.onAppend(from, request);
+      case Read request -> reads.onRead(from, request);
+      case Page page -> onPage(from, page);
+      case Locate request ->
+          afterSync.add(
+              Map.entry(
+                  from,
+                  new Located(
+                      request.client(),
+                      request.request(),
+                      version,
+                      subscriptions.definitionOf(request.name()),
+                      reads.positionAt(request.timeMs()))));
+      case Define request -> {
+        subscriptions.define(request.definition());
+        afterSync.add(Map.entry(from, new Defined(request.client(), request.request(), version)));
+      }
+      case Heartbeat request -> {
+        DurableMessage response = subscriptions.onHeartbeat(from, request);
+        if (response != null) {
+          afterSync.add(Map.entry(from, response));
+        }
+      }
+      default -> {}
+    }
+  }
+
+  private @Nullable Refusal refusalOf(PeerId from, DurableMessage message) {
+    Manifest manifest = context.manifest;
+    Manifest.Access access = manifest.access();
+    boolean isAllowed =
+        switch (message) {
+          case Read request when request.replica() ->
+              manifest.isKeeper(from) || manifest.retired().contains(from);
+          case Read request -> access.mayRead(from);
+          case Heartbeat request -> access.mayRead(from);
+          case Locate request -> access.mayRead(from) || access.mayManage(from);
+          case Define request -> access.mayManage(from);
+          default -> true;
+        };
+    if (!isAllowed) {
+      return Refusal.DENIED;
+    }
+    if ((message instanceof Heartbeat || message instanceof Define)
+        && !manifest.isKeeper(context.self)) {
+      return Refusal.RETIRED;
+    }
+    return message instanceof Define request && !subscriptions.hasRoomFor(request.definition())
+        ? Refusal.TOO_MANY
+        : null;
+  }
+
+  private void refuse(PeerId to, DurableMessage message, Refusal refusal) {
+    switch (message) {
+      case Describe request -> describe(to, request, refusal);
+      case Append request ->
+          appender.refuse(new StreamId(context.topic, to, request.epoch()), Ranges.EMPTY, refusal);
+      case Read request ->
+          context.out.send(to, new Refused(request.client(), request.request(), refusal));
+      case Locate request ->
+          context.out.send(to, new Refused(request.client(), request.request(), refusal));
+      case Define request ->
+          context.out.send(to, new Refused(request.client(), request.request(), refusal));
+      case Heartbeat request ->
+          context.out.send(to, new Refused(request.client(), request.request(), refusal));
+      default -> {}
+    }
+  }
+
+  private void describe(PeerId to, Describe request, @Nullable Refusal refusal) {
+    Manifest manifest = context.manifestFor(request.version());
+    context.out.send(
+        to,
+        new Description(
+            request.client(),
+            request.sentMs(),
+            manifest == null ? null : manifest.withoutAccessLists(),
+            context.clockMs,
+            context.storeId,
+            refusal));
+  }
+
+  private void onPage(PeerId from, Page page) {
+    ReplicaChanges changes = page.changes().replica();
+    if (changes != null
+        && replicator.onPage(from, page, changes)
+        && context.manifest.isKeeper(from)) {
+      manifests.onManifest(from, changes.manifest());
+      expiry.onReplica(from, changes.proposalMs(), page.changes().horizonMs());
+      changes.definitions().forEach(subscriptions::define);
+      changes.progress().forEach(subscriptions::merge);
+    }
+  }
+
+  private void tick() {
+    context.out.after(TICK_MS, Timer.TICK);
+    replicator.tick();
+    completeGiveUp();
+    if (context.nowMs >= expiryDueMs) {
+      expiryDueMs = context.nowMs + EXPIRY_MS;
+      expiry.run();
+      streams.save();
+      var unused =
+          context.store.scrub(
+              Math.max(MIN_SCRUB_BYTES, context.store.bytes() / (SCRUB_PASS_MS / EXPIRY_MS)));
+    }
+    if (context.nowMs >= forgetDueMs) {
+      forgetDueMs = context.nowMs + context.manifest.retention().maxAgeMs() / 4;
+      streams.forgetOld();
+      subscriptions.forgetOld();
+    }
+  }
+
+  private void beginGiveUp() {
+    givingUp.clear();
+    streams.all().forEach(stream -> givingUp.put(stream.id, streams.unavailable(stream)));
+    givingUp.values().removeIf(Ranges::isEmpty);
+    giveUpMs = context.nowMs;
+  }
+
+  /** Announcements lag behind what is stable, so only later ones prove that an event is lost. */
+  private void completeGiveUp() {
+    if (context.nowMs - giveUpMs > GIVE_UP_TIMEOUT_MS) {
+      givingUp.clear();
+    } else if (replicator.isUpToDateSince(giveUpMs)) {
+      givingUp.forEach(
+          (id, events) -> {
+            StreamIndex.KeptStream stream = streams.get(id);
+            if (stream != null) {
+              streams.markGone(stream, events.intersect(streams.unavailable(stream)));
+            }
+          });
+      givingUp.clear();
+    }
+  }
+
+  private void sync() {
+    syncScheduled = false;
+    context.store.sync();
+    for (StreamId stream : context.store.takeDamaged()) {
+      context.out.emit(new KeeperEvent.Damaged(stream));
+      streams.onStoreChanged(stream);
+      replicator.onDamaged(stream);
+    }
+    streams.onSynced();
+    appender.onSynced();
+    afterSync.forEach(response -> context.out.send(response.getKey(), response.getValue()));
+    afterSync.clear();
+    if (!reads.onSynced()) {
+      scheduleSync();
+    }
+  }
+
+  /**
+   * Returns the state as of the last step. It takes time in proportion to the number of streams.
+   */
+  public KeeperStatus status() {
+    return new KeeperStatus(
+        context.manifest,
+        replicator.isUpToDate(),
+        failed ? 0 : context.store.bytes(),
+        streams.all().size(),
+        count(stream -> stream.synced.minus(stream.gone)),
+        count(stream -> Ranges.of(1, stream.stable).minus(stream.gone).minus(stream.synced)),
+        count(streams::unavailable),
+        count(streams::underReplicated),
+        subscriptions.status());
+  }
+
+  private long count(Function<StreamIndex.KeptStream, Ranges> events) {
+    return streams.all().stream().map(events).mapToLong(Ranges::count).sum();
+  }
+}

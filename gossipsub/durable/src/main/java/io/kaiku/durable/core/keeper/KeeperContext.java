@@ -1,0 +1,68 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.core.store.TopicStore;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Outbox;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** What the parts of a {@link Keeper} share. */
+final class KeeperContext {
+  final String topic;
+  final PeerId self;
+  final Bytes storeId;
+  final TopicStore store;
+  final Predicate<GossipMessage> isSigned;
+
+  /** The changes for other keepers. Only what is synced is recorded. */
+  final ChangeLog<Change> changes = new ChangeLog<>();
+
+  Manifest manifest;
+
+  /** The time before which events have expired. It never falls. */
+  long horizonMs;
+
+  // Valid during a step.
+  long nowMs;
+  long clockMs;
+  Outbox<DurableMessage, Keeper.Timer, KeeperEvent> out = new Outbox<>();
+
+  /** Something that other keepers replicate. */
+  sealed interface Change {}
+
+  record StreamChange(StreamId stream) implements Change {}
+
+  record DefinitionChange(String name) implements Change {}
+
+  /** A change to the offsets of a stream, or without one, to the time of use. */
+  record ProgressChange(String name, @Nullable StreamId stream) implements Change {}
+
+  KeeperContext(
+      String topic,
+      PeerId self,
+      Manifest manifest,
+      EventStore store,
+      Predicate<GossipMessage> isSigned) {
+    this.topic = topic;
+    this.self = self;
+    this.manifest = manifest;
+    this.storeId = store.id();
+    this.store = store.topic(topic);
+    this.isSigned = isSigned;
+  }
+
+  long forgetBeforeMs() {
+    return manifest.forgetBeforeMs(horizonMs);
+  }
+
+  /** Returns the manifest for a peer that has a version, or null if that is later. */
+  @Nullable Manifest manifestFor(long version) {
+    return version <= manifest.version() ? manifest : null;
+  }
+}

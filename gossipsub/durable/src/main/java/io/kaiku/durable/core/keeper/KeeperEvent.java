@@ -1,0 +1,27 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.id.PeerId;
+
+/** Something that the operator of a keeper should know. */
+public sealed interface KeeperEvent {
+
+  /** Batches of a stream were damaged. They are fetched again from another keeper. */
+  record Damaged(StreamId stream) implements KeeperEvent {}
+
+  /** The keeper refuses new events, or changes of subscriptions, until there is space. */
+  record Full(String cause) implements KeeperEvent {}
+
+  /** The store has failed, and the keeper refuses all requests until it is restarted. */
+  record Failed(String cause) implements KeeperEvent {}
+
+  /** A batch was refused. */
+  record Rejected(PeerId from, Refusal refusal) implements KeeperEvent {}
+
+  /** Another keeper has a different manifest with the same version. */
+  record ConflictingManifest(PeerId keeper) implements KeeperEvent {}
+
+  /** A later manifest does not list this keeper. It now only hands over what it has. */
+  record Retired(long version) implements KeeperEvent {}
+}

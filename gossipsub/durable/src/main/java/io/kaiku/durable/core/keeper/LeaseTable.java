@@ -1,0 +1,151 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.DurableMessage.Claim;
+import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
+import io.kaiku.durable.core.rpc.DurableMessage.Leases;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * This keeper's votes on the owners of the buckets of one subscription. A member owns a bucket
+ * while a majority of the keepers has granted it a lease.
+ *
+ * <p>A new lease needs a higher fencing token than any before it. A renewal does not: a majority
+ * has accepted its token, and only this keeper may have granted a higher one to a member that lost
+ * the vote.
+ */
+final class LeaseTable {
+
+  /** How long a silent member keeps its share of the buckets. */
+  private static final long MEMBER_TIMEOUT_MS = 3_000;
+
+  // These limits keep a hostile member from using up the range of the tokens.
+  private static final long MAX_TOKEN_STEP = 1_024;
+  private static final long MAX_TOKEN_LEAD_MS = 100 * 365 * 86_400_000L;
+
+  private final long[] tokens = new long[BucketOffsets.BUCKETS];
+
+  /** The member that holds each lease, or 0. */
+  private final long[] holders = new long[BucketOffsets.BUCKETS];
+
+  private final long[] untilMs = new long[BucketOffsets.BUCKETS];
+  private final Map<Long, Member> members = new LinkedHashMap<>();
+  private boolean changed;
+
+  private record Member(PeerId peer, long request, boolean available, long heardMs) {}
+
+  /** Restores what {@link #save} has written. Each lease counts as just renewed. */
+  void restore(Bytes saved, long nowMs) {
+    for (int bucket = 0; bucket < BucketOffsets.BUCKETS; bucket++) {
+      tokens[bucket] = saved.beLong(16 * bucket);
+      holders[bucket] = saved.beLong(16 * bucket + 8);
+      untilMs[bucket] = nowMs + Leases.DURATION_MS;
+    }
+  }
+
+  /**
+   * Writes the tokens and holders if they have changed. They must be synced before a response is
+   * sent.
+   */
+  void save(Consumer<Bytes> writer) {
+    if (!changed) {
+      return;
+    }
+    ByteBuffer saved = ByteBuffer.allocate(16 * BucketOffsets.BUCKETS);
+    for (int bucket = 0; bucket < BucketOffsets.BUCKETS; bucket++) {
+      saved.putLong(tokens[bucket]).putLong(holders[bucket]);
+    }
+    writer.accept(Bytes.wrap(saved.array()));
+    changed = false;
+  }
+
+  /** Returns whether there is room for the member of a heartbeat. */
+  boolean hasRoomFor(Heartbeat heartbeat, long nowMs) {
+    members.values().removeIf(member -> nowMs - member.heardMs > Leases.DURATION_MS);
+    return members.size() < Leases.MAX_MEMBERS || members.containsKey(heartbeat.client());
+  }
+
+  /** Returns whether a heartbeat has been overtaken, or uses the id of a member at another peer. */
+  boolean isObsolete(PeerId from, Heartbeat heartbeat) {
+    Member known = members.get(heartbeat.client());
+    return known != null && (known.request >= heartbeat.request() || !known.peer.equals(from));
+  }
+
+  /**
+   * Releases what a member no longer claims, and votes on its claims.
+   *
+   * @param mayVote false if this keeper may have forgotten a lease, so that it only renews those
+   *     that it knows
+   * @param isCurrent whether the member and this keeper have the same generation, which a new lease
+   *     requires
+   */
+  Leases vote(
+      PeerId from,
+      Heartbeat heartbeat,
+      boolean mayVote,
+      boolean isCurrent,
+      long nowMs,
+      long clockMs) {
+    long maxToken = Math.max(highestToken() + MAX_TOKEN_STEP, clockMs + MAX_TOKEN_LEAD_MS);
+    long member = heartbeat.client();
+    members.put(
+        member, new Member(from, heartbeat.request(), heartbeat.available() && isCurrent, nowMs));
+    long granted = 0;
+    long outbid = 0;
+    for (int bucket = 0; bucket < BucketOffsets.BUCKETS; bucket++) {
+      Claim claim = claimOn(bucket, heartbeat);
+      boolean holds = holders[bucket] == member;
+      boolean isFree = mayVote && (holders[bucket] == 0 || nowMs >= untilMs[bucket]);
+      if (claim == null || claim.token() > maxToken) {
+        set(bucket, holds ? 0 : holders[bucket], tokens[bucket]);
+      } else if ((holds || isFree) && (claim.renewal() || isCurrent)) {
+        if (claim.renewal()
+            || claim.token() > tokens[bucket]
+            || (holds && claim.token() == tokens[bucket])) {
+          set(bucket, member, Math.max(tokens[bucket], claim.token()));
+          untilMs[bucket] = nowMs + Leases.DURATION_MS;
+          granted |= 1L << bucket;
+        } else {
+          outbid |= 1L << bucket;
+        }
+      }
+    }
+    return new Leases(granted, outbid, highestToken(), availableMembers(nowMs));
+  }
+
+  private long highestToken() {
+    return Arrays.stream(tokens).max().orElseThrow();
+  }
+
+  List<Long> availableMembers(long nowMs) {
+    return members.entrySet().stream()
+        .filter(
+            entry ->
+                entry.getValue().available && nowMs - entry.getValue().heardMs <= MEMBER_TIMEOUT_MS)
+        .map(Map.Entry::getKey)
+        .toList();
+  }
+
+  private static @Nullable Claim claimOn(int bucket, Heartbeat heartbeat) {
+    for (Claim claim : heartbeat.claims()) {
+      if (BucketOffsets.contains(claim.buckets(), bucket)) {
+        return claim;
+      }
+    }
+    return null;
+  }
+
+  private void set(int bucket, long holder, long token) {
+    changed |= holders[bucket] != holder || tokens[bucket] != token;
+    holders[bucket] = holder;
+    tokens[bucket] = token;
+  }
+}

@@ -1,0 +1,107 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.kernel.id.PeerId;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Refuses a manifest that could let two majorities exist at once. Majorities of consecutive keeper
+ * sets overlap only if the sets differ by one keeper, and if no keeper still runs an older one.
+ */
+final class ManifestGuard {
+  private final KeeperContext context;
+
+  /** The keepers that are known to have run the configured version, or a later one. */
+  private final Set<PeerId> confirmed = new LinkedHashSet<>();
+
+  private final Manifest configured;
+
+  /**
+   * Checks the configured manifest against the stored one, and stores it.
+   *
+   * @param forced whether the operator has declared that the missing keepers are destroyed
+   * @throws IllegalArgumentException if the manifest cannot follow the stored one
+   */
+  ManifestGuard(KeeperContext context, SavedState saved, boolean forced) {
+    this.context = context;
+    this.configured = context.manifest;
+    Manifest previous = saved.manifest;
+    confirmed.add(context.self);
+    if (configured.equals(previous)) {
+      confirmed.addAll(saved.confirmed);
+      return;
+    }
+    if (previous != null) {
+      check(previous, saved.confirmed, forced);
+    }
+    save();
+  }
+
+  private void check(Manifest previous, List<PeerId> ranPrevious, boolean forced) {
+    if (configured.version() <= previous.version()) {
+      throw refusal(
+          "differs from version "
+              + previous.version()
+              + ", which this keeper has run; give it a higher version");
+    }
+    if (forced || configured.keepers().keySet().equals(previous.keepers().keySet())) {
+      return;
+    }
+    List<PeerId> remaining =
+        previous.keepers().keySet().stream().filter(configured::isKeeper).toList();
+    if (previous.keepers().size() + configured.keepers().size() - 2 * remaining.size() > 1) {
+      throw refusal("adds or removes several keepers; change one in each version");
+    }
+    for (PeerId keeper : previous.keepers().keySet()) {
+      if (!configured.isKeeper(keeper) && !configured.retired().contains(keeper)) {
+        throw refusal(
+            "removes the keeper "
+                + keeper
+                + ", which may have the only copy of some events; list it as retired");
+      }
+      if (configured.isKeeper(keeper) && !ranPrevious.contains(keeper)) {
+        throw refusal(
+            "changes the keepers before "
+                + keeper
+                + " has run version "
+                + previous.version()
+                + "; run that version until all keepers are connected");
+      }
+    }
+  }
+
+  private IllegalArgumentException refusal(String problem) {
+    return new IllegalArgumentException(
+        "version "
+            + configured.version()
+            + " of the manifest of topic "
+            + context.topic
+            + " "
+            + problem);
+  }
+
+  /** Handles the manifest of another keeper, which is null if it is older than this one's. */
+  void onManifest(PeerId keeper, @Nullable Manifest other) {
+    if (other == null) {
+      return;
+    }
+    if (other.version() == context.manifest.version() && !other.equals(context.manifest)) {
+      context.out.emit(new KeeperEvent.ConflictingManifest(keeper));
+      return;
+    }
+    if (confirmed.add(keeper)) {
+      save();
+    }
+    if (other.version() > context.manifest.version() && !other.isKeeper(context.self)) {
+      context.manifest = other;
+      context.out.emit(new KeeperEvent.Retired(other.version()));
+    }
+  }
+
+  private void save() {
+    SavedState.putManifest(context.store, configured, List.copyOf(confirmed));
+  }
+}

@@ -1,0 +1,261 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Changes;
+import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
+import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
+import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.core.rpc.StreamState;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.PriorityQueue;
+import java.util.Queue;
+import java.util.SequencedMap;
+
+/**
+ * Sends changes and batches to readers and to other keepers. It keeps no state for them beyond a
+ * waiting request.
+ */
+final class ReadServer {
+
+  /** A page is full at this many bytes of batches, and again of changes. */
+  private static final int PAGE_BYTES = 512 << 10;
+
+  /** A page is full at this many events, because a reader needs memory for each. */
+  private static final int PAGE_EVENTS = 8_192;
+
+  /** The most bytes of batches that one step sends. */
+  private static final int STEP_BYTES = 8 << 20;
+
+  private static final int MAX_WAITING = 4_096;
+  private static final int MAX_WAITING_PER_PEER = 64;
+
+  /** A request with more wants does not wait, because each sync examines them. */
+  private static final int MAX_WAITING_WANTS = 64;
+
+  private static final long MAX_WAIT_MS = 10_000;
+
+  private final KeeperContext context;
+  private final StreamIndex streams;
+  private final SubscriptionTable subscriptions;
+  private final Expiry expiry;
+  private final long incarnation;
+  private final SequencedMap<Client, Waiting> waiting = new LinkedHashMap<>();
+
+  private record Client(PeerId peer, long id) {}
+
+  private record Waiting(Read request, long untilMs) {}
+
+  /** The next batch of a {@link Want}. */
+  private record Head(long timeMs, StreamId stream, long number, long last) {}
+
+  ReadServer(
+      KeeperContext context,
+      StreamIndex streams,
+      SubscriptionTable subscriptions,
+      Expiry expiry,
+      long incarnation) {
+    this.context = context;
+    this.streams = streams;
+    this.subscriptions = subscriptions;
+    this.expiry = expiry;
+    this.incarnation = incarnation;
+  }
+
+  /** Queues a request. It is answered after the next sync at the earliest. */
+  void onRead(PeerId from, Read request) {
+    var client = new Client(from, request.replica() ? -1 : request.client());
+    waiting.remove(client);
+    List<Client> others =
+        waiting.keySet().stream().filter(other -> other.peer.equals(from)).toList();
+    if (others.size() >= MAX_WAITING_PER_PEER) {
+      waiting.remove(others.getFirst());
+    }
+    long waitMs =
+        request.wants().size() > MAX_WAITING_WANTS ? 0 : Math.min(request.waitMs(), MAX_WAIT_MS);
+    waiting.put(client, new Waiting(request, context.nowMs + waitMs));
+  }
+
+  void onDisconnected(PeerId peer) {
+    waiting.keySet().removeIf(client -> client.peer.equals(peer));
+  }
+
+  /**
+   * Answers the requests for which there is something to send, or that have waited long enough.
+   * Returns false if some are left for another step.
+   */
+  boolean onSynced() {
+    long bytes = 0;
+    for (var entries = waiting.entrySet().iterator(); entries.hasNext() && bytes < STEP_BYTES; ) {
+      var entry = entries.next();
+      Read request = entry.getValue().request;
+      if (waiting.size() > MAX_WAITING
+          || context.nowMs >= entry.getValue().untilMs
+          || hasNews(request)) {
+        Page page = pageFor(request);
+        bytes +=
+            page.batches().stream().mapToLong(Bytes::size).sum()
+                + 128L * page.changes().streams().size();
+        context.out.send(entry.getKey().peer, page);
+        entries.remove();
+      }
+    }
+    return bytes < STEP_BYTES;
+  }
+
+  private boolean hasNews(Read request) {
+    return request.cursor().incarnation() != incarnation
+        || streams.readable.hasChangesAfter(request.cursor().change())
+        || request.wants().stream().anyMatch(want -> lastAvailable(request, want) >= want.first());
+  }
+
+  private long lastAvailable(Read request, Want want) {
+    StreamIndex.KeptStream stream = streams.get(want.stream());
+    if (stream == null || stream.gone.contains(want.first())) {
+      return 0;
+    }
+    return Math.min(
+        stream.synced.runEnd(want.first()),
+        request.replica() ? want.last() : Math.min(want.last(), stream.stable));
+  }
+
+  /** Merges the wanted streams by timestamp. */
+  private Page pageFor(Read request) {
+    var heads =
+        new PriorityQueue<>(
+            Comparator.comparingLong(Head::timeMs)
+                .thenComparing(Head::stream)
+                .thenComparingLong(Head::number));
+    request
+        .wants()
+        .forEach(want -> addHead(heads, want.stream(), want.first(), lastAvailable(request, want)));
+    List<Bytes> batches = new ArrayList<>();
+    long bytes = 0;
+    long events = 0;
+    while (!heads.isEmpty()
+        && bytes < PAGE_BYTES
+        && events < PAGE_EVENTS
+        && batches.size() < DurableMessage.MAX_BATCHES) {
+      Head head = heads.remove();
+      StoredBatch batch = context.store.read(head.stream, head.number);
+      if (batch != null) {
+        batches.add(batch.body());
+        bytes += batch.body().size();
+        events += batch.count();
+        addHead(heads, head.stream, batch.last() + 1, head.last);
+      }
+    }
+    long after = request.cursor().incarnation() == incarnation ? request.cursor().change() : 0;
+    return new Page(
+        request.client(),
+        request.request(),
+        request.replica() ? replicaChanges(after, request.version()) : readerChanges(after),
+        batches,
+        !heads.isEmpty());
+  }
+
+  private void addHead(Queue<Head> heads, StreamId stream, long number, long last) {
+    long timeMs = number <= last ? context.store.timeOf(stream, number) : -1;
+    if (timeMs >= 0) {
+      heads.add(new Head(timeMs, stream, number, last));
+    }
+  }
+
+  private Changes readerChanges(long after) {
+    List<StreamState> states = new ArrayList<>();
+    long last =
+        streams.readable.visit(
+            after,
+            PAGE_BYTES,
+            id -> {
+              states.add(Objects.requireNonNull(streams.get(id)).readableState());
+              return states.getLast().maxEncodedSize();
+            });
+    return new Changes(
+        new Cursor(incarnation, last),
+        !streams.readable.hasChangesAfter(last),
+        context.horizonMs,
+        states,
+        null);
+  }
+
+  private Changes replicaChanges(long after, long version) {
+    List<StreamState> states = new ArrayList<>();
+    List<Definition> definitions = new ArrayList<>();
+    Map<String, Progress> progress = new LinkedHashMap<>();
+    long last =
+        context.changes.visit(
+            after,
+            PAGE_BYTES,
+            change ->
+                switch (change) {
+                  case KeeperContext.StreamChange(StreamId id) -> {
+                    states.add(Objects.requireNonNull(streams.get(id)).state());
+                    yield states.getLast().maxEncodedSize();
+                  }
+                  case KeeperContext.DefinitionChange(String name) -> {
+                    definitions.add(Objects.requireNonNull(subscriptions.definitionOf(name)));
+                    yield 1_024 * (1 + definitions.getLast().subjects().size())
+                        + 128 * definitions.getLast().start().size();
+                  }
+                  case KeeperContext.ProgressChange(String name, var stream) ->
+                      subscriptions.addProgress(name, stream, progress);
+                });
+    var extra =
+        new ReplicaChanges(
+            context.manifestFor(version),
+            context.storeId,
+            expiry.proposalMs(),
+            definitions,
+            List.copyOf(progress.values()));
+    return new Changes(
+        new Cursor(incarnation, last),
+        !context.changes.hasChangesAfter(last),
+        context.horizonMs,
+        states,
+        extra);
+  }
+
+  /** Returns the last stable event of each stream that is known to be older than a time. */
+  Map<StreamId, Long> positionAt(long timeMs) {
+    Map<StreamId, Long> position = new LinkedHashMap<>();
+    for (StreamIndex.KeptStream stream : streams.all()) {
+      long last = timeMs > Batch.MAX_NUMBER ? stream.stable : lastBefore(stream, timeMs);
+      if (last > 0 && position.size() < DurableMessage.MAX_STREAMS) {
+        position.put(stream.id, last);
+      }
+    }
+    return position;
+  }
+
+  /**
+   * A binary search. An event that this keeper lacks counts as newer, so that nothing is skipped.
+   */
+  private long lastBefore(StreamIndex.KeptStream stream, long timeMs) {
+    long low = Math.min(stream.gone.runEnd(1), stream.stable);
+    long high = timeMs == 0 ? low : stream.stable;
+    while (low < high) {
+      long middle = low + (high - low + 1) / 2;
+      long found = context.store.timeOf(stream.id, middle);
+      if (found >= 0 && found < timeMs) {
+        low = middle;
+      } else {
+        high = middle - 1;
+      }
+    }
+    return low;
+  }
+}

@@ -1,0 +1,258 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.DurableMessage.Changes;
+import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
+import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
+import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.SignedBatches;
+import io.kaiku.durable.core.rpc.StreamState;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Anti-entropy: polls the other keepers for their changes, and fetches the batches that this one
+ * lacks.
+ *
+ * <p>A poll wants what the previous response has announced. A batch that is on its way from the
+ * publisher has arrived by then, so it is not transferred twice.
+ */
+final class Replicator {
+  private static final long POLL_MS = 500;
+  private static final long TIMEOUT_MS = 5_000;
+  private static final long MAX_TIMEOUT_MS = 60_000;
+
+  private final KeeperContext context;
+  private final StreamIndex streams;
+  private final Appender appender;
+  private final Map<PeerId, Replica> replicas = new LinkedHashMap<>();
+  private long lastRequest;
+
+  private static final class Replica {
+    final PeerId id;
+
+    /** The streams of which it may hold more than this keeper. */
+    final Set<StreamId> ahead = new LinkedHashSet<>();
+
+    /** The streams that the open request wants. */
+    final Set<StreamId> fetching = new HashSet<>();
+
+    Cursor cursor = Cursor.START;
+
+    /** The open request, or 0. */
+    long request;
+
+    long dueMs = Long.MIN_VALUE;
+    long sentMs;
+
+    /** When the last poll was sent whose response ended with the keeper's latest change. */
+    long completeAsOfMs = Long.MIN_VALUE;
+
+    /** It adapts to the time that a page takes on a slow link. */
+    long timeoutMs = TIMEOUT_MS;
+
+    Replica(PeerId id) {
+      this.id = id;
+    }
+  }
+
+  /**
+   * Creates a replicator whose requests are numbered from a value that earlier incarnations are
+   * unlikely to have used.
+   */
+  Replicator(KeeperContext context, StreamIndex streams, Appender appender, long firstRequest) {
+    this.context = context;
+    this.streams = streams;
+    this.appender = appender;
+    this.lastRequest = firstRequest;
+  }
+
+  void tick() {
+    others()
+        .map(keeper -> replicas.computeIfAbsent(keeper, Replica::new))
+        .filter(replica -> context.nowMs >= replica.dueMs)
+        .forEach(this::poll);
+  }
+
+  /**
+   * Polls a keeper that has connected, because an open request was lost with the previous
+   * connection.
+   */
+  void onConnected(PeerId peer) {
+    Replica replica = replicas.get(peer);
+    if (replica != null) {
+      poll(replica);
+    }
+  }
+
+  /** Looks for a stream at all keepers again. */
+  void onDamaged(StreamId stream) {
+    replicas.values().forEach(replica -> replica.ahead.add(stream));
+  }
+
+  /**
+   * Returns whether all other keepers, and the retired ones, have recently announced all that they
+   * hold.
+   */
+  boolean isUpToDate() {
+    return isUpToDateSince(context.nowMs - TIMEOUT_MS);
+  }
+
+  /** Returns whether all of them have completely answered a poll that was sent after a time. */
+  boolean isUpToDateSince(long timeMs) {
+    return others()
+        .map(replicas::get)
+        .allMatch(replica -> replica != null && replica.completeAsOfMs > timeMs);
+  }
+
+  private Stream<PeerId> others() {
+    return Stream.concat(
+            context.manifest.keepers().keySet().stream(), context.manifest.retired().stream())
+        .filter(keeper -> !keeper.equals(context.self));
+  }
+
+  /** Fetches all changes of a keeper again, because some could not be stored. */
+  void restart(PeerId keeper) {
+    replicas.computeIfPresent(
+        keeper,
+        (same, old) -> {
+          var fresh = new Replica(keeper);
+          fresh.dueMs = context.nowMs + TIMEOUT_MS;
+          return fresh;
+        });
+  }
+
+  private void poll(Replica replica) {
+    // A keeper that does not respond must not keep its streams from being fetched elsewhere.
+    boolean responds = replica.request == 0 && replica.cursor.incarnation() != 0;
+    if (replica.request != 0 && !replica.fetching.isEmpty()) {
+      replica.timeoutMs = Math.min(MAX_TIMEOUT_MS, 2 * replica.timeoutMs);
+    }
+    replica.fetching.clear();
+    List<Want> wants =
+        responds && context.manifest.isKeeper(context.self) ? wantsFrom(replica) : List.of();
+    wants.forEach(want -> replica.fetching.add(want.stream()));
+    replica.request = ++lastRequest;
+    replica.sentMs = context.nowMs;
+    replica.dueMs = context.nowMs + (wants.isEmpty() ? TIMEOUT_MS : replica.timeoutMs);
+    if (!responds) {
+      context.out.dial(replica.id);
+    }
+    context.out.send(
+        replica.id,
+        new Read(0, replica.request, context.manifest.version(), true, replica.cursor, wants, 0));
+  }
+
+  private List<Want> wantsFrom(Replica replica) {
+    List<Want> wants = new ArrayList<>();
+    for (Iterator<StreamId> ids = replica.ahead.iterator();
+        ids.hasNext() && wants.size() < Want.MAX_COUNT; ) {
+      StreamId id = ids.next();
+      StreamIndex.KeptStream stream = streams.get(id);
+      Ranges lacking =
+          stream == null
+              ? Ranges.EMPTY
+              : stream
+                  .copies
+                  .getOrDefault(replica.id, Ranges.EMPTY)
+                  .minus(stream.gone)
+                  .minus(context.store.held(id));
+      if (lacking.isEmpty()) {
+        ids.remove();
+      } else if (replicas.values().stream().noneMatch(other -> other.fetching.contains(id))) {
+        for (int i = 0; i < lacking.size() && wants.size() < Want.MAX_COUNT; i++) {
+          wants.add(new Want(id, lacking.first(i), lacking.last(i)));
+        }
+      }
+    }
+    return wants;
+  }
+
+  /** Handles the streams and batches of a response. Returns false if it is not the awaited one. */
+  boolean onPage(PeerId from, Page page, ReplicaChanges extra) {
+    Replica replica = replicas.get(from);
+    if (replica == null || replica.request == 0 || replica.request != page.request()) {
+      return false;
+    }
+    Changes changes = page.changes();
+    if (changes.cursor().incarnation() != replica.cursor.incarnation()) {
+      streams.onRestarted(from, extra.store());
+    }
+    replica.request = 0;
+    replica.cursor = changes.cursor();
+    if (changes.complete()) {
+      replica.completeAsOfMs = replica.sentMs;
+    }
+    if (!page.batches().isEmpty()) {
+      replica.timeoutMs =
+          Math.clamp(2 * (context.nowMs - replica.sentMs), TIMEOUT_MS, MAX_TIMEOUT_MS);
+    }
+    replica.dueMs = context.nowMs + POLL_MS;
+    for (StreamState state : changes.streams()) {
+      streams.merge(from, state);
+      if (streams.get(state.stream()) != null) {
+        replica.ahead.add(state.stream());
+      }
+    }
+    boolean stored = store(replica, page.batches());
+    replica.fetching.clear();
+    if (!changes.complete() || (stored && page.truncated())) {
+      poll(replica);
+    }
+    return true;
+  }
+
+  /**
+   * Stores fetched batches, whatever the size limit says. Returns whether that made progress and
+   * can go on.
+   */
+  private boolean store(Replica replica, List<Bytes> encoded) {
+    // The publisher list is not applied, because it may have changed since the events were
+    // acknowledged.
+    List<Batch> batches =
+        SignedBatches.verify(context.topic, encoded, author -> true, context.isSigned);
+    if (batches == null) {
+      context.out.emit(new KeeperEvent.Rejected(replica.id, Refusal.INVALID));
+      return false;
+    }
+    boolean progressed = false;
+    for (Batch batch : batches) {
+      StreamIndex.KeptStream stream = streams.get(batch.stream());
+      if (stream == null || !replica.fetching.contains(stream.id)) {
+        return false;
+      }
+      Ranges events = Ranges.of(batch.first(), batch.last());
+      if (batch.header().timeMs() < context.horizonMs) {
+        progressed |= !stream.gone.contains(batch.last());
+        streams.markGone(stream, Ranges.of(1, batch.last()));
+      } else if (!context.store.held(stream.id).intersect(events).isEmpty()) {
+        // It has arrived meanwhile, or belongs to a fork and can never be stored.
+        stream.copies.computeIfPresent(
+            replica.id,
+            (same, held) ->
+                context.store.held(stream.id).runEnd(batch.first()) >= batch.last()
+                    ? held
+                    : held.minus(events));
+      } else if (appender.write(batch)) {
+        progressed = true;
+      } else {
+        return false;
+      }
+    }
+    return progressed;
+  }
+}

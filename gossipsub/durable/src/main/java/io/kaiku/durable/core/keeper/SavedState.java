@@ -1,0 +1,138 @@
+package io.kaiku.durable.core.keeper;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.StreamState;
+import io.kaiku.durable.core.rpc.ValueDecoder;
+import io.kaiku.durable.core.rpc.ValueEncoder;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.durable.core.store.TopicStore;
+import io.kaiku.durable.proto.Wire;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.proto.ProtoBytes;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a keeper has in its store besides batches. The first byte of a key is its kind, and values
+ * use the encoding of the messages.
+ */
+final class SavedState {
+  private static final byte MANIFEST = 1;
+  private static final byte HORIZON = 2;
+  private static final byte STREAM = 3;
+  private static final byte DEFINITION = 4;
+  private static final byte PROGRESS = 5;
+  private static final byte LEASES = 6;
+
+  final List<StreamState> streams = new ArrayList<>();
+  final List<Definition> definitions = new ArrayList<>();
+
+  /** One entry for each stream of each subscription, and one without a stream. */
+  final List<Progress> progress = new ArrayList<>();
+
+  final Map<String, Bytes> leases = new HashMap<>();
+  final List<PeerId> confirmed = new ArrayList<>();
+  @Nullable Manifest manifest;
+  long horizonMs;
+
+  /** Reads the state of a topic. */
+  SavedState(String topic, TopicStore store) {
+    var decoder = new ValueDecoder(topic);
+    try {
+      for (var entry : store.state().entrySet()) {
+        read(entry.getKey(), entry.getValue(), decoder);
+      }
+    } catch (MalformedException | InvalidProtocolBufferException e) {
+      throw new StoreException.Failed(
+          "the state of topic " + topic + " is intact but cannot be decoded: " + e.getMessage(), e);
+    }
+  }
+
+  private void read(Bytes key, Bytes value, ValueDecoder decoder)
+      throws MalformedException, InvalidProtocolBufferException {
+    ByteString encoded = ProtoBytes.toByteString(value);
+    switch (key.at(0)) {
+      case MANIFEST -> {
+        Wire.SavedManifest saved = Wire.SavedManifest.parseFrom(encoded);
+        manifest = ValueDecoder.manifest(saved.getManifest());
+        confirmed.addAll(ValueDecoder.peers(saved.getConfirmedList()));
+      }
+      case HORIZON -> horizonMs = value.beLong(0);
+      case STREAM -> streams.add(decoder.streamState(Wire.StreamState.parseFrom(encoded)));
+      case DEFINITION -> definitions.add(decoder.definition(Wire.Definition.parseFrom(encoded)));
+      case PROGRESS -> progress.add(decoder.progress(Wire.Progress.parseFrom(encoded)));
+      case LEASES -> leases.put(key.slice(1).utf8(), value);
+      default -> {} // A later release may add kinds.
+    }
+  }
+
+  static void putManifest(TopicStore store, Manifest manifest, List<PeerId> confirmed) {
+    store.put(
+        key(MANIFEST),
+        ProtoBytes.encode(
+            Wire.SavedManifest.newBuilder()
+                .setManifest(ValueEncoder.manifest(manifest))
+                .addAllConfirmed(ValueEncoder.peers(confirmed))
+                .build()));
+  }
+
+  static void putHorizon(TopicStore store, long horizonMs) {
+    store.put(key(HORIZON), Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(horizonMs).array()));
+  }
+
+  static void putStream(TopicStore store, StreamState state) {
+    store.put(streamKey(state.stream()), ProtoBytes.encode(ValueEncoder.streamState(state)));
+  }
+
+  static void removeStream(TopicStore store, StreamId stream) {
+    store.put(streamKey(stream), null);
+  }
+
+  static void putDefinition(TopicStore store, Definition definition) {
+    store.put(
+        key(DEFINITION, Bytes.utf8(definition.name())),
+        ProtoBytes.encode(ValueEncoder.definition(definition)));
+  }
+
+  static void putLeases(TopicStore store, String name, Bytes leases) {
+    store.put(key(LEASES, Bytes.utf8(name)), leases);
+  }
+
+  /** Writes progress that has at most one stream. */
+  static void putProgress(TopicStore store, Progress progress) {
+    store.put(
+        progressKey(progress.name(), progress.offsets().keySet().stream().findFirst().orElse(null)),
+        ProtoBytes.encode(ValueEncoder.progress(progress)));
+  }
+
+  static void removeProgress(TopicStore store, String name, @Nullable StreamId stream) {
+    store.put(progressKey(name, stream), null);
+  }
+
+  private static Bytes streamKey(StreamId stream) {
+    return key(STREAM, stream.epoch(), stream.author().bytes());
+  }
+
+  private static Bytes progressKey(String name, @Nullable StreamId stream) {
+    return key(
+        PROGRESS,
+        Varint.delimited(Bytes.utf8(name)),
+        stream == null ? Bytes.EMPTY : streamKey(stream));
+  }
+
+  private static Bytes key(byte kind, Bytes... parts) {
+    return Bytes.wrap(new byte[] {kind}).concat(parts);
+  }
+}

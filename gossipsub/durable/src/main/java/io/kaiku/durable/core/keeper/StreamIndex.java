@@ -1,0 +1,267 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.StreamState;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The streams of a topic: what each keeper holds of them, and how far they are stable.
+ *
+ * <p>An event is stable once it and all before it have met the acknowledgement rule. The publisher
+ * reports that. If it cannot, the keepers conclude it from what they hold. Readers get only stable
+ * events, so none acts on an event that others will never see.
+ */
+final class StreamIndex {
+
+  /** The number of streams at which publishers cannot start more. Replication can exceed it. */
+  static final int MAX_STREAMS = DurableMessage.MAX_STREAMS / 2;
+
+  private static final int MAX_STREAMS_PER_AUTHOR = MAX_STREAMS / 2;
+
+  /** The changes that readers can see. */
+  final ChangeLog<StreamId> readable = new ChangeLog<>();
+
+  private final KeeperContext context;
+  private final NavigableMap<StreamId, KeptStream> streams = new TreeMap<>();
+  private final Map<PeerId, Bytes> stores = new HashMap<>();
+  private final Set<KeptStream> unsynced = new LinkedHashSet<>();
+  private final Set<KeptStream> unsaved = new LinkedHashSet<>();
+
+  static final class KeptStream {
+    final StreamId id;
+
+    /** What the other keepers have announced. */
+    final Map<PeerId, Ranges> copies = new LinkedHashMap<>();
+
+    Ranges synced = Ranges.EMPTY;
+    Ranges gone = Ranges.EMPTY;
+    long stable;
+    long lastMs;
+
+    KeptStream(StreamId id) {
+      this.id = id;
+    }
+
+    /** Returns what another keeper needs to know. */
+    StreamState state() {
+      return stateWith(synced);
+    }
+
+    StreamState readableState() {
+      return stateWith(synced.intersect(Ranges.of(1, stable)));
+    }
+
+    private StreamState stateWith(Ranges held) {
+      return new StreamState(
+          id,
+          held.minus(gone).limit(StreamState.MAX_INTERVALS),
+          gone.limit(StreamState.MAX_INTERVALS),
+          stable,
+          lastMs);
+    }
+  }
+
+  StreamIndex(KeeperContext context, List<StreamState> saved) {
+    this.context = context;
+    stores.put(context.self, context.storeId);
+    for (StreamState state : saved) {
+      KeptStream stream = getOrAdd(state.stream());
+      stream.gone = state.gone();
+      stream.stable = state.stable();
+      stream.lastMs = state.lastMs();
+    }
+    context.store.streams().forEach(this::getOrAdd);
+    streams.values().forEach(this::refresh);
+  }
+
+  @Nullable KeptStream get(StreamId id) {
+    return streams.get(id);
+  }
+
+  KeptStream getOrAdd(StreamId id) {
+    return streams.computeIfAbsent(id, KeptStream::new);
+  }
+
+  Collection<KeptStream> all() {
+    return streams.values();
+  }
+
+  /** Returns whether a publisher may add to a stream. */
+  boolean hasRoomFor(StreamId id) {
+    return streams.containsKey(id)
+        || (streams.size() < MAX_STREAMS
+            && streams.keySet().stream().filter(other -> other.author().equals(id.author())).count()
+                < MAX_STREAMS_PER_AUTHOR);
+  }
+
+  /** Records that the store's part of a stream has changed. It is announced after the next sync. */
+  void onStoreChanged(StreamId id) {
+    unsynced.add(getOrAdd(id));
+  }
+
+  /** Announces what the store holds now. */
+  void onSynced() {
+    unsynced.forEach(this::refresh);
+    unsynced.clear();
+  }
+
+  private void refresh(KeptStream stream) {
+    Ranges before = stream.synced;
+    stream.synced = context.store.held(stream.id);
+    stream.lastMs = Math.max(stream.lastMs, context.store.newestTimeOf(stream.id));
+    context.changes.touch(new KeeperContext.StreamChange(stream.id));
+    Ranges stable = Ranges.of(1, stream.stable);
+    if (before.isEmpty() || !before.intersect(stable).equals(stream.synced.intersect(stable))) {
+      readable.touch(stream.id);
+    }
+    concludeStable(stream);
+  }
+
+  /** Takes over what another keeper has announced about a stream. */
+  void merge(PeerId keeper, StreamState state) {
+    if (!streams.containsKey(state.stream())
+        && (state.lastMs() < context.forgetBeforeMs()
+            || streams.size() >= DurableMessage.MAX_STREAMS)) {
+      return;
+    }
+    KeptStream stream = getOrAdd(state.stream());
+    stream.copies.put(keeper, state.held());
+    stream.lastMs = Math.max(stream.lastMs, state.lastMs());
+    // A retired keeper is trusted with nothing but signed batches.
+    if (context.manifest.isKeeper(keeper)) {
+      markGone(stream, state.gone());
+      markStable(stream, state.stable());
+    }
+    concludeStable(stream);
+  }
+
+  /**
+   * Discards the announcements of a keeper that has restarted, because its store may have been
+   * replaced.
+   */
+  void onRestarted(PeerId keeper, Bytes store) {
+    stores.put(keeper, store);
+    streams.values().forEach(stream -> stream.copies.remove(keeper));
+  }
+
+  void markStable(KeptStream stream, long number) {
+    if (number > stream.stable) {
+      stream.stable = number;
+      onChanged(stream);
+    }
+  }
+
+  void markGone(KeptStream stream, Ranges events) {
+    Ranges gone = stream.gone.union(events).limit(StreamState.MAX_INTERVALS);
+    if (!gone.equals(stream.gone)) {
+      stream.gone = gone;
+      onChanged(stream);
+      concludeStable(stream);
+    }
+  }
+
+  private void onChanged(KeptStream stream) {
+    unsaved.add(stream);
+    readable.touch(stream.id);
+    context.changes.touch(new KeeperContext.StreamChange(stream.id));
+  }
+
+  private void concludeStable(KeptStream stream) {
+    long stable = stream.stable;
+    for (long end = replicatedUpTo(stream, stable + 1);
+        end > stable;
+        end = replicatedUpTo(stream, stable + 1)) {
+      stable = end;
+    }
+    markStable(stream, stable);
+  }
+
+  /**
+   * Returns the end of a run of events that are gone or meet the rule, or the number before it if
+   * there is none.
+   */
+  private long replicatedUpTo(KeptStream stream, long from) {
+    if (stream.gone.contains(from)) {
+      return stream.gone.runEnd(from);
+    }
+    Map<PeerId, Bytes> holders = new HashMap<>();
+    long end = Long.MAX_VALUE;
+    for (PeerId keeper : context.manifest.keepers().keySet()) {
+      Ranges held =
+          keeper.equals(context.self)
+              ? stream.synced
+              : stream.copies.getOrDefault(keeper, Ranges.EMPTY);
+      if (held.contains(from)) {
+        holders.put(keeper, Objects.requireNonNull(stores.get(keeper)));
+        end = Math.min(end, held.runEnd(from));
+      }
+    }
+    return context.manifest.isMetBy(holders) ? end : from - 1;
+  }
+
+  /** Returns the stable events of a stream that no keeper has announced. */
+  Ranges unavailable(KeptStream stream) {
+    long known = stream.stable;
+    for (Ranges held : stream.copies.values()) {
+      // An announcement with the most intervals may have been cut off.
+      known = held.size() < StreamState.MAX_INTERVALS ? known : Math.min(known, held.highest());
+    }
+    Ranges missing = Ranges.of(1, known).minus(stream.gone).minus(stream.synced);
+    return stream.copies.values().stream().reduce(missing, Ranges::minus);
+  }
+
+  /**
+   * Returns the events of a stream that this keeper holds, and that do not meet the rule without
+   * it.
+   */
+  Ranges underReplicated(KeptStream stream) {
+    Ranges missing = Ranges.EMPTY;
+    Ranges own = stream.synced.minus(stream.gone);
+    for (int i = 0; i < own.size(); i++) {
+      long done = own.first(i) - 1;
+      for (long end = replicatedUpTo(stream, done + 1);
+          end > done;
+          end = replicatedUpTo(stream, done + 1)) {
+        done = end;
+      }
+      missing = missing.union(Ranges.of(done + 1, own.last(i)));
+    }
+    return missing;
+  }
+
+  /** Writes what a restart could not conclude from the store alone. */
+  void save() {
+    for (Iterator<KeptStream> pending = unsaved.iterator(); pending.hasNext(); pending.remove()) {
+      SavedState.putStream(context.store, pending.next().stateWith(Ranges.EMPTY));
+    }
+  }
+
+  /** Forgets the streams that have expired long ago. */
+  void forgetOld() {
+    for (KeptStream stream : List.copyOf(streams.values())) {
+      if (stream.lastMs < context.forgetBeforeMs() && context.store.held(stream.id).isEmpty()) {
+        SavedState.removeStream(context.store, stream.id);
+        streams.remove(stream.id);
+        unsaved.remove(stream);
+        unsynced.remove(stream);
+        readable.remove(stream.id);
+        context.changes.remove(new KeeperContext.StreamChange(stream.id));
+      }
+    }
+  }
+}

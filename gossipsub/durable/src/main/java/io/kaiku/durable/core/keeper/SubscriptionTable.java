@@ -1,0 +1,328 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Grant;
+import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
+import io.kaiku.durable.core.rpc.DurableMessage.Leases;
+import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.Generation;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The named subscriptions of a topic, with their progress and leases.
+ *
+ * <p>The greater generation wins, and within one generation the higher offset. Keepers therefore
+ * converge in any order, and a stale one causes repeats but no loss.
+ */
+final class SubscriptionTable {
+
+  /** The number of subscriptions at which managers cannot create more. */
+  private static final int MAX_SUBSCRIPTIONS = 1_024;
+
+  /**
+   * The same for all names. A deleted one is remembered for good, or a stale keeper could bring it
+   * back. Replication can double this.
+   */
+  private static final int MAX_NAMES = 16_384;
+
+  /**
+   * The most by which a manager can raise the number of changes, so that it cannot use up their
+   * range.
+   */
+  private static final long MAX_CHANGES_STEP = 1 << 20;
+
+  /** The most bytes of offsets in a {@link Grant}. Those that are left out cause repeats. */
+  private static final int MAX_GRANT_BYTES = 2 << 20;
+
+  private final KeeperContext context;
+  private final StreamIndex streams;
+  private final Map<String, Entry> entries = new TreeMap<>();
+  private final long startedMs;
+
+  private static final class Entry {
+    final LeaseTable leases = new LeaseTable();
+    final NavigableMap<StreamId, BucketOffsets> offsets = new TreeMap<>();
+
+    /**
+     * The streams with offsets that the index did not know at the last {@link
+     * SubscriptionTable#forgetOld}.
+     */
+    Set<StreamId> unknown = new HashSet<>();
+
+    Definition definition;
+    long usedMs;
+
+    Entry(Definition definition) {
+      this.definition = definition;
+      this.usedMs = definition.generation().createdMs();
+    }
+
+    Progress progressWith(Map<StreamId, BucketOffsets> some) {
+      return new Progress(definition.name(), definition.generation(), usedMs, some);
+    }
+  }
+
+  SubscriptionTable(KeeperContext context, StreamIndex streams, SavedState saved) {
+    this.context = context;
+    this.streams = streams;
+    this.startedMs = context.nowMs;
+    for (Definition definition : saved.definitions) {
+      entries.put(definition.name(), new Entry(definition));
+      context.changes.touch(new KeeperContext.DefinitionChange(definition.name()));
+    }
+    for (Progress progress : saved.progress) {
+      Entry entry = currentEntryFor(progress);
+      if (entry == null) {
+        // A crash has kept only a part of a reset.
+        SavedState.removeProgress(
+            context.store,
+            progress.name(),
+            progress.offsets().keySet().stream().findFirst().orElse(null));
+      } else {
+        entry.usedMs = Math.max(entry.usedMs, progress.usedMs());
+        entry.offsets.putAll(progress.offsets());
+        touchProgress(progress.name(), null);
+        progress.offsets().keySet().forEach(stream -> touchProgress(progress.name(), stream));
+      }
+    }
+    entries.forEach(
+        (name, entry) -> {
+          Bytes leases = saved.leases.get(name);
+          if (leases != null) {
+            entry.leases.restore(leases, context.nowMs);
+          }
+        });
+  }
+
+  @Nullable Definition definitionOf(String name) {
+    Entry entry = entries.get(name);
+    return entry == null ? null : entry.definition;
+  }
+
+  /** Returns whether a manager may store a generation. */
+  boolean hasRoomFor(Definition definition) {
+    Definition known = definitionOf(definition.name());
+    long live = entries.values().stream().filter(entry -> !entry.definition.deleted()).count();
+    return definition.generation().changes()
+            <= (known == null ? 0 : known.generation().changes()) + MAX_CHANGES_STEP
+        && (known != null || entries.size() < MAX_NAMES)
+        && (definition.deleted()
+            || (known != null && !known.deleted())
+            || live < MAX_SUBSCRIPTIONS);
+  }
+
+  /** Stores a generation, unless a greater one is known. */
+  void define(Definition definition) {
+    String name = definition.name();
+    Entry entry = entries.get(name);
+    if (entry == null
+        ? entries.size() >= 2 * MAX_NAMES
+        : !definition.generation().replaces(entry.definition.generation())) {
+      return;
+    }
+    SavedState.putDefinition(context.store, definition);
+    if (entry == null) {
+      entries.put(name, new Entry(definition));
+    } else {
+      clearProgress(entry);
+      entry.definition = definition;
+      entry.usedMs = definition.generation().createdMs();
+    }
+    context.changes.touch(new KeeperContext.DefinitionChange(name));
+  }
+
+  private void clearProgress(Entry entry) {
+    List.copyOf(entry.offsets.keySet()).forEach(stream -> removeProgress(entry, stream));
+    removeProgress(entry, null);
+  }
+
+  private void removeProgress(Entry entry, @Nullable StreamId stream) {
+    SavedState.removeProgress(context.store, entry.definition.name(), stream);
+    context.changes.remove(new KeeperContext.ProgressChange(entry.definition.name(), stream));
+    if (stream != null) {
+      entry.offsets.remove(stream);
+    }
+  }
+
+  /** Merges progress, unless it belongs to another generation. */
+  void merge(Progress progress) {
+    Entry entry = currentEntryFor(progress);
+    if (entry == null) {
+      return;
+    }
+    if (progress.usedMs() > entry.usedMs) {
+      entry.usedMs = progress.usedMs();
+      SavedState.putProgress(context.store, entry.progressWith(Collections.emptyMap()));
+      touchProgress(progress.name(), null);
+    }
+    progress
+        .offsets()
+        .forEach(
+            (stream, offsets) -> {
+              BucketOffsets before = entry.offsets.getOrDefault(stream, BucketOffsets.NONE);
+              BucketOffsets merged = before.max(offsets);
+              if (!merged.equals(before)
+                  && (entry.offsets.containsKey(stream)
+                      || entry.offsets.size() < DurableMessage.MAX_STREAMS)) {
+                SavedState.putProgress(
+                    context.store, entry.progressWith(Collections.singletonMap(stream, merged)));
+                entry.offsets.put(stream, merged);
+                touchProgress(progress.name(), stream);
+              }
+            });
+  }
+
+  private @Nullable Entry currentEntryFor(Progress progress) {
+    Entry entry = entries.get(progress.name());
+    return entry != null
+            && entry.definition.generation().equals(progress.generation())
+            && !entry.definition.deleted()
+        ? entry
+        : null;
+  }
+
+  private void touchProgress(String name, @Nullable StreamId stream) {
+    context.changes.touch(new KeeperContext.ProgressChange(name, stream));
+  }
+
+  /**
+   * Adds the current value of a change to the progress that a page collects, and returns its size.
+   */
+  int addProgress(String name, @Nullable StreamId stream, Map<String, Progress> page) {
+    Entry entry = Objects.requireNonNull(entries.get(name));
+    int bytes = page.containsKey(name) ? 0 : 2 * DurableMessage.MAX_TEXT_BYTES;
+    Progress progress =
+        page.computeIfAbsent(name, same -> entry.progressWith(new LinkedHashMap<>()));
+    if (stream == null) {
+      return bytes;
+    }
+    BucketOffsets offsets = Objects.requireNonNull(entry.offsets.get(stream));
+    progress.offsets().put(stream, offsets);
+    return bytes + offsets.maxEncodedSize();
+  }
+
+  /** Returns the response to a heartbeat, to be sent after the sync, or null if it is ignored. */
+  @Nullable DurableMessage onHeartbeat(PeerId from, Heartbeat heartbeat) {
+    Entry entry = entries.get(heartbeat.name());
+    if (entry == null) {
+      return grant(
+          heartbeat,
+          null,
+          new Progress(heartbeat.name(), Generation.NONE, 0, Collections.emptyMap()),
+          new Leases(0, 0, 0, List.of()));
+    }
+    if (!entry.leases.hasRoomFor(heartbeat, context.nowMs)) {
+      return new Refused(heartbeat.client(), heartbeat.request(), Refusal.TOO_MANY);
+    }
+    if (entry.leases.isObsolete(from, heartbeat)) {
+      return null;
+    }
+    Generation generation = entry.definition.generation();
+    boolean isCurrent = generation.equals(heartbeat.generation()) && !entry.definition.deleted();
+    // The horizon stands in for the time, so one wrong clock has no effect. It is coarse to save
+    // writes.
+    long ageMs = context.manifest.retention().maxAgeMs();
+    long usedMs =
+        heartbeat.reading() && context.horizonMs + ageMs - entry.usedMs > ageMs / 64
+            ? context.horizonMs + ageMs
+            : 0;
+    merge(new Progress(heartbeat.name(), heartbeat.generation(), usedMs, heartbeat.offsets()));
+    // With several keepers, a store that was wiped or restored must not vote before the leases that
+    // it has forgotten have ended.
+    boolean mayVote =
+        context.manifest.keepers().size() == 1 || context.nowMs - startedMs >= Leases.DURATION_MS;
+    Leases leases =
+        entry.leases.vote(from, heartbeat, mayVote, isCurrent, context.nowMs, context.clockMs);
+    entry.leases.save(state -> SavedState.putLeases(context.store, heartbeat.name(), state));
+    boolean isNewOwner =
+        heartbeat.claims().stream()
+            .anyMatch(claim -> !claim.renewal() && (claim.buckets() & leases.granted()) != 0);
+    return grant(
+        heartbeat,
+        generation.replaces(heartbeat.generation()) ? entry.definition : null,
+        entry.progressWith(isNewOwner ? offsetsForGrant(entry) : Collections.emptyMap()),
+        leases);
+  }
+
+  private Grant grant(
+      Heartbeat heartbeat, @Nullable Definition definition, Progress progress, Leases leases) {
+    return new Grant(
+        heartbeat.client(),
+        heartbeat.request(),
+        context.manifest.version(),
+        context.horizonMs,
+        definition,
+        progress,
+        leases);
+  }
+
+  private static Map<StreamId, BucketOffsets> offsetsForGrant(Entry entry) {
+    Map<StreamId, BucketOffsets> offsets = new LinkedHashMap<>();
+    long bytes = 0;
+    for (var known : entry.offsets.entrySet()) {
+      bytes += known.getValue().maxEncodedSize();
+      offsets.put(
+          known.getKey(),
+          bytes <= MAX_GRANT_BYTES
+              ? known.getValue()
+              : BucketOffsets.of(known.getValue().lowest(-1)));
+    }
+    return offsets;
+  }
+
+  /** Forgets the offsets of the streams that the index has not known at two calls. */
+  void forgetOld() {
+    for (Entry entry : entries.values()) {
+      Set<StreamId> unknown = new HashSet<>();
+      for (StreamId stream : List.copyOf(entry.offsets.keySet())) {
+        if (streams.get(stream) == null && entry.unknown.contains(stream)) {
+          removeProgress(entry, stream);
+        } else if (streams.get(stream) == null) {
+          unknown.add(stream);
+        }
+      }
+      entry.unknown = unknown;
+    }
+  }
+
+  List<KeeperStatus.Subscription> status() {
+    return entries.values().stream()
+        .filter(entry -> !entry.definition.deleted())
+        .map(
+            entry ->
+                new KeeperStatus.Subscription(
+                    entry.definition.name(),
+                    entry.leases.availableMembers(context.nowMs).size(),
+                    lagOf(entry),
+                    entry.offsets.size()))
+        .toList();
+  }
+
+  private long lagOf(Entry entry) {
+    long lag = 0;
+    for (StreamIndex.KeptStream stream : streams.all()) {
+      long done =
+          Math.max(
+              entry.offsets.getOrDefault(stream.id, BucketOffsets.NONE).lowest(-1),
+              entry.definition.start().getOrDefault(stream.id, 0L));
+      lag += Math.max(0, stream.stable - done);
+    }
+    return lag;
+  }
+}
