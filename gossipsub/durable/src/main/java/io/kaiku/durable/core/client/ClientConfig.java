@@ -1,0 +1,31 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.kernel.id.PeerId;
+import java.util.List;
+import java.util.function.LongUnaryOperator;
+import java.util.function.Predicate;
+
+/**
+ * What every client of a durable topic needs.
+ *
+ * @param seeds some keepers of the topic, from which the client learns the others
+ * @param clock converts the monotonic time of a step into the time of day
+ */
+public record ClientConfig(
+    String topic,
+    String dataCentre,
+    List<PeerId> seeds,
+    Predicate<GossipMessage> isSigned,
+    LongUnaryOperator clock) {
+  /** Checks the name of the topic. */
+  public ClientConfig {
+    if (!DurableMessage.fitsText(topic)) {
+      throw new IllegalArgumentException(
+          "the name of a durable topic can have at most "
+              + DurableMessage.MAX_TEXT_BYTES
+              + " bytes");
+    }
+  }
+}

@@ -1,0 +1,337 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.IntToLongFunction;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Queues the events of a member's buckets, starts their handlers, and retries those that fail. A
+ * bucket runs one task at a time, so the events of a key keep their order.
+ */
+final class Dispatcher implements StreamReader.Destination {
+
+  /** No more is read while this much is queued. */
+  private static final int WINDOW_EVENTS = 1_024;
+
+  private static final long WINDOW_BYTES = 4 << 20;
+
+  private static final long MAX_BACKOFF_MS = 60_000;
+  private static final long MIN_DEAD_LETTER_BACKOFF_MS = 1_000;
+
+  private final SubscriptionMember.Options options;
+  private final List<Deque<Item>> queues = new ArrayList<>();
+
+  /** How far each stream has been queued, for the active buckets. */
+  private final Map<StreamId, BucketOffsets> queued = new HashMap<>();
+
+  /** How far each stream is known to be handled, by any member. */
+  private final Map<StreamId, BucketOffsets> handled = new HashMap<>();
+
+  private final Set<StreamId> changed = new LinkedHashSet<>();
+  private final Map<Long, Item> running = new HashMap<>();
+  private Map<StreamId, Long> start = Collections.emptyMap();
+
+  /** The buckets whose events are read and started. */
+  private long active;
+
+  private long busy;
+  private long lastArrival;
+  private long lastTicket;
+  private int events;
+  private long bytes;
+
+  /** An event, or without a batch, a range of missed events. */
+  private static final class Item {
+    final StreamId stream;
+    final long first;
+    final long last;
+    final @Nullable Batch batch;
+    final int bucket;
+    final long arrival;
+    int attempts;
+    long dueMs = Long.MIN_VALUE;
+
+    /** Why the event is a dead letter, or null. */
+    @Nullable String deadCause;
+
+    /** Whether it has left its queue while it was running. */
+    boolean dropped;
+
+    /** Whether it belongs to an earlier generation. */
+    boolean obsolete;
+
+    Item(StreamId stream, long first, long last, @Nullable Batch batch, int bucket, long arrival) {
+      this.stream = stream;
+      this.first = first;
+      this.last = last;
+      this.batch = batch;
+      this.bucket = bucket;
+      this.arrival = arrival;
+    }
+
+    /** Returns its share of its batch. */
+    int bytes() {
+      return batch == null ? 0 : batch.totalEventBytes() / batch.count();
+    }
+  }
+
+  Dispatcher(SubscriptionMember.Options options) {
+    this.options = options;
+    for (int bucket = 0; bucket < BucketOffsets.BUCKETS; bucket++) {
+      queues.add(new ArrayDeque<>());
+    }
+  }
+
+  long active() {
+    return active;
+  }
+
+  /** Returns the buckets that have a running task. */
+  long busy() {
+    return busy;
+  }
+
+  /** Starts a generation, and discards all of the previous one. */
+  void reset(Map<StreamId, Long> newStart) {
+    deactivate(active);
+    running.values().forEach(item -> item.obsolete = true);
+    start = newStart;
+    queued.clear();
+    handled.clear();
+    changed.clear();
+  }
+
+  /** Merges the progress that a keeper has. */
+  void onProgress(Map<StreamId, BucketOffsets> offsets) {
+    offsets.forEach((stream, known) -> handled.merge(stream, known, BucketOffsets::max));
+  }
+
+  void forget(StreamId stream) {
+    queued.remove(stream);
+    handled.remove(stream);
+    changed.remove(stream);
+  }
+
+  /** Begins to read buckets, from where they are known to be handled. */
+  void activate(long buckets) {
+    queued.replaceAll(
+        (stream, offsets) -> {
+          BucketOffsets done = handledOf(stream);
+          return BucketOffsets.of(
+              bucket -> (BucketOffsets.contains(buckets, bucket) ? done : offsets).get(bucket));
+        });
+    active |= buckets;
+  }
+
+  /** Drops the queued events of buckets. A running task goes on, and its success still counts. */
+  void deactivate(long buckets) {
+    if ((buckets & active) == 0) {
+      return;
+    }
+    settle();
+    for (long rest = buckets & active; rest != 0; rest &= rest - 1) {
+      Deque<Item> queue = queues.get(Long.numberOfTrailingZeros(rest));
+      while (!queue.isEmpty()) {
+        remove(queue).dropped = true;
+      }
+    }
+    active &= ~buckets;
+  }
+
+  private BucketOffsets handledOf(StreamId stream) {
+    return handled
+        .getOrDefault(stream, BucketOffsets.NONE)
+        .max(BucketOffsets.of(start.getOrDefault(stream, 0L)));
+  }
+
+  private BucketOffsets queuedOf(StreamId stream) {
+    BucketOffsets offsets = queued.get(stream);
+    return offsets == null ? handledOf(stream) : offsets;
+  }
+
+  @Override
+  public long next(StreamId stream) {
+    return active == 0 ? Batch.MAX_NUMBER + 1 : queuedOf(stream).lowest(active) + 1;
+  }
+
+  @Override
+  public boolean hasRoom() {
+    return active != 0 && events < WINDOW_EVENTS && bytes < WINDOW_BYTES;
+  }
+
+  @Override
+  public void onBatch(Batch batch) {
+    BucketOffsets before = queuedOf(batch.stream());
+    for (int index = 0; index < batch.count(); index++) {
+      long number = batch.first() + index;
+      EventAttributes attributes = EventAttributes.decode(batch.entry(index).attributes());
+      int bucket = BucketOffsets.bucketOf(attributes.key(), number);
+      if (BucketOffsets.contains(active, bucket)
+          && number > before.get(bucket)
+          && options.filter().test(attributes.subject())) {
+        add(new Item(batch.stream(), number, number, batch, bucket, ++lastArrival));
+      }
+    }
+    advance(batch.stream(), batch.last());
+  }
+
+  @Override
+  public void onMissed(StreamId stream, long last) {
+    // The bucket that is furthest behind carries the notice, so a crash before it is handled
+    // repeats it.
+    long first = next(stream);
+    BucketOffsets before = queuedOf(stream);
+    int bucket =
+        IntStream.range(0, BucketOffsets.BUCKETS)
+            .filter(one -> BucketOffsets.contains(active, one) && before.get(one) < first)
+            .findFirst()
+            .orElseThrow();
+    add(new Item(stream, first, last, null, bucket, ++lastArrival));
+    advance(stream, last);
+  }
+
+  private void advance(StreamId stream, long last) {
+    queued.put(stream, queuedOf(stream).max(BucketOffsets.of(last)));
+    changed.add(stream);
+  }
+
+  private void add(Item item) {
+    queues.get(item.bucket).add(item);
+    events++;
+    bytes += item.bytes();
+  }
+
+  private Item remove(Deque<Item> queue) {
+    Item item = queue.remove();
+    events--;
+    bytes -= item.bytes();
+    return item;
+  }
+
+  /** Starts the tasks that are due, those that arrived first before the others. */
+  void start(IntToLongFunction tokenOf, long nowMs, Consumer<MemberEvent> tasks) {
+    while (events > 0 && running.size() < options.concurrency()) {
+      Item first = null;
+      for (long rest = active & ~busy; rest != 0; rest &= rest - 1) {
+        Item head = queues.get(Long.numberOfTrailingZeros(rest)).peekFirst();
+        if (head != null
+            && head.dueMs <= nowMs
+            && (first == null || head.arrival < first.arrival)) {
+          first = head;
+        }
+      }
+      if (first == null) {
+        return;
+      }
+      busy |= 1L << first.bucket;
+      running.put(++lastTicket, first);
+      tasks.accept(taskFor(first, tokenOf));
+    }
+  }
+
+  private MemberEvent taskFor(Item item, IntToLongFunction tokenOf) {
+    if (item.batch == null) {
+      return new MemberEvent.Missed(lastTicket, item.stream, item.first, item.last);
+    }
+    int index = (int) (item.first - item.batch.first());
+    return item.deadCause != null
+        ? new MemberEvent.DeadLetter(lastTicket, item.batch, index, item.attempts, item.deadCause)
+        : new MemberEvent.Handle(
+            lastTicket,
+            item.batch,
+            index,
+            item.bucket,
+            ++item.attempts,
+            tokenOf.applyAsLong(item.bucket));
+  }
+
+  void onSucceeded(long ticket) {
+    Item item = finish(ticket);
+    if (item == null || item.obsolete) {
+      return;
+    }
+    if (item.dropped) {
+      handled.put(
+          item.stream,
+          handledOf(item.stream)
+              .max(BucketOffsets.of(bucket -> bucket == item.bucket ? item.last : 0)));
+    } else {
+      remove(queues.get(item.bucket));
+    }
+    changed.add(item.stream);
+  }
+
+  void onFailed(long ticket, String cause, boolean permanent, long nowMs) {
+    Item item = finish(ticket);
+    if (item == null) {
+      return;
+    }
+    if (item.batch == null || item.deadCause != null) {
+      item.dueMs = nowMs + Math.max(options.backoffMs(), MIN_DEAD_LETTER_BACKOFF_MS);
+    } else if (permanent || item.attempts >= options.maxAttempts()) {
+      item.deadCause = cause;
+    } else {
+      item.dueMs =
+          nowMs
+              + Math.max(
+                  options.backoffMs(),
+                  Math.min(MAX_BACKOFF_MS, options.backoffMs() << Math.min(16, item.attempts - 1)));
+    }
+  }
+
+  private @Nullable Item finish(long ticket) {
+    Item item = running.remove(ticket);
+    if (item != null) {
+      busy &= ~(1L << item.bucket);
+    }
+    return item;
+  }
+
+  /** Returns the offsets of the streams that may have progressed since the last call. */
+  Map<StreamId, BucketOffsets> takeProgress() {
+    settle();
+    Map<StreamId, BucketOffsets> progress = new LinkedHashMap<>();
+    changed.forEach(stream -> progress.put(stream, handledOf(stream)));
+    changed.clear();
+    return progress;
+  }
+
+  /** Records that each active bucket is handled up to its first queued event. */
+  private void settle() {
+    Map<StreamId, long[]> offsets = new HashMap<>();
+    for (StreamId stream : changed) {
+      BucketOffsets upTo = queuedOf(stream);
+      offsets.put(
+          stream,
+          IntStream.range(0, BucketOffsets.BUCKETS)
+              .mapToLong(bucket -> BucketOffsets.contains(active, bucket) ? upTo.get(bucket) : 0)
+              .toArray());
+    }
+    for (Deque<Item> queue : queues) {
+      for (Item item : queue) {
+        long[] done = offsets.get(item.stream);
+        if (done != null) {
+          done[item.bucket] = Math.min(done[item.bucket], item.first - 1);
+        }
+      }
+    }
+    offsets.forEach(
+        (stream, done) ->
+            handled.put(stream, handledOf(stream).max(BucketOffsets.of(bucket -> done[bucket]))));
+  }
+}

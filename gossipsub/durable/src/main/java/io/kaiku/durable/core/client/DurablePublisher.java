@@ -1,0 +1,212 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Description;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.gossipsub.core.ordering.StreamWriter;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.machine.PeerLink;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Publishes the events of one process to the keepers of a topic, and reports when they meet the
+ * acknowledgement rule.
+ *
+ * <p>Events are numbered only while enough keepers are ready, so those that time out before that
+ * were certainly not sent. A numbered batch is sent again until it is stored, even after its
+ * timeout. The stream thus has no gap, and later events cannot overtake it.
+ */
+public final class DurablePublisher
+    implements Machine<
+        DurablePublisher.Command, DurableMessage, DurablePublisher.Timer, DurablePublisher.Event> {
+
+  /** How long an event may wait for its result. */
+  public static final long TIMEOUT_MS = 30_000;
+
+  private static final long TICK_MS = 250;
+
+  /**
+   * The unacknowledged batches beyond which only full ones are sealed. Events that arrive during a
+   * sync thus share a signature, without a timer.
+   */
+  private static final int MAX_PARTIAL_BATCHES = 4;
+
+  private static final long MAX_UNACKNOWLEDGED_BYTES = 8 << 20;
+
+  private final ClientConfig config;
+  private final MessageAuthor author;
+  private final RandomGenerator random;
+  private final KeeperView view;
+  private final Deque<Queued> queue = new ArrayDeque<>();
+  private long queuedBytes;
+  private @Nullable StreamWriter writer;
+  private @Nullable StreamSender sender;
+  private long sealedMs;
+  private boolean ticking;
+
+  /** An input from the application. */
+  public sealed interface Command {}
+
+  /** Starts to look for the keepers, which the first {@link Publish} also does. */
+  public record Start() implements Command {}
+
+  /**
+   * Publishes an event. The caller limits its size, and the number of events without a result.
+   *
+   * @param token identifies the event in its result
+   */
+  public record Publish(long token, Batch.Entry entry) implements Command {}
+
+  /** The only timer. */
+  public enum Timer {
+    TICK
+  }
+
+  /**
+   * A result. Each event has exactly one, and results arrive in the order of publication, except
+   * that {@link NotStored} can overtake.
+   */
+  public sealed interface Event {}
+
+  /**
+   * A batch and all before it in its stream meet the acknowledgement rule.
+   *
+   * @param tokens its events, or none if their outcome has been reported as unknown
+   */
+  public record Stored(Batch batch, List<Long> tokens) implements Event {}
+
+  /** The events were not sent, and will never be delivered. */
+  public record NotStored(List<Long> tokens, String cause) implements Event {}
+
+  /** The events were sent but not acknowledged. They may still be delivered. */
+  public record OutcomeUnknown(List<Long> tokens, String cause) implements Event {}
+
+  private record Queued(long token, Batch.Entry entry, long deadlineMs) {}
+
+  /** Creates a publisher that signs as the local peer. */
+  public DurablePublisher(ClientConfig config, MessageAuthor author, RandomGenerator random) {
+    this.config = config;
+    this.author = author;
+    this.random = random;
+    this.view = new KeeperView(config, random);
+  }
+
+  @Override
+  public void handle(
+      In<Command, DurableMessage, Timer> in, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    switch (in) {
+      case In.Do(Command command) -> {
+        if (command instanceof Publish(long token, Batch.Entry entry)) {
+          queue.add(new Queued(token, entry, nowMs + TIMEOUT_MS));
+          queuedBytes += entry.encodedSize();
+        }
+        if (!ticking) {
+          tick(nowMs, out);
+        }
+      }
+      case In.Fired(Timer timer) -> tick(nowMs, out);
+      case In.Received(PeerId from, Description response) ->
+          view.onDescription(from, response, nowMs, out);
+      case In.Received(PeerId from, Ack ack) when sender != null ->
+          sender.onAck(from, ack, nowMs, out);
+      case In.PeerUp(PeerId peer, PeerLink link) -> view.onConnected(peer, nowMs, out);
+      case In.PeerDown(PeerId peer) -> {
+        view.onDisconnected(peer);
+        if (sender != null) {
+          sender.onDisconnected(peer);
+        }
+      }
+      default -> {}
+    }
+    if (sender != null && sender.isAbandoned()) {
+      sender = null;
+      writer = null;
+    }
+    seal(nowMs, out);
+    if (sender != null) {
+      sender.send(nowMs, out);
+    }
+  }
+
+  private void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    ticking = true;
+    out.after(TICK_MS, Timer.TICK);
+    view.tick(nowMs, out);
+    if (sender != null) {
+      sender.tick(nowMs, out);
+    }
+    failQueued(nowMs, nowMs, out);
+  }
+
+  private void failQueued(
+      long upToDeadlineMs, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    List<Long> tokens = new ArrayList<>();
+    while (!queue.isEmpty() && queue.getFirst().deadlineMs <= upToDeadlineMs) {
+      tokens.add(dequeue().token);
+    }
+    if (!tokens.isEmpty()) {
+      out.emit(new NotStored(tokens, view.explain(nowMs)));
+    }
+  }
+
+  private Queued dequeue() {
+    Queued event = queue.remove();
+    queuedBytes -= event.entry.encodedSize();
+    return event;
+  }
+
+  private boolean mayAddBatch() {
+    return !queue.isEmpty()
+        && (sender == null
+            || sender.batches() < MAX_PARTIAL_BATCHES
+            || (sender.bytes() < MAX_UNACKNOWLEDGED_BYTES
+                && (queuedBytes >= Batch.MAX_BYTES || queue.size() >= Batch.MAX_EVENTS)));
+  }
+
+  private void seal(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    Manifest manifest = view.manifest();
+    if (manifest == null || queue.isEmpty()) {
+      return;
+    }
+    if (!manifest.canBeMetWithout(view.refusing(nowMs))) {
+      failQueued(Long.MAX_VALUE, nowMs, out);
+    }
+    if (!mayAddBatch() || !view.canStore(nowMs)) {
+      return;
+    }
+    long clockMs = view.clockMs(nowMs);
+    // Keepers forget a stream that has been silent for long, and could not continue it.
+    if (writer == null
+        || (sender != null
+            && sender.batches() == 0
+            && clockMs - sealedMs > manifest.retention().maxAgeMs() / 2)) {
+      writer = new StreamWriter(config.topic(), author, random);
+      sender = null;
+    }
+    sealedMs = clockMs;
+    while (mayAddBatch()) {
+      List<Long> tokens = new ArrayList<>();
+      long deadlineMs = queue.getFirst().deadlineMs;
+      while (!queue.isEmpty() && writer.fits(queue.getFirst().entry, Batch.MAX_BYTES)) {
+        Queued event = dequeue();
+        writer.add(event.entry);
+        tokens.add(event.token);
+      }
+      Batch batch = writer.seal(SignaturePolicy.STRICT_SIGN, false, clockMs).validBatch();
+      sender = sender == null ? new StreamSender(view, batch.stream().epoch()) : sender;
+      sender.add(batch, tokens, deadlineMs);
+    }
+  }
+}

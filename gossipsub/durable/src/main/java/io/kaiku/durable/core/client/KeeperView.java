@@ -1,0 +1,237 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Describe;
+import io.kaiku.durable.core.rpc.DurableMessage.Description;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Outbox;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A client's view of the keepers of a topic: the manifest, which keepers respond, how near they
+ * are, and what time they have.
+ */
+final class KeeperView {
+  private static final long PROBE_MS = 1_000;
+
+  /** How long a keeper counts as reachable after its last response. */
+  private static final long SILENCE_MS = 3_500;
+
+  private static final long MAX_CLOCK_DIFFERENCE_MS = 240_000;
+
+  /** Identifies this client among those of its peer. */
+  final long client;
+
+  private final ClientConfig config;
+  private final Map<PeerId, Contact> contacts = new LinkedHashMap<>();
+  private @Nullable Manifest manifest;
+  private long probeDueMs = Long.MIN_VALUE;
+
+  private record Contact(
+      long heardMs, long roundTripMs, long clockOffsetMs, Bytes store, @Nullable Refusal refusal) {}
+
+  KeeperView(ClientConfig config, RandomGenerator random) {
+    this.config = config;
+    this.client = random.nextLong(1, Long.MAX_VALUE);
+  }
+
+  /** Returns the latest manifest, or null until a keeper has responded. */
+  @Nullable Manifest manifest() {
+    return manifest;
+  }
+
+  Collection<PeerId> keepers() {
+    return manifest == null ? List.of() : manifest.keepers().keySet();
+  }
+
+  /** Returns whether a response may count towards a quorum. */
+  boolean counts(PeerId from, long version) {
+    return manifest != null && manifest.isKeeper(from) && version <= manifest.version();
+  }
+
+  boolean isMajority(Collection<PeerId> peers) {
+    return manifest != null && manifest.isMajority(peers);
+  }
+
+  /** Returns whether a majority needs one of these keepers. */
+  boolean blocksMajority(Collection<PeerId> refusing) {
+    return manifest != null
+        && !manifest.isMajority(
+            keepers().stream().filter(keeper -> !refusing.contains(keeper)).toList());
+  }
+
+  void tick(long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    if (nowMs >= probeDueMs) {
+      probeDueMs = nowMs + PROBE_MS;
+      // The seeds are asked again if all known keepers may have been replaced.
+      Set<PeerId> targets = new LinkedHashSet<>(keepers());
+      if (!isMajority(reachable(nowMs))) {
+        targets.addAll(config.seeds());
+      }
+      targets.forEach(keeper -> probe(keeper, nowMs, out));
+    }
+  }
+
+  void onConnected(PeerId peer, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    if (isTrusted(peer)) {
+      describe(peer, nowMs, out);
+    }
+  }
+
+  void onDisconnected(PeerId peer) {
+    contacts.remove(peer);
+  }
+
+  private void probe(PeerId keeper, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    if (!isReachable(keeper, nowMs)) {
+      out.dial(keeper);
+    }
+    describe(keeper, nowMs, out);
+  }
+
+  private void describe(PeerId keeper, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    out.send(keeper, new Describe(client, nowMs, manifest == null ? 0 : manifest.version()));
+  }
+
+  private boolean isTrusted(PeerId peer) {
+    return keepers().contains(peer) || config.seeds().contains(peer);
+  }
+
+  void onDescription(
+      PeerId from, Description response, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    if (response.client() != client || !isTrusted(from)) {
+      return;
+    }
+    contacts.put(
+        from,
+        new Contact(
+            nowMs,
+            nowMs - response.sentMs(),
+            response.clockMs() - nowMs,
+            response.store(),
+            response.refusal()));
+    Manifest offered = response.manifest();
+    if (offered != null && (manifest == null || offered.version() > manifest.version())) {
+      manifest = offered;
+      contacts.keySet().removeIf(peer -> !isTrusted(peer));
+      keepers().stream()
+          .filter(keeper -> !contacts.containsKey(keeper))
+          .forEach(keeper -> probe(keeper, nowMs, out));
+    }
+  }
+
+  boolean isReachable(PeerId keeper, long nowMs) {
+    Contact contact = contacts.get(keeper);
+    return contact != null && nowMs - contact.heardMs <= SILENCE_MS;
+  }
+
+  List<PeerId> reachable(long nowMs) {
+    return keepers().stream().filter(keeper -> isReachable(keeper, nowMs)).toList();
+  }
+
+  /** Returns why a reachable keeper refuses this peer's batches, or null. */
+  @Nullable Refusal refusalOf(PeerId keeper, long nowMs) {
+    return isReachable(keeper, nowMs) ? contactOf(keeper).refusal : null;
+  }
+
+  /** Returns the keepers that refuse this peer's batches. */
+  List<PeerId> refusing(long nowMs) {
+    return keepers().stream().filter(keeper -> refusalOf(keeper, nowMs) != null).toList();
+  }
+
+  /**
+   * Returns whether the keepers that take this peer's batches can meet the acknowledgement rule.
+   */
+  boolean canStore(long nowMs) {
+    Map<PeerId, Bytes> stores = new HashMap<>();
+    long clockMs = clockMs(nowMs);
+    reachable(nowMs).stream()
+        .filter(
+            keeper -> contactOf(keeper).refusal == null && hasCommonTime(keeper, clockMs, nowMs))
+        .forEach(keeper -> stores.put(keeper, contactOf(keeper).store));
+    return manifest != null && manifest.isMetBy(stores);
+  }
+
+  /**
+   * A timestamp never falls within a stream, so a batch is sealed only with one that enough keepers
+   * accept.
+   */
+  private boolean hasCommonTime(PeerId keeper, long clockMs, long nowMs) {
+    return Math.abs(nowMs + contactOf(keeper).clockOffsetMs - clockMs) <= MAX_CLOCK_DIFFERENCE_MS;
+  }
+
+  long roundTripMs(PeerId keeper) {
+    return contacts.containsKey(keeper) ? contactOf(keeper).roundTripMs : 0;
+  }
+
+  /** Returns a keeper to read from: one in this data centre if possible, and then the fastest. */
+  @Nullable PeerId nearest(long nowMs) {
+    return reachable(nowMs).stream()
+        .filter(keeper -> contactOf(keeper).refusal != Refusal.STORE_FAILED)
+        .min(Comparator.comparing(this::isRemote).thenComparingLong(this::roundTripMs))
+        .orElse(null);
+  }
+
+  boolean isRemote(PeerId keeper) {
+    return manifest == null || !config.dataCentre().equals(manifest.keepers().get(keeper));
+  }
+
+  /**
+   * Returns the time of day by the median of the keepers' clocks. This peer's own clock only breaks
+   * a tie.
+   */
+  long clockMs(long nowMs) {
+    List<Long> clocks = new ArrayList<>();
+    keepers().stream()
+        .filter(contacts::containsKey)
+        .forEach(keeper -> clocks.add(nowMs + contactOf(keeper).clockOffsetMs));
+    if (clocks.size() % 2 == 0) {
+      clocks.add(config.clock().applyAsLong(nowMs));
+    }
+    clocks.sort(null);
+    return Math.clamp(clocks.get(clocks.size() / 2), 0, Batch.MAX_NUMBER);
+  }
+
+  /** Returns the state of each keeper, for an error message. */
+  String explain(long nowMs) {
+    if (manifest == null) {
+      return "none of the keepers " + config.seeds() + " has responded";
+    }
+    return keepers().stream()
+        .map(keeper -> "keeper " + keeper + stateOf(keeper, nowMs))
+        .collect(Collectors.joining("; "));
+  }
+
+  private String stateOf(PeerId keeper, long nowMs) {
+    if (!isReachable(keeper, nowMs)) {
+      return " is unreachable";
+    }
+    Refusal refusal = contactOf(keeper).refusal;
+    if (refusal != null) {
+      return " refuses, because " + refusal.text();
+    }
+    return hasCommonTime(keeper, clockMs(nowMs), nowMs)
+        ? " is reachable"
+        : " has a clock that differs from the others by more than four minutes";
+  }
+
+  private Contact contactOf(PeerId keeper) {
+    return Objects.requireNonNull(contacts.get(keeper));
+  }
+}

@@ -1,0 +1,44 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+
+/** What a {@link SubscriptionMember} needs from the application, or reports to it. */
+public sealed interface MemberEvent {
+
+  /**
+   * A task, whose result must be returned with its ticket. Until then, its bucket waits and its
+   * position is not committed.
+   */
+  sealed interface Task extends MemberEvent {
+    long ticket();
+  }
+
+  /**
+   * Calls the handler.
+   *
+   * @param attempt from 1, counted by this member
+   * @param token the fencing token of the lease of the event's bucket
+   */
+  record Handle(long ticket, Batch batch, int index, int bucket, int attempt, long token)
+      implements Task {}
+
+  /** Stores an event as a dead letter. It has succeeded once that is acknowledged. */
+  record DeadLetter(long ticket, Batch batch, int index, int attempts, String cause)
+      implements Task {}
+
+  /**
+   * Notifies the application that events have expired or were given up. The range includes all
+   * subjects and buckets.
+   */
+  record Missed(long ticket, StreamId stream, long first, long last) implements Task {}
+
+  /** The subscription exists, so it will receive every event that is acknowledged from now on. */
+  record Ready() implements MemberEvent {}
+
+  /** The member has ended, because it cannot work. */
+  record Failed(String cause) implements MemberEvent {}
+
+  /** The member has ended as requested, and a majority has its progress. */
+  record Stopped() implements MemberEvent {}
+}

@@ -1,0 +1,216 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.client.DurablePublisher.Event;
+import io.kaiku.durable.core.client.DurablePublisher.OutcomeUnknown;
+import io.kaiku.durable.core.client.DurablePublisher.Stored;
+import io.kaiku.durable.core.client.DurablePublisher.Timer;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Outbox;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/**
+ * Sends the batches of one stream to all keepers, each at its own pace, and counts their
+ * acknowledgements. A slow keeper skips what is already stored, and fetches that from the others.
+ */
+final class StreamSender {
+
+  /** The most unacknowledged bytes at one keeper. */
+  private static final long WINDOW_BYTES = 2 << 20;
+
+  private static final int MESSAGE_BYTES = 256 << 10;
+  private static final long MIN_RETRANSMIT_MS = 2_000;
+
+  private final KeeperView view;
+  private final Bytes epoch;
+  private final Deque<Pending> pending = new ArrayDeque<>();
+  private final Map<PeerId, Link> links = new LinkedHashMap<>();
+  private long bytes;
+  private long stable;
+  private boolean abandoned;
+
+  private static final class Pending {
+    final Batch batch;
+    final long deadlineMs;
+    final Map<PeerId, Bytes> stores = new HashMap<>();
+    final Map<PeerId, Refusal> refusals = new LinkedHashMap<>();
+
+    /** Empty once the outcome has been reported. */
+    List<Long> tokens;
+
+    Pending(Batch batch, List<Long> tokens, long deadlineMs) {
+      this.batch = batch;
+      this.tokens = tokens;
+      this.deadlineMs = deadlineMs;
+    }
+  }
+
+  private record Sent(long last, int bytes, long sentMs) {}
+
+  private static final class Link {
+    final Deque<Sent> inFlight = new ArrayDeque<>();
+    long sentUpTo;
+    long stableSent;
+  }
+
+  StreamSender(KeeperView view, Bytes epoch) {
+    this.view = view;
+    this.epoch = epoch;
+  }
+
+  int batches() {
+    return pending.size();
+  }
+
+  long bytes() {
+    return bytes;
+  }
+
+  /**
+   * Returns whether the keepers have refused a batch for good, so that the stream cannot continue.
+   */
+  boolean isAbandoned() {
+    return abandoned;
+  }
+
+  void add(Batch batch, List<Long> tokens, long deadlineMs) {
+    pending.add(new Pending(batch, tokens, deadlineMs));
+    bytes += batch.message().encodedSize();
+  }
+
+  void onDisconnected(PeerId peer) {
+    links.remove(peer);
+  }
+
+  void send(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    long last = pending.isEmpty() ? 0 : pending.getLast().batch.last();
+    for (PeerId keeper : view.keepers()) {
+      Link link = links.computeIfAbsent(keeper, same -> new Link());
+      if ((link.sentUpTo < last || link.stableSent < stable) && view.isReachable(keeper, nowMs)) {
+        send(keeper, link, nowMs, out);
+      }
+    }
+  }
+
+  private void send(
+      PeerId keeper, Link link, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    long room = WINDOW_BYTES - link.inFlight.stream().mapToLong(Sent::bytes).sum();
+    List<Bytes> batches = new ArrayList<>();
+    int size = 0;
+    for (Pending next : pending) {
+      if (room <= 0) {
+        break;
+      }
+      if (next.batch.last() > link.sentUpTo && !next.stores.containsKey(keeper)) {
+        if (size >= MESSAGE_BYTES) {
+          out.send(keeper, new Append(epoch, stable, batches));
+          batches = new ArrayList<>();
+          size = 0;
+        }
+        Bytes encoded = next.batch.message().encoded();
+        batches.add(encoded);
+        size += encoded.size();
+        room -= encoded.size();
+        link.inFlight.add(new Sent(next.batch.last(), encoded.size(), nowMs));
+      }
+      link.sentUpTo = Math.max(link.sentUpTo, next.batch.last());
+    }
+    if (!batches.isEmpty() || link.stableSent < stable) {
+      link.stableSent = stable;
+      out.send(keeper, new Append(epoch, stable, batches));
+    }
+  }
+
+  void onAck(PeerId from, Ack ack, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    Manifest manifest = view.manifest();
+    if (manifest == null || !ack.epoch().equals(epoch) || !view.counts(from, ack.version())) {
+      return;
+    }
+    Refusal refusal = ack.refusal();
+    for (Pending next : pending) {
+      if (refusal == null && ack.events().contains(next.batch.last())) {
+        next.stores.put(from, ack.store());
+        next.refusals.remove(from);
+      } else if (refusal != null
+          && (ack.events().isEmpty() || ack.events().contains(next.batch.last()))
+          && !next.stores.containsKey(from)) {
+        next.refusals.put(from, refusal);
+      }
+    }
+    Link link = links.get(from);
+    if (refusal == null && link != null) {
+      link.inFlight.removeIf(sent -> ack.events().contains(sent.last));
+    }
+    advance(manifest, out);
+  }
+
+  private void advance(Manifest manifest, Outbox<DurableMessage, Timer, Event> out) {
+    while (!pending.isEmpty() && manifest.isMetBy(pending.getFirst().stores)) {
+      Pending done = pending.remove();
+      stable = done.batch.last();
+      bytes -= done.batch.message().encodedSize();
+      out.emit(new Stored(done.batch, done.tokens));
+    }
+    Map<PeerId, Refusal> refusals =
+        pending.isEmpty() ? Collections.emptyMap() : pending.getFirst().refusals;
+    if (!refusals.isEmpty() && !manifest.canBeMetWithout(refusals.keySet())) {
+      String cause =
+          refusals.entrySet().stream()
+              .map(
+                  entry ->
+                      "keeper " + entry.getKey() + " refuses, because " + entry.getValue().text())
+              .collect(Collectors.joining("; "));
+      reportUnknown(Long.MAX_VALUE, () -> cause, out);
+      abandoned =
+          !manifest.canBeMetWithout(
+              refusals.entrySet().stream()
+                  .filter(entry -> entry.getValue().isFinal())
+                  .map(Map.Entry::getKey)
+                  .toList());
+    }
+  }
+
+  void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    links
+        .entrySet()
+        .removeIf(
+            entry -> {
+              Sent oldest = entry.getValue().inFlight.peekFirst();
+              return !view.keepers().contains(entry.getKey())
+                  || (oldest != null
+                      && nowMs - oldest.sentMs
+                          > MIN_RETRANSMIT_MS + 2 * view.roundTripMs(entry.getKey()));
+            });
+    Manifest manifest = view.manifest();
+    if (manifest != null) {
+      advance(manifest, out);
+    }
+    reportUnknown(
+        nowMs, () -> "too few keepers have acknowledged in time: " + view.explain(nowMs), out);
+  }
+
+  private void reportUnknown(
+      long upToDeadlineMs, Supplier<String> cause, Outbox<DurableMessage, Timer, Event> out) {
+    for (Pending next : pending) {
+      if (!next.tokens.isEmpty() && next.deadlineMs <= upToDeadlineMs) {
+        out.emit(new OutcomeUnknown(next.tokens, cause.get()));
+        next.tokens = List.of();
+      }
+    }
+  }
+}

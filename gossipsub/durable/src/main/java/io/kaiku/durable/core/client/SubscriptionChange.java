@@ -1,0 +1,288 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Define;
+import io.kaiku.durable.core.rpc.DurableMessage.Defined;
+import io.kaiku.durable.core.rpc.DurableMessage.Description;
+import io.kaiku.durable.core.rpc.DurableMessage.Locate;
+import io.kaiku.durable.core.rpc.DurableMessage.Located;
+import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.Generation;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.machine.PeerLink;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Creates, resets or deletes a named subscription at a majority of the keepers.
+ *
+ * <p>A creation finds its start, and only then checks that the subscription does not exist. Its
+ * start therefore precedes the completion of any concurrent creation, and whichever wins skips no
+ * event that was published after one of them had completed.
+ */
+public final class SubscriptionChange
+    implements Machine<
+        SubscriptionChange.Request,
+        DurableMessage,
+        SubscriptionChange.Timer,
+        SubscriptionChange.Result> {
+
+  /** The start of a subscription that receives all events that are kept. */
+  public static final long BEGINNING = 0;
+
+  /** The start of a subscription that receives only the events that are not stable yet. */
+  public static final long NOW = Batch.MAX_NUMBER + 1;
+
+  private static final long TICK_MS = 250;
+  private static final long RETRY_MS = 1_000;
+
+  private final KeeperView view;
+  private final RandomGenerator random;
+  private final Set<PeerId> responded = new HashSet<>();
+  private final Map<PeerId, Refusal> refusals = new LinkedHashMap<>();
+  private final Map<PeerId, Generation> generations = new HashMap<>();
+  private final Map<StreamId, Long> start = new TreeMap<>();
+  private @Nullable Request request;
+  private @Nullable Definition definition;
+  private Phase phase = Phase.LOCATE;
+  private long retryMs = Long.MIN_VALUE;
+
+  /** What to do. */
+  public enum Kind {
+    /** Creates the subscription, unless it exists. */
+    OPEN,
+    /** Moves an existing subscription to a new start. It keeps its subjects. */
+    RESET,
+    DELETE
+  }
+
+  /**
+   * The only command, which must be given once.
+   *
+   * @param startMs a time of day, {@link #BEGINNING} or {@link #NOW}
+   */
+  public record Request(Kind kind, String name, List<String> subjects, long startMs) {
+    /** Checks the limits of the messages. */
+    public Request {
+      if (name.isEmpty()
+          || subjects.size() > Definition.MAX_SUBJECTS
+          || !Stream.concat(Stream.of(name), subjects.stream())
+              .allMatch(DurableMessage::fitsText)) {
+        throw new IllegalArgumentException(
+            "a subscription needs a name and at most "
+                + Definition.MAX_SUBJECTS
+                + " subjects, each of at most "
+                + DurableMessage.MAX_TEXT_BYTES
+                + " bytes");
+      }
+      startMs = Math.clamp(startMs, BEGINNING, NOW);
+    }
+  }
+
+  /** The only timer. */
+  public enum Timer {
+    TICK
+  }
+
+  /** The only event. The machine has no timeout of its own. */
+  public sealed interface Result {}
+
+  /** The subscription has this generation, unless a concurrent change replaces it. */
+  public record Done(Definition definition) implements Result {}
+
+  /** The change was not made at a majority. */
+  public record Rejected(String cause) implements Result {}
+
+  /** Each phase needs the responses of a majority. Its ordinal is the number of its requests. */
+  private enum Phase {
+    LOCATE,
+    CHECK,
+    DEFINE,
+    DONE
+  }
+
+  /** Creates a change that has its own view of the keepers. */
+  public SubscriptionChange(ClientConfig config, RandomGenerator random) {
+    this(new KeeperView(config, random), random);
+  }
+
+  SubscriptionChange(KeeperView view, RandomGenerator random) {
+    this.view = view;
+    this.random = random;
+  }
+
+  @Override
+  public void handle(
+      In<Request, DurableMessage, Timer> in,
+      long nowMs,
+      Outbox<DurableMessage, Timer, Result> out) {
+    if (phase == Phase.DONE) {
+      return;
+    }
+    if (in instanceof In.Do(Request given)) {
+      begin(given);
+    }
+    if (in instanceof In.Do || in instanceof In.Fired) {
+      out.after(TICK_MS, Timer.TICK);
+      view.tick(nowMs, out);
+    } else if (in instanceof In.PeerUp(PeerId peer, PeerLink link)) {
+      view.onConnected(peer, nowMs, out);
+    } else if (in instanceof In.Received(PeerId from, Description response)) {
+      view.onDescription(from, response, nowMs, out);
+    } else if (in instanceof In.Received(PeerId from, DurableMessage message)) {
+      onResponse(from, message);
+    }
+    Result result = step(nowMs, out);
+    if (result != null) {
+      out.emit(result);
+    }
+  }
+
+  void begin(Request given) {
+    request = given;
+  }
+
+  void onResponse(PeerId from, DurableMessage message) {
+    switch (message) {
+      case Located response
+          when isAwaited(response.client(), response.request())
+              && phase != Phase.DEFINE
+              && view.counts(from, response.version()) -> {
+        responded.add(from);
+        // The highest position counts, because a keeper that is catching up would start too early.
+        response
+            .position()
+            .forEach(
+                (stream, last) -> {
+                  if (phase == Phase.LOCATE
+                      && (start.size() < DurableMessage.MAX_STREAMS || start.containsKey(stream))) {
+                    start.merge(stream, last, Math::max);
+                  }
+                });
+        Definition found = response.definition();
+        generations.put(from, found == null ? Generation.NONE : found.generation());
+        if (found != null
+            && (definition == null || found.generation().replaces(definition.generation()))) {
+          definition = found;
+        }
+      }
+      case Defined response
+          when isAwaited(response.client(), response.request())
+              && view.counts(from, response.version()) ->
+          responded.add(from);
+      case Refused response
+          when isAwaited(response.client(), response.request())
+              && response.refusal() != Refusal.STORE_FAILED
+              && response.refusal() != Refusal.RETIRED ->
+          refusals.put(from, response.refusal());
+      default -> {}
+    }
+  }
+
+  private boolean isAwaited(long client, long number) {
+    return client == view.client && number == phase.ordinal();
+  }
+
+  /** Sends what is due. Returns the result once, and otherwise null. */
+  @Nullable Result step(long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    if (request == null || phase == Phase.DONE || view.manifest() == null) {
+      return null;
+    }
+    Result result = null;
+    if (view.blocksMajority(refusals.keySet())) {
+      result =
+          new Rejected("the keepers refuse, because " + refusals.values().iterator().next().text());
+    } else if (isUnsettled(request)) {
+      // The keepers agree within a second, unless the only one that has it fails.
+      if (nowMs >= retryMs) {
+        responded.clear();
+        generations.clear();
+        definition = null;
+      }
+    } else if (view.isMajority(responded)) {
+      result = completePhase(request, nowMs);
+      phase = Phase.values()[phase.ordinal() + 1];
+      responded.clear();
+      retryMs = nowMs;
+    }
+    if (result != null) {
+      phase = Phase.DONE;
+    } else if (nowMs >= retryMs) {
+      retryMs = nowMs + RETRY_MS;
+      DurableMessage message =
+          phase == Phase.DEFINE
+              ? new Define(view.client, phase.ordinal(), Objects.requireNonNull(definition))
+              : new Locate(
+                  view.client,
+                  phase.ordinal(),
+                  request.name,
+                  phase == Phase.LOCATE ? request.startMs : BEGINNING);
+      view.keepers().stream()
+          .filter(keeper -> !responded.contains(keeper))
+          .forEach(keeper -> out.send(keeper, message));
+    }
+    return result;
+  }
+
+  /**
+   * Returns whether a subscription to be opened has been found at only a minority, where it could
+   * be lost.
+   */
+  private boolean isUnsettled(Request given) {
+    Definition found = definition;
+    return given.kind == Kind.OPEN
+        && phase != Phase.DEFINE
+        && found != null
+        && !found.deleted()
+        && !view.isMajority(
+            generations.keySet().stream()
+                .filter(keeper -> found.generation().equals(generations.get(keeper)))
+                .toList());
+  }
+
+  private @Nullable Result completePhase(Request given, long nowMs) {
+    Definition existing = definition == null || definition.deleted() ? null : definition;
+    if (phase == Phase.DEFINE) {
+      return new Done(Objects.requireNonNull(definition));
+    }
+    if (given.kind == Kind.OPEN && existing != null) {
+      return new Done(existing);
+    }
+    if (given.kind != Kind.OPEN && existing == null) {
+      return new Rejected("the subscription " + given.name + " does not exist");
+    }
+    if (phase == Phase.CHECK) {
+      var generation =
+          new Generation(
+              definition == null ? 1 : definition.generation().changes() + 1,
+              view.clockMs(nowMs),
+              random.nextLong());
+      boolean deleted = given.kind == Kind.DELETE;
+      definition =
+          new Definition(
+              given.name,
+              generation,
+              deleted,
+              existing == null ? given.subjects : existing.subjects(),
+              deleted ? Collections.emptyMap() : start);
+    }
+    return null;
+  }
+}

@@ -1,0 +1,9 @@
+/**
+ * The publishers, readers and managers of a durable topic, as pure state machines.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
+@NullMarked
+package io.kaiku.durable.core.client;
+
+import org.jspecify.annotations.NullMarked;
