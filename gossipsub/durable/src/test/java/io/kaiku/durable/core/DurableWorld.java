@@ -1,0 +1,224 @@
+package io.kaiku.durable.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.client.Replay;
+import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.client.SubscriptionChange.Kind;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.simkit.DurableHistoryChecker;
+import io.kaiku.simkit.DurableHistoryChecker.Event;
+import io.kaiku.simkit.DurableHistoryChecker.Verdict;
+import io.kaiku.simkit.SimNetwork;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Objects;
+import java.util.SequencedMap;
+import java.util.SplittableRandom;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/** A simulated durable topic with its keepers, publishers and members. */
+final class DurableWorld {
+  static final String TOPIC = "orders";
+  static final long EPOCH_MS = 1_800_000_000_000L;
+  static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
+  static final Manifest.Retention WEEK =
+      new Manifest.Retention(7 * 86_400_000L, Long.MAX_VALUE, false);
+
+  final SimNetwork<Object, DurableMessage, Object, Object> net;
+  final RandomGenerator random;
+  final DurableHistoryChecker checker = new DurableHistoryChecker();
+  final List<SimProcess<?, ?, ?>> processes = new ArrayList<>();
+  final List<SimKeeper> keepers = new ArrayList<>();
+  final List<SimPublisher> publishers = new ArrayList<>();
+  final List<SimMember> members = new ArrayList<>();
+
+  /**
+   * Starts keepers in different data centres. Several of them need two copies in two data centres.
+   */
+  DurableWorld(long seed, int keeperCount, Manifest.Retention retention, Manifest.Access access) {
+    this.random = new SplittableRandom(seed);
+    this.net = SimNetwork.seeded(seed, (id, own) -> processOf(id).spawn(own));
+    net.latency(
+        (from, to, own) ->
+            processes.get(from).dataCentre.equals(processes.get(to).dataCentre)
+                ? own.nextInt(1, 3)
+                : own.nextInt(20, 60));
+    for (int i = 0; i < keeperCount; i++) {
+      keepers.add(new SimKeeper(this, DATA_CENTRES.get(i % 3)));
+    }
+    int copies = Math.min(2, keeperCount);
+    var manifest = new Manifest(1, placesOf(keepers), List.of(), copies, copies, retention, access);
+    for (SimKeeper keeper : keepers) {
+      keeper.manifest = manifest;
+      keeper.start();
+    }
+  }
+
+  DurableWorld(long seed, int keeperCount) {
+    this(seed, keeperCount, WEEK, Manifest.Access.OPEN);
+  }
+
+  static SequencedMap<PeerId, String> placesOf(List<SimKeeper> keepers) {
+    SequencedMap<PeerId, String> places = new LinkedHashMap<>();
+    keepers.forEach(keeper -> places.put(keeper.id, keeper.dataCentre));
+    return places;
+  }
+
+  private SimProcess<?, ?, ?> processOf(PeerId id) {
+    return processes.stream().filter(process -> process.id.equals(id)).findFirst().orElseThrow();
+  }
+
+  List<PeerId> seeds() {
+    return keepers.stream().map(keeper -> keeper.id).toList();
+  }
+
+  SimKeeper keeper(int index) {
+    return keepers.get(index);
+  }
+
+  SimPublisher addPublisher() {
+    publishers.add(new SimPublisher(this, DATA_CENTRES.get(publishers.size() % 3)));
+    publishers.getLast().start();
+    return publishers.getLast();
+  }
+
+  SimMember addMember() {
+    return addMember(member -> {});
+  }
+
+  SimMember addMember(Consumer<SimMember> setUp) {
+    members.add(new SimMember(this, DATA_CENTRES.get(members.size() % 3)));
+    setUp.accept(members.getLast());
+    members.getLast().start();
+    return members.getLast();
+  }
+
+  DurableWorld run(long durationMs) {
+    net.runForMs(durationMs);
+    return this;
+  }
+
+  /** Runs while each publisher publishes about ten events a second. */
+  DurableWorld publishFor(long durationMs) {
+    for (long ms = 0; ms < durationMs; ms += 200) {
+      publishers.forEach(publisher -> publisher.publish(random.nextInt(5)));
+      run(200);
+    }
+    return this;
+  }
+
+  /** Runs until a condition holds, for at most two minutes, and returns how long that took. */
+  long runUntil(String description, BooleanSupplier condition) {
+    long startMs = net.nowMs();
+    while (!condition.getAsBoolean()) {
+      if (net.nowMs() - startMs > 120_000) {
+        throw new AssertionError(
+            "timed out until "
+                + description
+                + ": "
+                + checker.verdict()
+                + keepers.stream().map(SimKeeper::status).toList());
+      }
+      run(50);
+    }
+    return net.nowMs() - startMs;
+  }
+
+  /**
+   * Runs until all events have a result, the running keepers agree and the subscription has no lag.
+   */
+  Verdict settle() {
+    runUntil(
+        "all events have a result",
+        () ->
+            publishers.stream()
+                .allMatch(publisher -> !publisher.isAlive() || publisher.open.isEmpty()));
+    run(4_000);
+    runUntil(
+        "the keepers agree and there is no lag",
+        () ->
+            keepers.stream()
+                .filter(SimKeeper::isAlive)
+                .map(SimKeeper::status)
+                .allMatch(
+                    status ->
+                        status.behind() == 0
+                            && status.subscriptions().stream()
+                                .allMatch(subscription -> subscription.lag() == 0)));
+    return checker.verdict();
+  }
+
+  void partition(SimProcess<?, ?, ?>... side) {
+    List<PeerId> ids = Stream.of(side).map(process -> process.id).toList();
+    net.partition(peer -> ids.contains(peer.id()));
+  }
+
+  SubscriptionChange.Result change(Kind kind, long startMs) {
+    var client =
+        new SimClient<>(
+            this,
+            SubscriptionChange::new,
+            new SubscriptionChange.Request(kind, "billing", List.of(), startMs));
+    runUntil("a change has a result", () -> !client.events.isEmpty());
+    client.kill();
+    return client.events.getFirst();
+  }
+
+  /** Replays until nothing more arrives. */
+  List<Event> replay(long startMs) {
+    var client =
+        new SimClient<>(
+            this,
+            (config, own) -> new Replay(config, startMs, own),
+            new Replay.Demand(Long.MAX_VALUE));
+    for (int seen = -1; seen < client.events.size(); run(1_500)) {
+      seen = client.events.size();
+    }
+    client.kill();
+    List<Event> replayed = new ArrayList<>();
+    for (Replay.Event event : client.events) {
+      if (event instanceof Replay.Events(Batch batch, int from)) {
+        IntStream.range(from, batch.count())
+            .forEach(index -> replayed.add(SimPublisher.eventAt(batch, index)));
+      }
+    }
+    return replayed;
+  }
+
+  /** Cuts all power, and then checks a replay from each keeper while it runs alone. */
+  void assertEachKeeperHasEverything() {
+    List<SimKeeper> running = keepers.stream().filter(SimKeeper::isAlive).toList();
+    run(2_000);
+    processes.forEach(SimProcess::kill);
+    for (SimKeeper keeper : running) {
+      keeper.disk.crash();
+      keeper.start();
+      assertThat(checker.verdictOf(replay(SubscriptionChange.BEGINNING)))
+          .as("replay from keeper %s", keeper.name())
+          .matches(Verdict::isExactlyOnce);
+      keeper.kill();
+    }
+  }
+
+  /** A stand-in for a signature, because real ones would dominate the run time. */
+  static Bytes sign(Bytes author, Bytes signed) {
+    return Sha256.of(author.concat(signed));
+  }
+
+  static boolean isSigned(GossipMessage message) {
+    return sign(Objects.requireNonNull(message.from()), message.signedBytes())
+        .equals(message.signature());
+  }
+}

@@ -1,0 +1,78 @@
+package io.kaiku.durable.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.client.Replay;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.DurableMessage.Grant;
+import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
+import io.kaiku.durable.core.rpc.DurableMessage.Located;
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.simkit.SeedRunner;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Mutates the messages of a real run. They must be rejected as malformed, or be handled without an
+ * exception.
+ */
+class MessageFuzzTest {
+
+  @Test
+  void mutatedMessagesCrashNoMachine() {
+    SeedRunner.each(
+        8,
+        seed -> {
+          var world = new DurableWorld(seed, seed % 2 == 0 ? 1 : 3);
+          world.addPublisher();
+          world.addMember();
+          world.addMember();
+          new SimClient<>(
+              world,
+              (config, own) -> new Replay(config, 0, own),
+              new Replay.Demand(Long.MAX_VALUE));
+          Set<Class<?>> kinds = new HashSet<>();
+          world.processes.forEach(
+              process ->
+                  process.tamper =
+                      message -> {
+                        kinds.add(message.getClass());
+                        return world.random.nextInt(10) == 0
+                            ? mutate(message, world.random)
+                            : message;
+                      });
+
+          world.publishFor(15_000);
+
+          assertThat(kinds)
+              .contains(Append.class, Page.class, Heartbeat.class, Grant.class, Located.class);
+        });
+  }
+
+  private static DurableMessage mutate(DurableMessage message, RandomGenerator random) {
+    byte[] encoded = new Envelope(DurableWorld.TOPIC, message).encode().toArray();
+    try {
+      assertThat(Envelope.decode(Bytes.copyOf(encoded)))
+          .isEqualTo(new Envelope(DurableWorld.TOPIC, message));
+    } catch (MalformedException e) {
+      throw new AssertionError(e);
+    }
+    for (int i = random.nextInt(1, 4); i > 0; i--) {
+      encoded[random.nextInt(encoded.length)] ^= (byte) (1 << random.nextInt(8));
+    }
+    try {
+      Envelope decoded =
+          Envelope.decode(
+              Bytes.wrap(encoded, 0, encoded.length - (random.nextInt(10) == 0 ? 1 : 0)));
+      return decoded == null ? message : decoded.message();
+    } catch (MalformedException rejected) {
+      return message;
+    }
+  }
+}

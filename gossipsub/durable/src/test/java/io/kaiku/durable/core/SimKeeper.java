@@ -1,0 +1,96 @@
+package io.kaiku.durable.core;
+
+import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.keeper.KeeperStatus;
+import io.kaiku.durable.core.log.LogStore;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.simkit.SimDisk;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.random.RandomGenerator;
+
+/** A keeper with the real log store on a simulated disk. */
+final class SimKeeper extends SimProcess<Keeper.Command, Keeper.Timer, KeeperEvent> {
+  private static final LogStore.Options SMALL = new LogStore.Options(8 << 10, 64 << 10, 1 << 20);
+
+  final List<KeeperEvent> events = new ArrayList<>();
+  SimDisk disk;
+
+  /** The manifest of its next start. */
+  Manifest manifest;
+
+  boolean forced;
+  long syncMs = 2;
+
+  /** A planted bug: batches are acknowledged before the sync. */
+  boolean acknowledgesAtOnce;
+
+  private Keeper keeper;
+
+  SimKeeper(DurableWorld world, String dataCentre) {
+    super(world, dataCentre);
+    this.disk = new SimDisk(world.random);
+  }
+
+  @Override
+  Machine<Keeper.Command, DurableMessage, Keeper.Timer, KeeperEvent> create(
+      RandomGenerator random) {
+    var config =
+        new Keeper.Config(
+            DurableWorld.TOPIC, id, manifest, forced, DurableWorld::isSigned, this::clockMs);
+    keeper = new Keeper(config, LogStore.open(disk, random, SMALL), random, world.net.nowMs());
+    return (in, nowMs, out) -> {
+      keeper.handle(in, nowMs, out);
+      if (acknowledgesAtOnce && in instanceof In.Received(PeerId from, Append append)) {
+        out.send(
+            from,
+            new Ack(
+                append.epoch(), 1, id.bytes().slice(0, 16), Ranges.of(1, Batch.MAX_NUMBER), null));
+      }
+    };
+  }
+
+  @Override
+  Keeper.Command startCommand() {
+    return Keeper.Command.START;
+  }
+
+  @Override
+  void onEvent(KeeperEvent event) {
+    events.add(event);
+  }
+
+  @Override
+  long zeroDelayMs() {
+    return syncMs;
+  }
+
+  KeeperStatus status() {
+    return keeper.status();
+  }
+
+  void cutPower() {
+    kill();
+    disk.crash();
+  }
+
+  void wipe() {
+    kill();
+    disk = new SimDisk(world.random);
+  }
+
+  void restart(Manifest next) {
+    kill();
+    manifest = next;
+    start();
+  }
+}

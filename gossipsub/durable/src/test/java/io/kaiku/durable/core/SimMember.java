@@ -1,0 +1,111 @@
+package io.kaiku.durable.core;
+
+import io.kaiku.durable.core.client.MemberEvent;
+import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.simkit.DurableHistoryChecker.Event;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
+
+/** A member of a subscription, whose handlers take time and can fail. */
+final class SimMember
+    extends SimProcess<SubscriptionMember.Command, SubscriptionMember.Timer, MemberEvent> {
+  final List<Event> handled = new ArrayList<>();
+  final List<Event> deadLetters = new ArrayList<>();
+  final List<Long> failedCallsMs = new ArrayList<>();
+  SubscriptionMember.Options options =
+      new SubscriptionMember.Options(
+          "billing", List.of(), subject -> true, SubscriptionChange.BEGINNING, 8, 3, 100);
+  Predicate<Event> isPoison = event -> false;
+  int maxHandlerMs = 10;
+  boolean storesDeadLetters = true;
+
+  /** A planted bug: a dead letter counts as done before it is stored. */
+  boolean commitsBeforeDeadLetter;
+
+  long missed;
+  boolean ready;
+  boolean stopped;
+  String failure = "";
+
+  SimMember(DurableWorld world, String dataCentre) {
+    super(world, dataCentre);
+  }
+
+  @Override
+  Machine<SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer, MemberEvent> create(
+      RandomGenerator random) {
+    ready = false;
+    stopped = false;
+    failure = "";
+    return new SubscriptionMember(config(), options, random);
+  }
+
+  @Override
+  SubscriptionMember.Command startCommand() {
+    return new SubscriptionMember.Start();
+  }
+
+  /** Stops gracefully, and returns how long that took. */
+  long stop() {
+    command(new SubscriptionMember.Stop());
+    long tookMs = world.runUntil("a member has stopped", () -> stopped);
+    kill();
+    return tookMs;
+  }
+
+  @Override
+  void onEvent(MemberEvent event) {
+    switch (event) {
+      case MemberEvent.Handle task -> {
+        world.checker.started(name(), task.bucket(), task.token());
+        later(world.random.nextInt(maxHandlerMs), () -> handle(task));
+      }
+      case MemberEvent.DeadLetter task when commitsBeforeDeadLetter -> {
+        command(new SubscriptionMember.Succeeded(task.ticket()));
+        later(2_000, () -> complete(task.batch(), task.index(), deadLetters));
+      }
+      case MemberEvent.DeadLetter task ->
+          later(
+              20,
+              () -> {
+                if (storesDeadLetters) {
+                  complete(task.batch(), task.index(), deadLetters);
+                }
+                command(
+                    storesDeadLetters
+                        ? new SubscriptionMember.Succeeded(task.ticket())
+                        : new SubscriptionMember.Failed(task.ticket(), "not stored", false));
+              });
+      case MemberEvent.Missed task -> {
+        missed += task.last() - task.first() + 1;
+        command(new SubscriptionMember.Succeeded(task.ticket()));
+      }
+      case MemberEvent.Ready() -> ready = true;
+      case MemberEvent.Stopped() -> stopped = true;
+      case MemberEvent.Failed(String cause) -> failure = cause;
+    }
+  }
+
+  private void handle(MemberEvent.Handle task) {
+    if (isPoison.test(SimPublisher.eventAt(task.batch(), task.index()))) {
+      failedCallsMs.add(world.net.nowMs());
+      command(new SubscriptionMember.Failed(task.ticket(), "poison", false));
+    } else {
+      complete(task.batch(), task.index(), handled);
+      command(new SubscriptionMember.Succeeded(task.ticket()));
+    }
+  }
+
+  private void complete(Batch batch, int index, List<Event> log) {
+    log.add(SimPublisher.eventAt(batch, index));
+    world.checker.completed(
+        log.getLast(), EventAttributes.decode(batch.entry(index).attributes()).key());
+  }
+}

@@ -1,0 +1,99 @@
+package io.kaiku.durable.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.client.DurablePublisher;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.simkit.DurableHistoryChecker.Event;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+
+/** Publishes numbered events, and passes their results to the checker. */
+final class SimPublisher
+    extends SimProcess<DurablePublisher.Command, DurablePublisher.Timer, DurablePublisher.Event> {
+  final List<String> notStored = new ArrayList<>();
+  final List<String> unknown = new ArrayList<>();
+
+  /** The events of this start that have no result. */
+  final Set<Long> open = new HashSet<>();
+
+  long stored;
+  int paddingBytes;
+  private long published;
+
+  SimPublisher(DurableWorld world, String dataCentre) {
+    super(world, dataCentre);
+  }
+
+  @Override
+  Machine<DurablePublisher.Command, DurableMessage, DurablePublisher.Timer, DurablePublisher.Event>
+      create(RandomGenerator random) {
+    open.clear();
+    return new DurablePublisher(
+        config(),
+        new MessageAuthor(
+            id.bytes(), Bytes.EMPTY, signed -> DurableWorld.sign(id.bytes(), signed), 1),
+        random);
+  }
+
+  @Override
+  DurablePublisher.Command startCommand() {
+    return new DurablePublisher.Start();
+  }
+
+  void publish(int events) {
+    for (int i = 0; i < events && isAlive(); i++) {
+      publish(world.random.nextInt(8) == 0 ? "" : "k" + world.random.nextInt(40), "");
+    }
+  }
+
+  void publish(String key, String subject) {
+    world.checker.published(new Event(name(), ++published));
+    open.add(published);
+    Bytes payload = Bytes.utf8(name() + " " + published + " " + "x".repeat(paddingBytes));
+    command(
+        new DurablePublisher.Publish(
+            published,
+            new Batch.Entry(new EventAttributes(key, subject, Map.of()).encode(), payload)));
+  }
+
+  static Event eventAt(Batch batch, int index) {
+    String[] fields = batch.entry(index).payload().utf8().split(" ", 3);
+    return new Event(fields[0], Long.parseLong(fields[1]));
+  }
+
+  @Override
+  void onEvent(DurablePublisher.Event result) {
+    switch (result) {
+      case DurablePublisher.Stored(Batch batch, List<Long> tokens) -> {
+        stored += batch.count();
+        close(tokens);
+        IntStream.range(0, batch.count())
+            .forEach(index -> world.checker.acknowledged(eventAt(batch, index)));
+      }
+      case DurablePublisher.NotStored(List<Long> tokens, String cause) -> {
+        close(tokens);
+        notStored.add(cause);
+        tokens.forEach(token -> world.checker.refused(new Event(name(), token)));
+      }
+      case DurablePublisher.OutcomeUnknown(List<Long> tokens, String cause) -> {
+        close(tokens);
+        unknown.add(cause);
+      }
+    }
+  }
+
+  private void close(List<Long> tokens) {
+    assertThat(tokens).as("events without an earlier result").allMatch(open::remove);
+  }
+}
