@@ -8,6 +8,10 @@ import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
@@ -200,6 +204,42 @@ class PublishingSimTest {
     assertThat(world.run(1_000).replay(SubscriptionChange.BEGINNING))
         .extracting(Event::number)
         .containsExactly(2L);
+  }
+
+  @Test
+  void aKeeperWithOneBranchOfAForkNeverAcknowledgesTheOther() {
+    world.run(1_000);
+    publisher.mutedTo = peer -> !peer.equals(world.keeper(0).id);
+    world.keeper(0).mutedTo = peer -> true;
+    publisher.tamper =
+        message ->
+            message instanceof Append append
+                ? new Append(append.epoch(), 0, List.of(otherBranch(append.epoch())))
+                : message;
+    publisher.publish(1);
+    world.run(100);
+    publisher.tamper = message -> message;
+    publisher.mutedTo = world.keeper(2).id::equals;
+    world.keeper(0).mutedTo = world.seeds()::contains;
+    world.keeper(2).kill();
+
+    world.run(10_000);
+    assertThat(world.keeper(0).events)
+        .contains(new KeeperEvent.Rejected(publisher.id, Refusal.FORK));
+    assertThat(publisher.stored).isZero();
+  }
+
+  private Bytes otherBranch(Bytes epoch) {
+    Bytes author = publisher.id.bytes();
+    long timeMs = DurableWorld.EPOCH_MS;
+    return new MessageAuthor(author, Bytes.EMPTY, signed -> DurableWorld.sign(author, signed), 1)
+        .createBatch(
+            DurableWorld.TOPIC,
+            new Batch.Header(epoch, 1, timeMs, timeMs, timeMs, Bytes.EMPTY),
+            List.of(new Batch.Entry(Bytes.EMPTY, Bytes.utf8("clone"))),
+            SignaturePolicy.STRICT_SIGN,
+            false)
+        .encoded();
   }
 
   static Bytes corrupted(Bytes batch) {

@@ -110,12 +110,19 @@ public final class SubscriptionChange
   /** The change was not made at a majority. */
   public record Rejected(String cause) implements Result {}
 
-  /** Each phase needs the responses of a majority. Its ordinal is the number of its requests. */
+  /** Each phase needs the responses of a majority. */
   private enum Phase {
-    LOCATE,
-    CHECK,
-    DEFINE,
-    DONE
+    LOCATE(0),
+    CHECK(1),
+    DEFINE(2),
+    DONE(3);
+
+    /** The number of its requests. */
+    final long request;
+
+    Phase(long request) {
+      this.request = request;
+    }
   }
 
   /** Creates a change that has its own view of the keepers. */
@@ -197,7 +204,7 @@ public final class SubscriptionChange
   }
 
   private boolean isAwaited(long client, long number) {
-    return client == view.client && number == phase.ordinal();
+    return client == view.client && number == phase.request;
   }
 
   /** Sends what is due. Returns the result once, and otherwise null. */
@@ -218,7 +225,7 @@ public final class SubscriptionChange
       }
     } else if (view.isMajority(responded)) {
       result = completePhase(request, nowMs);
-      phase = Phase.values()[phase.ordinal() + 1];
+      phase = phase == Phase.LOCATE ? Phase.CHECK : Phase.DEFINE;
       responded.clear();
       retryMs = nowMs;
     }
@@ -228,10 +235,10 @@ public final class SubscriptionChange
       retryMs = nowMs + RETRY_MS;
       DurableMessage message =
           phase == Phase.DEFINE
-              ? new Define(view.client, phase.ordinal(), Objects.requireNonNull(definition))
+              ? new Define(view.client, phase.request, Objects.requireNonNull(definition))
               : new Locate(
                   view.client,
-                  phase.ordinal(),
+                  phase.request,
                   request.name,
                   phase == Phase.LOCATE ? request.startMs : BEGINNING);
       view.keepers().stream()

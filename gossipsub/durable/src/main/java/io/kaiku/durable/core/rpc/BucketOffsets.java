@@ -44,7 +44,7 @@ public final class BucketOffsets {
   public static int bucketOf(String key, long number) {
     return key.isEmpty()
         ? (int) (number % BUCKETS)
-        : (int) (key.hashCode() * 0x9e3779b97f4a7c15L >>> 58);
+        : (int) ((key.hashCode() * 0x9e3779b97f4a7c15L) >>> 58);
   }
 
   /** Returns whether a set of buckets contains one. */

@@ -59,7 +59,7 @@ public record Envelope(String topic, DurableMessage message) {
           case Ack response ->
               wire.setVersion(response.version())
                   .setStore(toByteString(response.store()))
-                  .setRefusal(codeOf(response.refusal()))
+                  .setRefusal(Refusal.codeOf(response.refusal()))
                   .setAck(
                       Wire.Ack.newBuilder()
                           .setEpoch(toByteString(response.epoch()))
@@ -86,7 +86,7 @@ public record Envelope(String topic, DurableMessage message) {
           case Refused response ->
               wire.setClient(response.client())
                   .setRequest(response.request())
-                  .setRefusal(codeOf(response.refusal()))
+                  .setRefusal(Refusal.codeOf(response.refusal()))
                   .setRefused(true);
         };
     return ProtoBytes.encode(filled.build());
@@ -100,7 +100,7 @@ public record Envelope(String topic, DurableMessage message) {
     }
     return wire.setClient(response.client())
         .setStore(toByteString(response.store()))
-        .setRefusal(codeOf(response.refusal()))
+        .setRefusal(Refusal.codeOf(response.refusal()))
         .setDescription(body);
   }
 
@@ -209,10 +209,6 @@ public record Envelope(String topic, DurableMessage message) {
     return batches.stream().map(ProtoBytes::toByteString).toList();
   }
 
-  private static int codeOf(@Nullable Refusal refusal) {
-    return refusal == null ? 0 : refusal.ordinal() + 1;
-  }
-
   /** Decodes a message. Returns null for a kind that a later release has added. */
   public static @Nullable Envelope decode(Bytes encoded) throws MalformedException {
     Wire.Envelope wire = EnvelopeLimits.ENVELOPE.parse(encoded, Wire.Envelope.parser());
@@ -231,7 +227,7 @@ public record Envelope(String topic, DurableMessage message) {
                 body.hasManifest() ? ValueDecoder.manifest(body.getManifest()) : null,
                 number(body.getClockMs()),
                 storeOf(wire),
-                refusalOf(wire));
+                Refusal.fromCode(wire.getRefusal()));
           }
           case APPEND ->
               new Append(
@@ -244,7 +240,7 @@ public record Envelope(String topic, DurableMessage message) {
                   version,
                   storeOf(wire),
                   ValueDecoder.ranges(wire.getAck().getEventsList()),
-                  refusalOf(wire));
+                  Refusal.fromCode(wire.getRefusal()));
           case READ -> {
             Wire.Read body = wire.getRead();
             List<Want> wants =
@@ -326,7 +322,9 @@ public record Envelope(String topic, DurableMessage message) {
           }
           case REFUSED ->
               new Refused(
-                  client, request, Objects.requireNonNullElse(refusalOf(wire), Refusal.UNKNOWN));
+                  client,
+                  request,
+                  Objects.requireNonNullElse(Refusal.fromCode(wire.getRefusal()), Refusal.UNKNOWN));
           case BODY_NOT_SET -> null;
         };
     return message == null ? null : new Envelope(wire.getTopic(), message);
@@ -366,14 +364,5 @@ public record Envelope(String topic, DurableMessage message) {
       throw new MalformedException("an epoch has " + wire.size() + " bytes");
     }
     return ProtoBytes.fromByteString(wire);
-  }
-
-  private static @Nullable Refusal refusalOf(Wire.Envelope wire) {
-    int code = wire.getRefusal();
-    return code == 0
-        ? null
-        : code > 0 && code <= Refusal.values().length
-            ? Refusal.values()[code - 1]
-            : Refusal.UNKNOWN;
   }
 }

@@ -1,26 +1,39 @@
 package io.kaiku.durable.core.rpc;
 
-/**
- * The reason for which a keeper refuses a request. The ordinal is the code on the wire, so new
- * reasons go last.
- */
-public enum Refusal {
-  UNKNOWN("it gave a reason that this release does not know"),
-  DENIED("this peer is not on the topic's access list"),
-  RETIRED("it is no longer a keeper of the topic"),
-  STORE_FAILED("its store has failed; see its log"),
-  DISK_FULL("its disk is full"),
-  SIZE_LIMIT("the topic has reached its size limit"),
-  TOO_MANY("the topic has too many streams, subscriptions or members"),
-  INVALID("the batch is malformed, or is not signed by its publisher"),
-  EXPIRED("the events are older than the topic's retention"),
-  FUTURE("the events' timestamps are more than five minutes ahead of its clock"),
-  FORK("it holds other events with the same numbers; a process may have been cloned");
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
+/** The reason for which a keeper refuses a request. */
+public enum Refusal {
+  UNKNOWN(1, "it gave a reason that this release does not know"),
+  DENIED(2, "this peer is not on the topic's access list"),
+  RETIRED(3, "it is no longer a keeper of the topic"),
+  STORE_FAILED(4, "its store has failed; see its log"),
+  DISK_FULL(5, "its disk is full"),
+  SIZE_LIMIT(6, "the topic has reached its size limit"),
+  TOO_MANY(7, "the topic has too many streams, subscriptions or members"),
+  INVALID(8, "the batch is malformed, or is not signed by its publisher"),
+  EXPIRED(9, "the events are older than the topic's retention"),
+  FUTURE(10, "the events' timestamps are more than five minutes ahead of its clock"),
+  FORK(11, "it holds other events with the same numbers; a process may have been cloned");
+
+  private final int code;
   private final String text;
 
-  Refusal(String text) {
+  Refusal(int code, String text) {
+    this.code = code;
     this.text = text;
+  }
+
+  /** Returns the code on the wire, which is 0 for no refusal. */
+  static int codeOf(@Nullable Refusal refusal) {
+    return refusal == null ? 0 : refusal.code;
+  }
+
+  static @Nullable Refusal fromCode(int code) {
+    return code == 0
+        ? null
+        : Stream.of(values()).filter(refusal -> refusal.code == code).findFirst().orElse(UNKNOWN);
   }
 
   /** Returns whether sending the same batch again cannot help. */
