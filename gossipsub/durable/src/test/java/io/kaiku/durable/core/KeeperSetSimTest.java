@@ -95,7 +95,7 @@ class KeeperSetSimTest {
     world.runUntil(
         "it has handed over",
         () ->
-            world.keeper(0).status().manifest().version() == 3
+            world.keeper(0).status().version() == 3
                 && world.keeper(0).status().underReplicated() == 0);
     world.keeper(0).wipe();
     assertThat(publisher.stored).isPositive();
@@ -120,9 +120,9 @@ class KeeperSetSimTest {
     assertThatThrownBy(() -> keeper.restart(manifest(3, List.of(keeper, world.keeper(1), added))))
         .hasMessageContaining("before " + world.keeper(1).id + " has run version 2");
 
-    keeper.forced = true;
+    keeper.succession = Keeper.Succession.FORCED;
     keeper.restart(manifest(3, List.of(keeper)));
-    assertThat(keeper.status().manifest().keepers()).hasSize(1);
+    assertThat(keeper.status().version()).isEqualTo(keeper.manifest.version());
   }
 
   @Test
@@ -162,7 +162,7 @@ class KeeperSetSimTest {
     assertThat(member.handled).isEmpty();
     assertThat(world.keeper(0).status().unavailable()).isEqualTo(destroyed);
 
-    world.keeper(0).command(Keeper.Command.GIVE_UP);
+    world.keeper(0).giveUp();
     assertThat(world.settle().lost()).isEqualTo(destroyed).isEqualTo(member.missed);
     assertThat(member.handled).hasSize((int) (publisher.stored - destroyed));
   }
@@ -174,7 +174,7 @@ class KeeperSetSimTest {
     world.keeper(0).disk.capacity(world.publishFor(2_000).keeper(0).disk.used());
     publisher.paddingBytes = 10_000;
     for (int i = 0; i < 20; i++) {
-      world.publishFor(200).keeper(0).command(Keeper.Command.GIVE_UP);
+      world.publishFor(200).keeper(0).giveUp();
     }
     world.keeper(0).disk.capacity(Long.MAX_VALUE);
 
@@ -238,7 +238,7 @@ class KeeperSetSimTest {
     world.keeper(1).kill();
     world.keeper(0).start();
     world.keeper(2).start();
-    world.publishFor(6_000).keeper(0).command(Keeper.Command.GIVE_UP);
+    world.publishFor(6_000).keeper(0).giveUp();
     assertThat(world.run(1_000).keeper(0).status().unavailable()).isPositive();
 
     world.keeper(1).start();

@@ -35,7 +35,7 @@ class MessageFuzzTest {
           world.addMember();
           new SimClient<>(
               world,
-              (config, own) -> new Replay(config, 0, own),
+              (config, own) -> new Replay(config, 0, true),
               new Replay.Demand(Long.MAX_VALUE));
           Set<Class<?>> kinds = new HashSet<>();
           world.processes.forEach(

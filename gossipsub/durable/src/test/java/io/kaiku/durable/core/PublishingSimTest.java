@@ -285,7 +285,7 @@ class PublishingSimTest {
     SimMember reader = closed.addMember();
     SimMember outsider = closed.addMember();
     var replay =
-        new SimClient<>(closed, (config, own) -> new Replay(config, 0, own), new Replay.Demand(1));
+        new SimClient<>(closed, (config, own) -> new Replay(config, 0, true), new Replay.Demand(1));
     closed.publishFor(2_000);
 
     assertThat(friend.stored).isPositive();

@@ -2,11 +2,12 @@ package io.kaiku.durable.core;
 
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
-import io.kaiku.durable.core.keeper.KeeperStatus;
 import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
+import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -19,7 +20,7 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /** A keeper with the real log store on a simulated disk. */
-final class SimKeeper extends SimProcess<Keeper.Command, Keeper.Timer, KeeperEvent> {
+final class SimKeeper extends SimProcess<Keeper.Start, Keeper.Timer, KeeperEvent> {
   private static final LogStore.Options SMALL = new LogStore.Options(8 << 10, 64 << 10, 1 << 20);
 
   final List<KeeperEvent> events = new ArrayList<>();
@@ -28,7 +29,7 @@ final class SimKeeper extends SimProcess<Keeper.Command, Keeper.Timer, KeeperEve
   /** The manifest of its next start. */
   Manifest manifest;
 
-  boolean forced;
+  Keeper.Succession succession = Keeper.Succession.CHECKED;
   long syncMs = 2;
 
   /** A planted bug: batches are acknowledged before the sync. */
@@ -42,11 +43,10 @@ final class SimKeeper extends SimProcess<Keeper.Command, Keeper.Timer, KeeperEve
   }
 
   @Override
-  Machine<Keeper.Command, DurableMessage, Keeper.Timer, KeeperEvent> create(
-      RandomGenerator random) {
+  Machine<Keeper.Start, DurableMessage, Keeper.Timer, KeeperEvent> create(RandomGenerator random) {
     var config =
         new Keeper.Config(
-            DurableWorld.TOPIC, id, manifest, forced, DurableWorld::isSigned, this::clockMs);
+            DurableWorld.TOPIC, id, manifest, succession, DurableWorld::isSigned, this::clockMs);
     keeper = new Keeper(config, LogStore.open(disk, random, SMALL), random, world.net.nowMs());
     return (in, nowMs, out) -> {
       keeper.handle(in, nowMs, out);
@@ -60,8 +60,8 @@ final class SimKeeper extends SimProcess<Keeper.Command, Keeper.Timer, KeeperEve
   }
 
   @Override
-  Keeper.Command startCommand() {
-    return Keeper.Command.START;
+  Keeper.Start startCommand() {
+    return new Keeper.Start();
   }
 
   @Override
@@ -76,6 +76,10 @@ final class SimKeeper extends SimProcess<Keeper.Command, Keeper.Timer, KeeperEve
 
   KeeperStatus status() {
     return keeper.status();
+  }
+
+  void giveUp() {
+    receive(world.publishers.getFirst().id, new Inspect(1, true));
   }
 
   void cutPower() {

@@ -12,10 +12,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /** A member of a subscription, whose handlers take time and can fail. */
 final class SimMember
     extends SimProcess<SubscriptionMember.Command, SubscriptionMember.Timer, MemberEvent> {
+  /** The time after which a task starts no further call. */
+  private static final long RUN_MS = 10;
+
   final List<Event> handled = new ArrayList<>();
   final List<Event> deadLetters = new ArrayList<>();
   final List<Long> failedCallsMs = new ArrayList<>();
@@ -33,6 +37,7 @@ final class SimMember
   boolean ready;
   boolean stopped;
   String failure = "";
+  String waiting = "";
 
   SimMember(DurableWorld world, String dataCentre) {
     super(world, dataCentre);
@@ -63,12 +68,10 @@ final class SimMember
   @Override
   void onEvent(MemberEvent event) {
     switch (event) {
-      case MemberEvent.Handle task -> {
-        world.checker.started(name(), task.bucket(), task.token());
-        later(world.random.nextInt(maxHandlerMs), () -> handle(task));
-      }
+      case MemberEvent.Handle task -> start(task, 0, world.net.nowMs() + RUN_MS);
+      case MemberEvent.Waiting(String cause) -> waiting = cause;
       case MemberEvent.DeadLetter task when commitsBeforeDeadLetter -> {
-        command(new SubscriptionMember.Succeeded(task.ticket()));
+        finish(task, 1, null);
         later(2_000, () -> complete(task.batch(), task.index(), deadLetters));
       }
       case MemberEvent.DeadLetter task ->
@@ -78,14 +81,11 @@ final class SimMember
                 if (storesDeadLetters) {
                   complete(task.batch(), task.index(), deadLetters);
                 }
-                command(
-                    storesDeadLetters
-                        ? new SubscriptionMember.Succeeded(task.ticket())
-                        : new SubscriptionMember.Failed(task.ticket(), "not stored", false));
+                finish(task, storesDeadLetters ? 1 : 0, storesDeadLetters ? null : "not stored");
               });
       case MemberEvent.Missed task -> {
         missed += task.last() - task.first() + 1;
-        command(new SubscriptionMember.Succeeded(task.ticket()));
+        finish(task, 1, null);
       }
       case MemberEvent.Ready() -> ready = true;
       case MemberEvent.Stopped() -> stopped = true;
@@ -93,14 +93,32 @@ final class SimMember
     }
   }
 
-  private void handle(MemberEvent.Handle task) {
-    if (isPoison.test(SimPublisher.eventAt(task.batch(), task.index()))) {
-      failedCallsMs.add(world.net.nowMs());
-      command(new SubscriptionMember.Failed(task.ticket(), "poison", false));
-    } else {
-      complete(task.batch(), task.index(), handled);
-      command(new SubscriptionMember.Succeeded(task.ticket()));
+  private void start(MemberEvent.Handle task, int index, long endMs) {
+    if (index == task.calls().size() || world.net.nowMs() >= Math.min(endMs, task.untilMs())) {
+      finish(task, index, null);
+      return;
     }
+    MemberEvent.Call call = task.calls().get(index);
+    world.checker.started(name(), call.bucket(), call.token());
+    later(
+        world.random.nextInt(maxHandlerMs),
+        () -> {
+          if (isPoison.test(SimPublisher.eventAt(call.batch(), call.index()))) {
+            failedCallsMs.add(world.net.nowMs());
+            finish(task, index, "poison");
+          } else {
+            complete(call.batch(), call.index(), handled);
+            start(task, index + 1, endMs);
+          }
+        });
+  }
+
+  private void finish(MemberEvent.Task task, int succeeded, @Nullable String cause) {
+    command(
+        new SubscriptionMember.Finished(
+            task.ticket(),
+            succeeded,
+            cause == null ? null : new SubscriptionMember.Failure(cause, false)));
   }
 
   private void complete(Batch batch, int index, List<Event> log) {

@@ -43,6 +43,8 @@ abstract class SimProcess<C, T, E> {
   /** Resumes a frozen process. */
   private record Thaw() {}
 
+  private record Injected(In<?, DurableMessage, ?> in) {}
+
   private record Delayed(PeerId to, DurableMessage message) {}
 
   SimProcess(DurableWorld world, String dataCentre) {
@@ -77,7 +79,17 @@ abstract class SimProcess<C, T, E> {
 
   ClientConfig config() {
     return new ClientConfig(
-        DurableWorld.TOPIC, dataCentre, world.seeds(), DurableWorld::isSigned, this::clockMs);
+        DurableWorld.TOPIC,
+        world.random.nextLong(1, Long.MAX_VALUE),
+        dataCentre,
+        world::seeds,
+        DurableWorld::isSigned,
+        this::clockMs);
+  }
+
+  /** Delivers a message at once, without the network. */
+  void receive(PeerId from, DurableMessage message) {
+    world.net.command(peer(), new Injected(new In.Received<>(from, message)));
   }
 
   void command(C command) {
@@ -131,6 +143,8 @@ abstract class SimProcess<C, T, E> {
     return (in, nowMs, out) -> {
       if (in instanceof In.Fired(Delayed delayed)) {
         out.send(delayed.to, delayed.message);
+      } else if (in instanceof In.Do(Injected injected)) {
+        inbox.add((In<C, DurableMessage, T>) injected.in);
       } else if (!(in instanceof In.Do(Object command) && command instanceof Thaw)) {
         inbox.add((In<C, DurableMessage, T>) in);
       }

@@ -64,7 +64,8 @@ final class SimPublisher
     command(
         new DurablePublisher.Publish(
             published,
-            new Batch.Entry(new EventAttributes(key, subject, Map.of()).encode(), payload)));
+            List.of(new Batch.Entry(new EventAttributes(key, subject, Map.of()).encode(), payload)),
+            Batch.MAX_BYTES));
   }
 
   static Event eventAt(Batch batch, int index) {

@@ -6,17 +6,20 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * What every client of a durable topic needs.
  *
- * @param seeds some keepers of the topic, from which the client learns the others
+ * @param id identifies the client among those of its peer; positive, and new at each start
+ * @param seeds returns some keepers of the topic, from which the client learns the others
  * @param clock converts the monotonic time of a step into the time of day
  */
 public record ClientConfig(
     String topic,
+    long id,
     String dataCentre,
-    List<PeerId> seeds,
+    Supplier<List<PeerId>> seeds,
     Predicate<GossipMessage> isSigned,
     LongUnaryOperator clock) {
   /** Checks the name of the topic. */

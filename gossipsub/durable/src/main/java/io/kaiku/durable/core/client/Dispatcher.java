@@ -1,21 +1,25 @@
 package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.function.IntToLongFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +34,9 @@ final class Dispatcher implements StreamReader.Destination {
 
   private static final long WINDOW_BYTES = 4 << 20;
 
+  /** The most calls in a task. A task for each event would cost two thread hops each. */
+  private static final int MAX_CALLS = 512;
+
   private static final long MAX_BACKOFF_MS = 60_000;
   private static final long MIN_DEAD_LETTER_BACKOFF_MS = 1_000;
 
@@ -43,7 +50,7 @@ final class Dispatcher implements StreamReader.Destination {
   private final Map<StreamId, BucketOffsets> handled = new HashMap<>();
 
   private final Set<StreamId> changed = new LinkedHashSet<>();
-  private final Map<Long, Item> running = new HashMap<>();
+  private final Map<Long, List<Item>> running = new HashMap<>();
   private Map<StreamId, Long> start = Collections.emptyMap();
 
   /** The buckets whose events are read and started. */
@@ -61,6 +68,7 @@ final class Dispatcher implements StreamReader.Destination {
     final long first;
     final long last;
     final @Nullable Batch batch;
+    final EventAttributes attributes;
     final int bucket;
     final long arrival;
     int attempts;
@@ -75,7 +83,15 @@ final class Dispatcher implements StreamReader.Destination {
     /** Whether it belongs to an earlier generation. */
     boolean obsolete;
 
-    Item(StreamId stream, long first, long last, @Nullable Batch batch, int bucket, long arrival) {
+    Item(
+        StreamId stream,
+        long first,
+        long last,
+        @Nullable Batch batch,
+        EventAttributes attributes,
+        int bucket,
+        long arrival) {
+      this.attributes = attributes;
       this.stream = stream;
       this.first = first;
       this.last = last;
@@ -88,7 +104,14 @@ final class Dispatcher implements StreamReader.Destination {
     int bytes() {
       return batch == null ? 0 : batch.totalEventBytes() / batch.count();
     }
+
+    boolean isCall() {
+      return batch != null && deadCause == null;
+    }
   }
+
+  /** The next item of a queue, and those behind it. */
+  private record Cursor(Item item, Iterator<Item> rest) {}
 
   Dispatcher(SubscriptionMember.Options options) {
     this.options = options;
@@ -109,7 +132,7 @@ final class Dispatcher implements StreamReader.Destination {
   /** Starts a generation, and discards all of the previous one. */
   void reset(Map<StreamId, Long> newStart) {
     deactivate(active);
-    running.values().forEach(item -> item.obsolete = true);
+    running.values().forEach(items -> items.forEach(item -> item.obsolete = true));
     start = newStart;
     queued.clear();
     handled.clear();
@@ -118,6 +141,12 @@ final class Dispatcher implements StreamReader.Destination {
 
   /** Merges the progress that a keeper has. */
   void onProgress(Map<StreamId, BucketOffsets> offsets) {
+    if (!offsets.isEmpty() && handled.size() > 2 * DurableMessage.MAX_STREAMS) {
+      // The reader does not report the end of a stream that had expired before this member joined.
+      handled
+          .keySet()
+          .removeIf(stream -> !queued.containsKey(stream) && !offsets.containsKey(stream));
+    }
     offsets.forEach((stream, known) -> handled.merge(stream, known, BucketOffsets::max));
   }
 
@@ -184,7 +213,7 @@ final class Dispatcher implements StreamReader.Destination {
       if (BucketOffsets.contains(active, bucket)
           && number > before.get(bucket)
           && options.filter().test(attributes.subject())) {
-        add(new Item(batch.stream(), number, number, batch, bucket, ++lastArrival));
+        add(new Item(batch.stream(), number, number, batch, attributes, bucket, ++lastArrival));
       }
     }
     advance(batch.stream(), batch.last());
@@ -201,7 +230,7 @@ final class Dispatcher implements StreamReader.Destination {
             .filter(one -> BucketOffsets.contains(active, one) && before.get(one) < first)
             .findFirst()
             .orElseThrow();
-    add(new Item(stream, first, last, null, bucket, ++lastArrival));
+    add(new Item(stream, first, last, null, EventAttributes.NONE, bucket, ++lastArrival));
     advance(stream, last);
   }
 
@@ -224,45 +253,91 @@ final class Dispatcher implements StreamReader.Destination {
   }
 
   /** Starts the tasks that are due, those that arrived first before the others. */
-  void start(IntToLongFunction tokenOf, long nowMs, Consumer<MemberEvent> tasks) {
+  void start(LeaseHolder leases, long nowMs, Consumer<MemberEvent> tasks) {
     while (events > 0 && running.size() < options.concurrency()) {
-      Item first = null;
-      for (long rest = active & ~busy; rest != 0; rest &= rest - 1) {
-        Item head = queues.get(Long.numberOfTrailingZeros(rest)).peekFirst();
-        if (head != null
-            && head.dueMs <= nowMs
-            && (first == null || head.arrival < first.arrival)) {
-          first = head;
-        }
-      }
-      if (first == null) {
+      List<Item> items = nextItems(nowMs);
+      if (items.isEmpty()) {
         return;
       }
-      busy |= 1L << first.bucket;
-      running.put(++lastTicket, first);
-      tasks.accept(taskFor(first, tokenOf));
+      items.forEach(item -> busy |= 1L << item.bucket);
+      running.put(++lastTicket, items);
+      tasks.accept(taskFor(items, leases));
     }
   }
 
-  private MemberEvent taskFor(Item item, IntToLongFunction tokenOf) {
-    if (item.batch == null) {
-      return new MemberEvent.Missed(lastTicket, item.stream, item.first, item.last);
+  /**
+   * Returns the items of the next task. With several handlers they belong to one bucket, so that a
+   * slow call delays no other.
+   */
+  private List<Item> nextItems(long nowMs) {
+    var heads = new PriorityQueue<Cursor>(Comparator.comparingLong(head -> head.item.arrival));
+    for (long rest = active & ~busy; rest != 0; rest &= rest - 1) {
+      Deque<Item> queue = queues.get(Long.numberOfTrailingZeros(rest));
+      if (!queue.isEmpty() && queue.getFirst().dueMs <= nowMs) {
+        Iterator<Item> items = queue.iterator();
+        heads.add(new Cursor(items.next(), items));
+      }
     }
-    int index = (int) (item.first - item.batch.first());
-    return item.deadCause != null
-        ? new MemberEvent.DeadLetter(lastTicket, item.batch, index, item.attempts, item.deadCause)
-        : new MemberEvent.Handle(
-            lastTicket,
-            item.batch,
-            index,
-            item.bucket,
-            ++item.attempts,
-            tokenOf.applyAsLong(item.bucket));
+    List<Item> items = new ArrayList<>();
+    while (!heads.isEmpty() && items.size() < MAX_CALLS) {
+      Cursor next = heads.remove();
+      if (!items.isEmpty() && !(items.getFirst().isCall() && next.item.isCall())) {
+        break;
+      }
+      items.add(next.item);
+      if (options.concurrency() > 1) {
+        heads.clear();
+      }
+      if (next.rest.hasNext()) {
+        heads.add(new Cursor(next.rest.next(), next.rest));
+      }
+    }
+    return items;
   }
 
-  void onSucceeded(long ticket) {
-    Item item = finish(ticket);
-    if (item == null || item.obsolete) {
+  private MemberEvent taskFor(List<Item> items, LeaseHolder leases) {
+    Item first = items.getFirst();
+    if (first.batch == null) {
+      return new MemberEvent.Missed(lastTicket, first.stream, first.first, first.last);
+    }
+    if (first.deadCause != null) {
+      return new MemberEvent.DeadLetter(
+          lastTicket,
+          first.batch,
+          (int) (first.first - first.batch.first()),
+          first.attempts,
+          first.deadCause);
+    }
+    List<MemberEvent.Call> calls = new ArrayList<>(items.size());
+    for (Item item : items) {
+      Batch batch = Objects.requireNonNull(item.batch);
+      calls.add(
+          new MemberEvent.Call(
+              batch,
+              (int) (item.first - batch.first()),
+              item.attributes,
+              item.bucket,
+              item.attempts + 1,
+              leases.tokenOf(item.bucket)));
+    }
+    return new MemberEvent.Handle(lastTicket, calls, leases.validUntilMs());
+  }
+
+  void onFinished(SubscriptionMember.Finished result, long nowMs) {
+    List<Item> items = running.remove(result.ticket());
+    if (items == null) {
+      return;
+    }
+    items.forEach(item -> busy &= ~(1L << item.bucket));
+    items.subList(0, result.succeeded()).forEach(this::onSucceeded);
+    SubscriptionMember.Failure failure = result.failure();
+    if (failure != null) {
+      onFailed(items.get(result.succeeded()), failure, nowMs);
+    }
+  }
+
+  private void onSucceeded(Item item) {
+    if (item.obsolete) {
       return;
     }
     if (item.dropped) {
@@ -276,30 +351,15 @@ final class Dispatcher implements StreamReader.Destination {
     changed.add(item.stream);
   }
 
-  void onFailed(long ticket, String cause, boolean permanent, long nowMs) {
-    Item item = finish(ticket);
-    if (item == null) {
-      return;
-    }
-    if (item.batch == null || item.deadCause != null) {
+  private void onFailed(Item item, SubscriptionMember.Failure failure, long nowMs) {
+    if (!item.isCall()) {
       item.dueMs = nowMs + Math.max(options.backoffMs(), MIN_DEAD_LETTER_BACKOFF_MS);
-    } else if (permanent || item.attempts >= options.maxAttempts()) {
-      item.deadCause = cause;
+    } else if (++item.attempts >= options.maxAttempts() || failure.permanent()) {
+      item.deadCause = failure.cause();
     } else {
-      item.dueMs =
-          nowMs
-              + Math.max(
-                  options.backoffMs(),
-                  Math.min(MAX_BACKOFF_MS, options.backoffMs() << Math.min(16, item.attempts - 1)));
+      long doubledMs = options.backoffMs() << Math.min(16, item.attempts - 1);
+      item.dueMs = nowMs + Math.max(options.backoffMs(), Math.min(MAX_BACKOFF_MS, doubledMs));
     }
-  }
-
-  private @Nullable Item finish(long ticket) {
-    Item item = running.remove(ticket);
-    if (item != null) {
-      busy &= ~(1L << item.bucket);
-    }
-    return item;
   }
 
   /** Returns the offsets of the streams that may have progressed since the last call. */

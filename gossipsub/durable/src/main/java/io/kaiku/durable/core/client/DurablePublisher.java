@@ -2,7 +2,6 @@ package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
-import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -12,7 +11,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.kernel.machine.PeerLink;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -51,6 +49,7 @@ public final class DurablePublisher
   private final KeeperView view;
   private final Deque<Queued> queue = new ArrayDeque<>();
   private long queuedBytes;
+  private int maxBatchBytes;
   private @Nullable StreamWriter writer;
   private @Nullable StreamSender sender;
   private long sealedMs;
@@ -63,11 +62,13 @@ public final class DurablePublisher
   public record Start() implements Command {}
 
   /**
-   * Publishes an event. The caller limits its size, and the number of events without a result.
+   * Publishes events. The caller limits their size, and the number of events without a result.
    *
-   * @param token identifies the event in its result
+   * @param firstToken identifies the first event in its result; the others follow
+   * @param maxBatchBytes the most bytes that the topic's live subscribers accept in a message
    */
-  public record Publish(long token, Batch.Entry entry) implements Command {}
+  public record Publish(long firstToken, List<Batch.Entry> entries, int maxBatchBytes)
+      implements Command {}
 
   /** The only timer. */
   public enum Timer {
@@ -100,34 +101,27 @@ public final class DurablePublisher
     this.config = config;
     this.author = author;
     this.random = random;
-    this.view = new KeeperView(config, random);
+    this.view = new KeeperView(config);
   }
 
   @Override
   public void handle(
       In<Command, DurableMessage, Timer> in, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    view.observe(in, nowMs, out);
     switch (in) {
       case In.Do(Command command) -> {
-        if (command instanceof Publish(long token, Batch.Entry entry)) {
-          queue.add(new Queued(token, entry, nowMs + TIMEOUT_MS));
-          queuedBytes += entry.encodedSize();
+        if (command instanceof Publish events) {
+          enqueue(events, nowMs);
         }
         if (!ticking) {
           tick(nowMs, out);
         }
       }
       case In.Fired(Timer timer) -> tick(nowMs, out);
-      case In.Received(PeerId from, Description response) ->
-          view.onDescription(from, response, nowMs, out);
+
       case In.Received(PeerId from, Ack ack) when sender != null ->
           sender.onAck(from, ack, nowMs, out);
-      case In.PeerUp(PeerId peer, PeerLink link) -> view.onConnected(peer, nowMs, out);
-      case In.PeerDown(PeerId peer) -> {
-        view.onDisconnected(peer);
-        if (sender != null) {
-          sender.onDisconnected(peer);
-        }
-      }
+      case In.PeerDown(PeerId peer) when sender != null -> sender.onDisconnected(peer);
       default -> {}
     }
     if (sender != null && sender.isAbandoned()) {
@@ -140,6 +134,15 @@ public final class DurablePublisher
     }
   }
 
+  private void enqueue(Publish events, long nowMs) {
+    maxBatchBytes = Math.min(Batch.MAX_BYTES, events.maxBatchBytes);
+    long token = events.firstToken;
+    for (Batch.Entry entry : events.entries) {
+      queue.add(new Queued(token++, entry, nowMs + TIMEOUT_MS));
+      queuedBytes += entry.encodedSize();
+    }
+  }
+
   private void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
     ticking = true;
     out.after(TICK_MS, Timer.TICK);
@@ -147,7 +150,9 @@ public final class DurablePublisher
     if (sender != null) {
       sender.tick(nowMs, out);
     }
-    failQueued(nowMs, nowMs, out);
+    // A topic that nobody keeps is reported earlier than an outage.
+    long earlyMs = view.manifest() == null ? TIMEOUT_MS - KeeperView.PATIENCE_MS : 0;
+    failQueued(nowMs + earlyMs, nowMs, out);
   }
 
   private void failQueued(
@@ -172,7 +177,7 @@ public final class DurablePublisher
         && (sender == null
             || sender.batches() < MAX_PARTIAL_BATCHES
             || (sender.bytes() < MAX_UNACKNOWLEDGED_BYTES
-                && (queuedBytes >= Batch.MAX_BYTES || queue.size() >= Batch.MAX_EVENTS)));
+                && (queuedBytes >= maxBatchBytes || queue.size() >= Batch.MAX_EVENTS)));
   }
 
   private void seal(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
@@ -180,7 +185,7 @@ public final class DurablePublisher
     if (manifest == null || queue.isEmpty()) {
       return;
     }
-    if (!manifest.canBeMetWithout(view.refusing(nowMs))) {
+    if (view.rival(nowMs) != null || !manifest.canBeMetWithout(view.refusing(nowMs))) {
       failQueued(Long.MAX_VALUE, nowMs, out);
     }
     if (!mayAddBatch() || !view.canStore(nowMs)) {
@@ -199,7 +204,7 @@ public final class DurablePublisher
     while (mayAddBatch()) {
       List<Long> tokens = new ArrayList<>();
       long deadlineMs = queue.getFirst().deadlineMs;
-      while (!queue.isEmpty() && writer.fits(queue.getFirst().entry, Batch.MAX_BYTES)) {
+      while (!queue.isEmpty() && writer.fits(queue.getFirst().entry, maxBatchBytes)) {
         Queued event = dequeue();
         writer.add(event.entry);
         tokens.add(event.token);

@@ -8,9 +8,11 @@ import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -19,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  * are, and what time they have.
  */
 final class KeeperView {
+  /** How long a client waits for the first response of a keeper before it reports a problem. */
+  static final long PATIENCE_MS = 10_000;
+
   private static final long PROBE_MS = 1_000;
 
   /** How long a keeper counts as reachable after its last response. */
@@ -40,15 +44,21 @@ final class KeeperView {
 
   private final ClientConfig config;
   private final Map<PeerId, Contact> contacts = new LinkedHashMap<>();
+  private List<PeerId> seeds = List.of();
   private @Nullable Manifest manifest;
   private long probeDueMs = Long.MIN_VALUE;
 
   private record Contact(
-      long heardMs, long roundTripMs, long clockOffsetMs, Bytes store, @Nullable Refusal refusal) {}
+      long heardMs,
+      long roundTripMs,
+      long clockOffsetMs,
+      Bytes store,
+      @Nullable Manifest manifest,
+      @Nullable Refusal refusal) {}
 
-  KeeperView(ClientConfig config, RandomGenerator random) {
+  KeeperView(ClientConfig config) {
     this.config = config;
-    this.client = random.nextLong(1, Long.MAX_VALUE);
+    this.client = config.id();
   }
 
   /** Returns the latest manifest, or null until a keeper has responded. */
@@ -76,26 +86,28 @@ final class KeeperView {
             keepers().stream().filter(keeper -> !refusing.contains(keeper)).toList());
   }
 
+  /** Probes the keepers once a second, and also the seeds, which may have replaced them. */
   void tick(long nowMs, Outbox<DurableMessage, ?, ?> out) {
     if (nowMs >= probeDueMs) {
-      probeDueMs = nowMs + PROBE_MS;
-      // The seeds are asked again if all known keepers may have been replaced.
+      seeds = config.seeds().get();
+      contacts.keySet().removeIf(peer -> !isTrusted(peer));
       Set<PeerId> targets = new LinkedHashSet<>(keepers());
-      if (!isMajority(reachable(nowMs))) {
-        targets.addAll(config.seeds());
-      }
+      targets.addAll(seeds);
       targets.forEach(keeper -> probe(keeper, nowMs, out));
+      probeDueMs = targets.isEmpty() ? nowMs : nowMs + PROBE_MS;
     }
   }
 
-  void onConnected(PeerId peer, long nowMs, Outbox<DurableMessage, ?, ?> out) {
-    if (isTrusted(peer)) {
-      describe(peer, nowMs, out);
+  /** Handles the inputs that concern the view. */
+  void observe(In<?, DurableMessage, ?> in, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    if (in instanceof In.PeerUp<?, ?, ?> up && isTrusted(up.peer())) {
+      describe(up.peer(), nowMs, out);
+    } else if (in instanceof In.PeerDown<?, ?, ?> down) {
+      contacts.remove(down.peer());
+    } else if (in instanceof In.Received<?, ?, ?> received
+        && received.message() instanceof Description response) {
+      onDescription(received.from(), response, nowMs, out);
     }
-  }
-
-  void onDisconnected(PeerId peer) {
-    contacts.remove(peer);
   }
 
   private void probe(PeerId keeper, long nowMs, Outbox<DurableMessage, ?, ?> out) {
@@ -106,14 +118,15 @@ final class KeeperView {
   }
 
   private void describe(PeerId keeper, long nowMs, Outbox<DurableMessage, ?, ?> out) {
-    out.send(keeper, new Describe(client, nowMs, manifest == null ? 0 : manifest.version()));
+    long version = manifest != null && manifest.isKeeper(keeper) ? manifest.version() : 0;
+    out.send(keeper, new Describe(client, nowMs, version));
   }
 
   private boolean isTrusted(PeerId peer) {
-    return keepers().contains(peer) || config.seeds().contains(peer);
+    return keepers().contains(peer) || seeds.contains(peer);
   }
 
-  void onDescription(
+  private void onDescription(
       PeerId from, Description response, long nowMs, Outbox<DurableMessage, ?, ?> out) {
     if (response.client() != client || !isTrusted(from)) {
       return;
@@ -125,11 +138,11 @@ final class KeeperView {
             nowMs - response.sentMs(),
             response.clockMs() - nowMs,
             response.store(),
+            response.manifest(),
             response.refusal()));
     Manifest offered = response.manifest();
     if (offered != null && (manifest == null || offered.version() > manifest.version())) {
       manifest = offered;
-      contacts.keySet().removeIf(peer -> !isTrusted(peer));
       keepers().stream()
           .filter(keeper -> !contacts.containsKey(keeper))
           .forEach(keeper -> probe(keeper, nowMs, out));
@@ -148,6 +161,31 @@ final class KeeperView {
   /** Returns why a reachable keeper refuses this peer's batches, or null. */
   @Nullable Refusal refusalOf(PeerId keeper, long nowMs) {
     return isReachable(keeper, nowMs) ? contactOf(keeper).refusal : null;
+  }
+
+  /** Returns whether a keeper responds, and has a working store with the topic. */
+  boolean isInService(PeerId keeper, long nowMs) {
+    Refusal refusal = refusalOf(keeper, nowMs);
+    return isReachable(keeper, nowMs)
+        && refusal != Refusal.STORE_FAILED
+        && refusal != Refusal.NOT_KEPT;
+  }
+
+  /**
+   * Returns a seed that keeps a topic of the same name with entirely other keepers, or null.
+   * Readers would see the events of only one of the two.
+   */
+  @Nullable PeerId rival(long nowMs) {
+    for (PeerId seed : seeds) {
+      Manifest other = isReachable(seed, nowMs) ? contactOf(seed).manifest : null;
+      if (manifest != null
+          && other != null
+          && !manifest.retired().contains(seed)
+          && Collections.disjoint(keepers(), other.keepers().keySet())) {
+        return seed;
+      }
+    }
+    return null;
   }
 
   /** Returns the keepers that refuse this peer's batches. */
@@ -183,7 +221,7 @@ final class KeeperView {
   /** Returns a keeper to read from: one in this data centre if possible, and then the fastest. */
   @Nullable PeerId nearest(long nowMs) {
     return reachable(nowMs).stream()
-        .filter(keeper -> contactOf(keeper).refusal != Refusal.STORE_FAILED)
+        .filter(keeper -> isInService(keeper, nowMs))
         .min(Comparator.comparing(this::isRemote).thenComparingLong(this::roundTripMs))
         .orElse(null);
   }
@@ -199,7 +237,8 @@ final class KeeperView {
   long clockMs(long nowMs) {
     List<Long> clocks = new ArrayList<>();
     keepers().stream()
-        .filter(contacts::containsKey)
+        .filter(
+            keeper -> contacts.containsKey(keeper) && contactOf(keeper).refusal != Refusal.NOT_KEPT)
         .forEach(keeper -> clocks.add(nowMs + contactOf(keeper).clockOffsetMs));
     if (clocks.size() % 2 == 0) {
       clocks.add(config.clock().applyAsLong(nowMs));
@@ -210,12 +249,21 @@ final class KeeperView {
 
   /** Returns the state of each keeper, for an error message. */
   String explain(long nowMs) {
-    if (manifest == null) {
-      return "none of the keepers " + config.seeds() + " has responded";
+    PeerId rival = rival(nowMs);
+    if (rival != null) {
+      return "the peer "
+          + rival
+          + " keeps the topic independently of "
+          + keepers()
+          + "; stop one of them, or list all keepers in one manifest";
     }
-    return keepers().stream()
-        .map(keeper -> "keeper " + keeper + stateOf(keeper, nowMs))
-        .collect(Collectors.joining("; "));
+    if (manifest == null && seeds.isEmpty()) {
+      return "no peer of the network is known to keep the topic";
+    }
+    return (manifest == null ? seeds : keepers())
+        .stream()
+            .map(keeper -> "keeper " + keeper + stateOf(keeper, nowMs))
+            .collect(Collectors.joining("; "));
   }
 
   private String stateOf(PeerId keeper, long nowMs) {

@@ -62,6 +62,11 @@ final class LeaseHolder {
     return owned;
   }
 
+  /** Returns a time up to which no owned lease lapses. It is known after {@link #expire}. */
+  long validUntilMs() {
+    return validUntilMs;
+  }
+
   long tokenOf(int bucket) {
     return leases[bucket].token;
   }

@@ -13,39 +13,52 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.kernel.machine.PeerLink;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
-/**
- * Reads a topic from a time onwards, and then follows it. It needs only one keeper, and leaves no
- * state there.
- */
+/** Reads a topic from a time onwards. It needs only one keeper, and leaves no state there. */
 public final class Replay
     implements Machine<Replay.Demand, DurableMessage, Replay.Timer, Replay.Event> {
   private static final long TICK_MS = 250;
 
+  /** How long it waits for a majority to report the end, if one keeper has. */
+  private static final long END_WAIT_MS = 2_000;
+
+  /** How long a replay that has an end survives without any keeper. */
+  private static final long MAX_OUTAGE_MS = 60_000;
+
+  private static final long START_REQUEST = 0;
+  private static final long END_REQUEST = 1;
+
   private final KeeperView view;
   private final StreamReader reader;
   private final long startMs;
+  private final boolean follows;
   private final Map<StreamId, Long> position = new HashMap<>();
+
+  /** The last event of each stream whose end has not been reached. */
+  private final Map<StreamId, Long> end = new HashMap<>();
+
+  private final Set<PeerId> reportedEnd = new HashSet<>();
   private final Set<PeerId> denying = new HashSet<>();
   private final List<Event> events = new ArrayList<>();
   private long demand;
+  private long heardMs;
+  private long endKnownMs = Long.MAX_VALUE;
   private boolean started;
   private boolean located;
   private boolean ended;
 
   /**
-   * Allows this many more events, and starts the replay the first time. A page from each keeper can
-   * exceed it.
+   * Allows this many more bytes of batches, and starts the replay the first time. A page from each
+   * keeper can exceed it.
    */
-  public record Demand(long events) {}
+  public record Demand(long bytes) {}
 
   /** The only timer. */
   public enum Timer {
@@ -64,6 +77,9 @@ public final class Replay
    */
   public record Missed(StreamId stream, long first, long last) implements Event {}
 
+  /** The replay has ended, after all events that were stable when it began. */
+  public record Completed() implements Event {}
+
   /** The replay has ended, because it cannot work. */
   public record Failed(String cause) implements Event {}
 
@@ -71,11 +87,13 @@ public final class Replay
    * Creates a replay.
    *
    * @param startMs see {@link SubscriptionChange.Request}
+   * @param follows whether it goes on with new events instead of completing
    */
-  public Replay(ClientConfig config, long startMs, RandomGenerator random) {
-    this.view = new KeeperView(config, random);
+  public Replay(ClientConfig config, long startMs, boolean follows) {
+    this.view = new KeeperView(config);
     this.reader = new StreamReader(config, view, new Output());
     this.startMs = Math.clamp(startMs, SubscriptionChange.BEGINNING, SubscriptionChange.NOW);
+    this.follows = follows;
   }
 
   @Override
@@ -84,46 +102,92 @@ public final class Replay
     if (ended) {
       return;
     }
+    view.observe(in, nowMs, out);
     switch (in) {
       case In.Do(Demand more) ->
-          demand += Math.min(more.events, Long.MAX_VALUE - Math.max(0, demand));
-      case In.Received(PeerId from, Description response) ->
-          view.onDescription(from, response, nowMs, out);
+          demand += Math.min(more.bytes, Long.MAX_VALUE - Math.max(0, demand));
+      case In.Received(PeerId from, Description response) -> locate(from, nowMs, out);
       case In.Received(PeerId from, Page page) -> reader.onPage(from, page, nowMs);
       case In.Received(PeerId from, Located response)
-          when !located && response.client() == view.client && view.keepers().contains(from) -> {
-        located = true;
-        position.putAll(response.position());
-      }
+          when response.client() == view.client && view.keepers().contains(from) ->
+          onLocated(from, response, nowMs);
       case In.Received(PeerId from, Refused response)
-          when response.client() == view.client && response.refusal() == Refusal.DENIED ->
+          when response.client() == view.client
+              && response.refusal() == Refusal.DENIED
+              && view.keepers().contains(from) ->
           denying.add(from);
-      case In.PeerUp(PeerId peer, PeerLink link) -> view.onConnected(peer, nowMs, out);
-      case In.PeerDown(PeerId peer) -> {
-        view.onDisconnected(peer);
-        reader.onDisconnected(peer);
-      }
+      case In.PeerDown(PeerId peer) -> reader.onDisconnected(peer);
       default -> {}
     }
     if (in instanceof In.Fired || (in instanceof In.Do && !started)) {
-      started = true;
-      out.after(TICK_MS, Timer.TICK);
-      view.tick(nowMs, out);
-      reader.tick(nowMs, position::remove);
-      PeerId nearest = view.nearest(nowMs);
-      if (!located && nearest != null) {
-        out.send(nearest, new Locate(view.client, 0, "", startMs));
-      }
+      tick(nowMs, out);
     }
     if (located) {
       reader.request(nowMs, out);
     }
     events.forEach(out::emit);
     events.clear();
-    if (!denying.isEmpty() && denying.containsAll(located ? view.reachable(nowMs) : List.of())) {
+    Event last = conclusion(nowMs);
+    if (last != null) {
       ended = true;
-      out.emit(new Failed("the keepers refuse, because " + Refusal.DENIED.text()));
+      out.emit(last);
     }
+  }
+
+  private void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    out.after(TICK_MS, Timer.TICK);
+    view.tick(nowMs, out);
+    reader.tick(
+        nowMs,
+        stream -> {
+          position.remove(stream);
+          end.remove(stream);
+        });
+    if (!started || (located && view.nearest(nowMs) != null)) {
+      heardMs = nowMs;
+    }
+    started = true;
+  }
+
+  /** Asks a keeper that has just responded for the start and the end, until they are known. */
+  private void locate(PeerId keeper, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    if (view.keepers().contains(keeper)) {
+      if (!located) {
+        out.send(keeper, new Locate(view.client, START_REQUEST, "", startMs));
+      }
+      if (!follows && nowMs < endKnownMs && !reportedEnd.contains(keeper)) {
+        out.send(keeper, new Locate(view.client, END_REQUEST, "", SubscriptionChange.NOW));
+      }
+    }
+  }
+
+  private void onLocated(PeerId from, Located response, long nowMs) {
+    if (response.request() == START_REQUEST && !located) {
+      located = true;
+      position.putAll(response.position());
+    } else if (response.request() == END_REQUEST && nowMs < endKnownMs && reportedEnd.add(from)) {
+      response.position().forEach((stream, last) -> end.merge(stream, last, Math::max));
+      endKnownMs = view.isMajority(reportedEnd) ? nowMs : Math.min(endKnownMs, nowMs + END_WAIT_MS);
+    }
+  }
+
+  /** Returns the last event if the replay ends now, or null. */
+  private @Nullable Event conclusion(long nowMs) {
+    if (!denying.isEmpty() && view.blocksMajority(denying)) {
+      return new Failed("the keepers refuse, because " + Refusal.DENIED.text());
+    }
+    long silenceMs = started ? nowMs - heardMs : 0;
+    if (located ? !follows && silenceMs > MAX_OUTAGE_MS : silenceMs > KeeperView.PATIENCE_MS) {
+      return new Failed(
+          denying.isEmpty()
+              ? view.explain(nowMs)
+              : "a keeper refuses, because " + Refusal.DENIED.text());
+    }
+    if (located && nowMs >= endKnownMs) {
+      end.entrySet().removeIf(last -> position.getOrDefault(last.getKey(), 0L) >= last.getValue());
+      return end.isEmpty() ? new Completed() : null;
+    }
+    return null;
   }
 
   private final class Output implements StreamReader.Destination {
@@ -139,9 +203,8 @@ public final class Replay
 
     @Override
     public void onBatch(Batch batch) {
-      long first = next(batch.stream());
-      events.add(new Events(batch, (int) (first - batch.first())));
-      demand -= batch.last() - first + 1;
+      events.add(new Events(batch, (int) (next(batch.stream()) - batch.first())));
+      demand -= batch.message().encodedSize();
       position.put(batch.stream(), batch.last());
     }
 

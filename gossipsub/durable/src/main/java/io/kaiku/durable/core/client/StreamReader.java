@@ -7,7 +7,6 @@ import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.core.rpc.Manifest;
-import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SignedBatches;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -125,9 +124,8 @@ final class StreamReader {
     sources.keySet().retainAll(view.keepers());
     PeerId nearest = view.nearest(nowMs);
     if (primary == null
-        || !view.isReachable(primary, nowMs)
+        || !view.isInService(primary, nowMs)
         || !view.keepers().contains(primary)
-        || view.refusalOf(primary, nowMs) == Refusal.STORE_FAILED
         || (nearest != null && view.isRemote(primary) && !view.isRemote(nearest))) {
       primary = nearest;
     }

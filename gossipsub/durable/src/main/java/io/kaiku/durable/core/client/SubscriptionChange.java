@@ -4,7 +4,6 @@ import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Defined;
-import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
@@ -16,7 +15,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.kernel.machine.PeerLink;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -63,6 +61,7 @@ public final class SubscriptionChange
   private @Nullable Definition definition;
   private Phase phase = Phase.LOCATE;
   private long retryMs = Long.MIN_VALUE;
+  private long deadlineMs = Long.MAX_VALUE;
 
   /** What to do. */
   public enum Kind {
@@ -101,13 +100,13 @@ public final class SubscriptionChange
     TICK
   }
 
-  /** The only event. The machine has no timeout of its own. */
+  /** The only event, which follows within ten seconds. */
   public sealed interface Result {}
 
   /** The subscription has this generation, unless a concurrent change replaces it. */
   public record Done(Definition definition) implements Result {}
 
-  /** The change was not made at a majority. */
+  /** The change is not known to have been made at a majority. */
   public record Rejected(String cause) implements Result {}
 
   /** Each phase needs the responses of a majority. */
@@ -127,7 +126,7 @@ public final class SubscriptionChange
 
   /** Creates a change that has its own view of the keepers. */
   public SubscriptionChange(ClientConfig config, RandomGenerator random) {
-    this(new KeeperView(config, random), random);
+    this(new KeeperView(config), random);
   }
 
   SubscriptionChange(KeeperView view, RandomGenerator random) {
@@ -145,18 +144,21 @@ public final class SubscriptionChange
     }
     if (in instanceof In.Do(Request given)) {
       begin(given);
+      deadlineMs = nowMs + KeeperView.PATIENCE_MS;
     }
+    view.observe(in, nowMs, out);
     if (in instanceof In.Do || in instanceof In.Fired) {
       out.after(TICK_MS, Timer.TICK);
       view.tick(nowMs, out);
-    } else if (in instanceof In.PeerUp(PeerId peer, PeerLink link)) {
-      view.onConnected(peer, nowMs, out);
-    } else if (in instanceof In.Received(PeerId from, Description response)) {
-      view.onDescription(from, response, nowMs, out);
+
     } else if (in instanceof In.Received(PeerId from, DurableMessage message)) {
       onResponse(from, message);
     }
     Result result = step(nowMs, out);
+    if (result == null && nowMs >= deadlineMs) {
+      phase = Phase.DONE;
+      result = new Rejected("no majority of the keepers has confirmed it: " + view.explain(nowMs));
+    }
     if (result != null) {
       out.emit(result);
     }

@@ -3,7 +3,6 @@ package io.kaiku.durable.core.client;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
@@ -17,7 +16,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.kernel.machine.PeerLink;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -79,6 +77,7 @@ public final class SubscriptionMember
   private long usedMs;
   private long horizonMs;
   private long finalRequest = Long.MAX_VALUE;
+  private long waitingSinceMs = Long.MAX_VALUE;
   private boolean stopping;
   private boolean ended;
 
@@ -108,15 +107,21 @@ public final class SubscriptionMember
   /** Joins the subscription. It must be the first input. */
   public record Start() implements Command {}
 
-  /** A {@link MemberEvent.Task} has succeeded. */
-  public record Succeeded(long ticket) implements Command {}
+  /**
+   * The result of a {@link MemberEvent.Task}.
+   *
+   * @param succeeded how many of its calls have succeeded; 1 for a success of any other task
+   * @param failure why the next one has failed, or null if it was not started
+   */
+  public record Finished(long ticket, int succeeded, @Nullable Failure failure)
+      implements Command {}
 
   /**
-   * A {@link MemberEvent.Task} has failed.
+   * Why a call or a task has failed.
    *
    * @param permanent whether another attempt cannot help, as for an event that cannot be decoded
    */
-  public record Failed(long ticket, String cause, boolean permanent) implements Command {}
+  public record Failure(String cause, boolean permanent) {}
 
   /** Finishes the running tasks, commits, and releases the leases. */
   public record Stop() implements Command {}
@@ -132,10 +137,10 @@ public final class SubscriptionMember
   private record Vote(
       long receivedMs, long committed, List<Long> members, @Nullable Refusal refusal) {}
 
-  /** Creates a member with a new id. */
+  /** Creates a member. */
   public SubscriptionMember(ClientConfig config, Options options, RandomGenerator random) {
     this.options = options;
-    this.view = new KeeperView(config, random);
+    this.view = new KeeperView(config);
     this.opening = new SubscriptionChange(view, random);
     this.dispatcher = new Dispatcher(options);
     this.reader = new StreamReader(config, view, dispatcher);
@@ -154,21 +159,16 @@ public final class SubscriptionMember
     boolean isTick =
         in instanceof In.Fired
             || (in instanceof In.Do(Command command) && command instanceof Start);
+    view.observe(in, nowMs, out);
     switch (in) {
       case In.Do(Start start) ->
           opening.begin(
               new SubscriptionChange.Request(
                   SubscriptionChange.Kind.OPEN, options.name, options.subjects, options.startMs));
-      case In.Do(Succeeded(long ticket)) -> dispatcher.onSucceeded(ticket);
-      case In.Do(Failed(long ticket, String cause, boolean permanent)) ->
-          dispatcher.onFailed(ticket, cause, permanent, nowMs);
+      case In.Do(Finished result) -> dispatcher.onFinished(result, nowMs);
       case In.Do(Stop stop) -> stopping = true;
       case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message, nowMs, out);
-      case In.PeerUp(PeerId peer, PeerLink link) -> view.onConnected(peer, nowMs, out);
-      case In.PeerDown(PeerId peer) -> {
-        view.onDisconnected(peer);
-        reader.onDisconnected(peer);
-      }
+      case In.PeerDown(PeerId peer) -> reader.onDisconnected(peer);
       default -> {}
     }
     if (isTick) {
@@ -176,12 +176,22 @@ public final class SubscriptionMember
       view.tick(nowMs, out);
       reader.tick(nowMs, dispatcher::forget);
       updateShare(nowMs);
+      reportWaiting(nowMs, out);
     }
     if (definition == null) {
       open(nowMs, out);
     }
     if (definition != null && !ended) {
       work(definition, isTick, nowMs, out);
+    }
+  }
+
+  private void reportWaiting(long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
+    if (waitingSinceMs > nowMs || isAvailable(nowMs)) {
+      waitingSinceMs = nowMs;
+    } else if (nowMs - waitingSinceMs >= KeeperView.PATIENCE_MS) {
+      waitingSinceMs = nowMs;
+      out.emit(new MemberEvent.Waiting(view.explain(nowMs)));
     }
   }
 
@@ -228,7 +238,6 @@ public final class SubscriptionMember
       long nowMs,
       Outbox<DurableMessage, Timer, MemberEvent> out) {
     switch (message) {
-      case Description response -> view.onDescription(from, response, nowMs, out);
       case Page page -> reader.onPage(from, page, nowMs);
       case Grant grant when grant.client() == view.client && view.counts(from, grant.version()) ->
           onGrant(from, grant, nowMs, out);
@@ -348,6 +357,7 @@ public final class SubscriptionMember
       boolean isTick,
       long nowMs,
       Outbox<DurableMessage, Timer, MemberEvent> out) {
+    dispatcher.deactivate(leases.expire(nowMs));
     long wanted = stopping ? 0 : share;
     long claimedBefore = leases.claimed();
     leaving = (leaving | ~wanted) & leases.owned();
@@ -368,7 +378,7 @@ public final class SubscriptionMember
     }
     finalRequest = isFinal ? lastRequest : finalRequest;
     reader.request(nowMs, out);
-    dispatcher.start(leases::tokenOf, nowMs, out::emit);
+    dispatcher.start(leases, nowMs, out::emit);
   }
 
   private void heartbeat(

@@ -55,6 +55,11 @@ final class Appender {
     if (!context.manifest.access().mayPublish(publisher)) {
       return Refusal.DENIED;
     }
+    return refusalForAll();
+  }
+
+  /** Returns why the new batches of every peer would be refused now, or null. */
+  @Nullable Refusal refusalForAll() {
     if (!context.manifest.isKeeper(context.self)) {
       return Refusal.RETIRED;
     }

@@ -7,12 +7,15 @@ import io.kaiku.durable.core.rpc.DurableMessage.Defined;
 import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
+import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
+import io.kaiku.durable.core.rpc.DurableMessage.Report;
+import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.store.EventStore;
@@ -44,10 +47,15 @@ import org.jspecify.annotations.Nullable;
  * One sync follows for all that have arrived, and only then is anything acknowledged or announced.
  */
 public final class Keeper
-    implements Machine<Keeper.Command, DurableMessage, Keeper.Timer, KeeperEvent> {
+    implements Machine<Keeper.Start, DurableMessage, Keeper.Timer, KeeperEvent> {
   private static final long TICK_MS = 250;
   private static final long EXPIRY_MS = 1_000;
   private static final long GIVE_UP_TIMEOUT_MS = 10_000;
+
+  /** How long a status is reused if it takes many lookups in the store. */
+  private static final long STATUS_MS = 1_000;
+
+  private static final int MAX_CHEAP_LOOKUPS = 256;
 
   /** The time in which the scrub verifies all batches. */
   private static final long SCRUB_PASS_MS = 86_400_000;
@@ -66,21 +74,26 @@ public final class Keeper
   private final List<Map.Entry<PeerId, DurableMessage>> afterSync = new ArrayList<>();
   private final Map<StreamId, Ranges> givingUp = new LinkedHashMap<>();
   private long giveUpMs;
+  private @Nullable KeeperStatus recentStatus;
+  private long recentStatusMs;
   private boolean syncScheduled;
   private boolean failed;
   private long expiryDueMs;
   private long forgetDueMs;
 
-  /** What the runtime and the operator can request. */
-  public enum Command {
-    /** Starts the timers. It must be the first input. */
-    START,
+  /** Starts the timers. It must be the first input. */
+  public record Start() {}
+
+  /** How a manifest may follow the one that the keeper has run before. */
+  public enum Succession {
+    /** It needs a higher version, and may add or remove one keeper. */
+    CHECKED,
     /**
-     * Declares the {@linkplain KeeperStatus#unavailable unavailable} events lost, so that readers
-     * are notified and go on. It has no effect unless all keepers, also the retired ones, confirm
-     * within ten seconds that they lack them.
+     * It needs a higher version. The operator has declared that the missing keepers are destroyed.
      */
-    GIVE_UP
+    FORCED,
+    /** The keeper is alone and chooses the version itself. It may have had another PeerId. */
+    IMPLICIT
   }
 
   /** The timers of a keeper. */
@@ -92,14 +105,13 @@ public final class Keeper
   /**
    * The configuration of a keeper.
    *
-   * @param forced whether the manifest may follow the stored one with any set of keepers
    * @param clock converts the monotonic time of a step into the time of day
    */
   public record Config(
       String topic,
       PeerId self,
       Manifest manifest,
-      boolean forced,
+      Succession succession,
       Predicate<GossipMessage> isSigned,
       LongUnaryOperator clock) {}
 
@@ -116,7 +128,7 @@ public final class Keeper
     context.store.sync(); // A keeper that has crashed in this process may have left writes.
     var saved = new SavedState(config.topic, context.store);
     context.horizonMs = saved.horizonMs;
-    manifests = new ManifestGuard(context, saved, config.forced);
+    manifests = new ManifestGuard(context, saved, config.succession);
     streams = new StreamIndex(context, saved.streams);
     appender = new Appender(context, streams);
     replicator = new Replicator(context, streams, appender, random.nextLong(1L << 40));
@@ -130,7 +142,7 @@ public final class Keeper
 
   @Override
   public void handle(
-      In<Command, DurableMessage, Timer> in,
+      In<Start, DurableMessage, Timer> in,
       long nowMs,
       Outbox<DurableMessage, Timer, KeeperEvent> out) {
     context.nowMs = nowMs;
@@ -153,7 +165,7 @@ public final class Keeper
   }
 
   /** Refuses a request whose state did not fit. Everything else goes on. */
-  private void onStateFull(In<Command, DurableMessage, Timer> in, StoreException.Full cause) {
+  private void onStateFull(In<Start, DurableMessage, Timer> in, StoreException.Full cause) {
     context.out.emit(new KeeperEvent.Full(String.valueOf(cause.getMessage())));
     if (in instanceof In.Received(PeerId from, DurableMessage message)) {
       refuse(from, message, Refusal.DISK_FULL);
@@ -164,15 +176,14 @@ public final class Keeper
     scheduleSync();
   }
 
-  private void dispatch(In<Command, DurableMessage, Timer> in) {
+  private void dispatch(In<Start, DurableMessage, Timer> in) {
     switch (in) {
       case In.Fired(Timer timer) when timer == Timer.SYNC -> {
         sync();
         return;
       }
       case In.Fired(Timer timer) -> tick();
-      case In.Do(Command command) when command == Command.START -> tick();
-      case In.Do(Command command) -> beginGiveUp();
+      case In.Do(Start start) -> tick();
       case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message);
       case In.PeerUp(PeerId peer, PeerLink link) -> replicator.onConnected(peer);
       case In.PeerDown(PeerId peer) -> reads.onDisconnected(peer);
@@ -201,6 +212,7 @@ public final class Keeper
       case Append request -> appender.onAppend(from, request);
       case Read request -> reads.onRead(from, request);
       case Page page -> onPage(from, page);
+      case Inspect request -> inspect(from, request);
       case Locate request ->
           afterSync.add(
               Map.entry(
@@ -236,6 +248,8 @@ public final class Keeper
           case Heartbeat request -> access.mayRead(from);
           case Locate request -> access.mayRead(from) || access.mayManage(from);
           case Define request -> access.mayManage(from);
+          case Inspect request ->
+              access.mayManage(from) || (!request.givesUp() && access.mayRead(from));
           default -> true;
         };
     if (!isAllowed) {
@@ -263,6 +277,7 @@ public final class Keeper
           context.out.send(to, new Refused(request.client(), request.request(), refusal));
       case Heartbeat request ->
           context.out.send(to, new Refused(request.client(), request.request(), refusal));
+      case Inspect request -> context.out.send(to, new Refused(request.client(), 0, refusal));
       default -> {}
     }
   }
@@ -278,6 +293,19 @@ public final class Keeper
             context.clockMs,
             context.storeId,
             refusal));
+  }
+
+  private void inspect(PeerId from, Inspect request) {
+    if (request.givesUp()) {
+      beginGiveUp();
+    }
+    if (recentStatus == null
+        || context.nowMs - recentStatusMs >= STATUS_MS
+        || (1L + recentStatus.subscriptions().size()) * streams.all().size() <= MAX_CHEAP_LOOKUPS) {
+      recentStatus = status();
+      recentStatusMs = context.nowMs;
+    }
+    context.out.send(from, new Report(request.client(), recentStatus));
   }
 
   private void onPage(PeerId from, Page page) {
@@ -351,16 +379,20 @@ public final class Keeper
     }
   }
 
-  /**
-   * Returns the state as of the last step. It takes time in proportion to the number of streams.
-   */
+  /** Returns the state as of the last step. It reads the index of each stream. */
   public KeeperStatus status() {
+    if (failed) {
+      return new KeeperStatus(
+          context.manifest.version(), false, Refusal.STORE_FAILED, 0, 0, 0, 0, 0, 0, 0, List.of());
+    }
     return new KeeperStatus(
-        context.manifest,
+        context.manifest.version(),
         replicator.isUpToDate(),
-        failed ? 0 : context.store.bytes(),
+        appender.refusalForAll(),
+        context.store.bytes(),
         streams.all().size(),
         count(stream -> stream.synced.minus(stream.gone)),
+        streams.oldestMsAfter(stream -> 0),
         count(stream -> Ranges.of(1, stream.stable).minus(stream.gone).minus(stream.synced)),
         count(streams::unavailable),
         count(streams::underReplicated),

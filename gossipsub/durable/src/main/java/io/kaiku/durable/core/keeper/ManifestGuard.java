@@ -22,22 +22,39 @@ final class ManifestGuard {
   /**
    * Checks the configured manifest against the stored one, and stores it.
    *
-   * @param forced whether the operator has declared that the missing keepers are destroyed
    * @throws IllegalArgumentException if the manifest cannot follow the stored one
    */
-  ManifestGuard(KeeperContext context, SavedState saved, boolean forced) {
+  ManifestGuard(KeeperContext context, SavedState saved, Keeper.Succession succession) {
     this.context = context;
-    this.configured = context.manifest;
     Manifest previous = saved.manifest;
+    if (succession == Keeper.Succession.IMPLICIT && previous != null) {
+      context.manifest = implicitSuccessor(previous);
+    }
+    this.configured = context.manifest;
     confirmed.add(context.self);
     if (configured.equals(previous)) {
       confirmed.addAll(saved.confirmed);
       return;
     }
     if (previous != null) {
-      check(previous, saved.confirmed, forced);
+      check(previous, saved.confirmed, succession != Keeper.Succession.CHECKED);
     }
     save();
+  }
+
+  private Manifest implicitSuccessor(Manifest previous) {
+    if (previous.keepers().size() > 1 || !previous.retired().isEmpty()) {
+      throw new IllegalArgumentException(
+          "the topic "
+              + context.topic
+              + " had the keepers "
+              + previous.keepers().keySet()
+              + " in version "
+              + previous.version()
+              + " of its manifest, but none are configured now; list them");
+    }
+    Manifest same = context.manifest.withVersion(previous.version());
+    return same.equals(previous) ? same : same.withVersion(previous.version() + 1);
   }
 
   private void check(Manifest previous, List<PeerId> ranPrevious, boolean forced) {

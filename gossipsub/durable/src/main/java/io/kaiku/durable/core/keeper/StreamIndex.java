@@ -17,6 +17,7 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -242,6 +243,20 @@ final class StreamIndex {
       missing = missing.union(Ranges.of(done + 1, own.last(i)));
     }
     return missing;
+  }
+
+  /** Returns the timestamp of the oldest stable event that is held after a position, or 0. */
+  long oldestMsAfter(ToLongFunction<StreamId> position) {
+    long oldestMs = Long.MAX_VALUE;
+    for (KeptStream stream : streams.values()) {
+      Ranges later =
+          Ranges.of(position.applyAsLong(stream.id) + 1, stream.stable)
+              .intersect(stream.synced)
+              .minus(stream.gone);
+      long timeMs = later.isEmpty() ? -1 : context.store.timeOf(stream.id, later.first(0));
+      oldestMs = timeMs < 0 ? oldestMs : Math.min(oldestMs, timeMs);
+    }
+    return oldestMs == Long.MAX_VALUE ? 0 : oldestMs;
   }
 
   /** Writes what a restart could not conclude from the store alone. */

@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.Generation;
+import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
@@ -71,6 +72,13 @@ final class SubscriptionTable {
     Entry(Definition definition) {
       this.definition = definition;
       this.usedMs = definition.generation().createdMs();
+    }
+
+    /** Returns the number up to which all buckets have handled a stream. */
+    long done(StreamId stream) {
+      return Math.max(
+          offsets.getOrDefault(stream, BucketOffsets.NONE).lowest(-1),
+          definition.start().getOrDefault(stream, 0L));
     }
 
     Progress progressWith(Map<StreamId, BucketOffsets> some) {
@@ -304,25 +312,17 @@ final class SubscriptionTable {
   List<KeeperStatus.Subscription> status() {
     return entries.values().stream()
         .filter(entry -> !entry.definition.deleted())
+        .limit(KeeperStatus.MAX_SUBSCRIPTIONS)
         .map(
             entry ->
                 new KeeperStatus.Subscription(
                     entry.definition.name(),
                     entry.leases.availableMembers(context.nowMs).size(),
-                    lagOf(entry),
+                    streams.all().stream()
+                        .mapToLong(stream -> Math.max(0, stream.stable - entry.done(stream.id)))
+                        .sum(),
+                    streams.oldestMsAfter(entry::done),
                     entry.offsets.size()))
         .toList();
-  }
-
-  private long lagOf(Entry entry) {
-    long lag = 0;
-    for (StreamIndex.KeptStream stream : streams.all()) {
-      long done =
-          Math.max(
-              entry.offsets.getOrDefault(stream.id, BucketOffsets.NONE).lowest(-1),
-              entry.definition.start().getOrDefault(stream.id, 0L));
-      lag += Math.max(0, stream.stable - done);
-    }
-    return lag;
   }
 }

@@ -33,6 +33,12 @@ public sealed interface DurableMessage {
     return Bytes.utf8(text).size() <= MAX_TEXT_BYTES;
   }
 
+  /** A message to one client. An {@link Ack} is addressed by its epoch instead. */
+  sealed interface Response extends DurableMessage {
+    /** Returns the ID of the client, which is 0 for a keeper. */
+    long client();
+  }
+
   /**
    * Requests a {@link Description}. Clients send it every second, which also shows that the keeper
    * is alive.
@@ -53,7 +59,7 @@ public sealed interface DurableMessage {
       long clockMs,
       Bytes store,
       @Nullable Refusal refusal)
-      implements DurableMessage {}
+      implements Response {}
 
   /**
    * Requests that batches of the sender be stored.
@@ -109,7 +115,7 @@ public sealed interface DurableMessage {
    * @param truncated whether more of them are available at once
    */
   record Page(long client, long request, Changes changes, List<Bytes> batches, boolean truncated)
-      implements DurableMessage {}
+      implements Response {}
 
   /**
    * What has changed at a keeper since a {@link Cursor}.
@@ -160,7 +166,7 @@ public sealed interface DurableMessage {
       long version,
       @Nullable Definition definition,
       Map<StreamId, Long> position)
-      implements DurableMessage {}
+      implements Response {}
 
   /**
    * Requests that a generation of a subscription be stored, unless the keeper has a greater one.
@@ -168,7 +174,7 @@ public sealed interface DurableMessage {
   record Define(long client, long request, Definition definition) implements DurableMessage {}
 
   /** The response to {@link Define}, after the sync. */
-  record Defined(long client, long request, long version) implements DurableMessage {}
+  record Defined(long client, long request, long version) implements Response {}
 
   /**
    * Requests the leases of some buckets.
@@ -223,8 +229,20 @@ public sealed interface DurableMessage {
       @Nullable Definition definition,
       Progress progress,
       Leases leases)
-      implements DurableMessage {}
+      implements Response {}
+
+  /**
+   * Requests a {@link Report}.
+   *
+   * @param givesUp whether to declare the {@linkplain KeeperStatus#unavailable unavailable} events
+   *     lost, so that readers are notified and go on. That has no effect unless all keepers, also
+   *     the retired ones, confirm within ten seconds that they lack them.
+   */
+  record Inspect(long client, boolean givesUp) implements DurableMessage {}
+
+  /** The response to {@link Inspect}. The status of a large topic can be a second old. */
+  record Report(long client, KeeperStatus status) implements Response {}
 
   /** The response to a request of a reader or manager that the keeper refuses. */
-  record Refused(long client, long request, Refusal refusal) implements DurableMessage {}
+  record Refused(long client, long request, Refusal refusal) implements Response {}
 }

@@ -16,6 +16,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
+import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Located;
@@ -24,6 +25,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
+import io.kaiku.durable.core.rpc.DurableMessage.Report;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -83,6 +85,12 @@ public record Envelope(String topic, DurableMessage message) {
                   .setDefined(true);
           case Heartbeat request -> encode(request, wire);
           case Grant response -> encode(response, wire);
+          case Inspect request -> wire.setClient(request.client()).setInspect(request.givesUp());
+          case Report response ->
+              wire.setClient(response.client())
+                  .setVersion(response.status().version())
+                  .setRefusal(Refusal.codeOf(response.status().refusal()))
+                  .setReport(ValueEncoder.report(response.status()));
           case Refused response ->
               wire.setClient(response.client())
                   .setRequest(response.request())
@@ -325,6 +333,12 @@ public record Envelope(String topic, DurableMessage message) {
                   client,
                   request,
                   Objects.requireNonNullElse(Refusal.fromCode(wire.getRefusal()), Refusal.UNKNOWN));
+          case INSPECT -> new Inspect(client, wire.getInspect());
+          case REPORT ->
+              new Report(
+                  client,
+                  ValueDecoder.status(
+                      wire.getReport(), version, Refusal.fromCode(wire.getRefusal())));
           case BODY_NOT_SET -> null;
         };
     return message == null ? null : new Envelope(wire.getTopic(), message);

@@ -6,6 +6,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.proto.ProtoLimits;
 
@@ -75,7 +76,7 @@ final class EnvelopeLimits {
           .build();
 
   static final ProtoLimits ENVELOPE =
-      message("Envelope", 2, 3, 4, 5, 19, 22)
+      message("Envelope", 2, 3, 4, 5, 19, 22, 23)
           .maxFields(16 * DurableMessage.MAX_STREAMS)
           .bytes(1, MAX_TEXT_BYTES)
           .bytes(6, EventStore.ID_BYTES)
@@ -111,6 +112,23 @@ final class EnvelopeLimits {
                   .nested(3, PROGRESS)
                   .bytes(7, Leases.MAX_MEMBERS * Long.BYTES)
                   .build())
+          .nested(
+              24,
+              message("Report", 1, 2, 3, 4, 5, 6, 7, 8)
+                  .repeated(
+                      9,
+                      KeeperStatus.MAX_SUBSCRIPTIONS,
+                      message("SubscriptionReport", 2, 3, 4, 5).bytes(1, MAX_TEXT_BYTES).build())
+                  .build())
+          .build();
+
+  static final ProtoLimits DEAD_LETTER =
+      message("DeadLetter", 3, 5, 6)
+          .bytes(1, MAX_TEXT_BYTES)
+          .bytes(2, 4 << 10)
+          .bytes(4, STREAM_BYTES)
+          .bytes(7, EventAttributes.MAX_BYTES)
+          .bytes(8, StoredBatch.MAX_BYTES)
           .build();
 
   private EnvelopeLimits() {}

@@ -110,6 +110,23 @@ public record Manifest(
     retired = List.copyOf(retired);
   }
 
+  /** Returns the same rules with another version. */
+  public Manifest withVersion(long other) {
+    return new Manifest(other, keepers, retired, copies, dataCentres, retention, access);
+  }
+
+  /** Returns the manifest of the topic's dead letters, which its readers publish. */
+  public Manifest forDeadLetters() {
+    return new Manifest(
+        version,
+        keepers,
+        retired,
+        copies,
+        dataCentres,
+        retention,
+        new Access(access.readers, access.readers, access.managers));
+  }
+
   /** Returns what a client needs to know. */
   public Manifest withoutAccessLists() {
     return new Manifest(version, keepers, retired, copies, dataCentres, retention, Access.OPEN);

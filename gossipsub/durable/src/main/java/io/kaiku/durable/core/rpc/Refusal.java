@@ -15,7 +15,8 @@ public enum Refusal {
   INVALID(8, "the batch is malformed, or is not signed by its publisher"),
   EXPIRED(9, "the events are older than the topic's retention"),
   FUTURE(10, "the events' timestamps are more than five minutes ahead of its clock"),
-  FORK(11, "it holds other events with the same numbers; a process may have been cloned");
+  FORK(11, "it holds other events with the same numbers; a process may have been cloned"),
+  NOT_KEPT(12, "it is not configured to keep the topic");
 
   private final int code;
   private final String text;

@@ -16,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
+import org.jspecify.annotations.Nullable;
 
 /** Converts the values that keepers exchange and store from protobuf, and checks their ranges. */
 public final class ValueDecoder {
@@ -84,6 +85,30 @@ public final class ValueDecoder {
     }
     return new Progress(
         wire.getName(), generation(wire.getGeneration()), number(wire.getUsedMs()), offsets);
+  }
+
+  static KeeperStatus status(Wire.Report wire, long version, @Nullable Refusal refusal)
+      throws MalformedException {
+    return new KeeperStatus(
+        version,
+        wire.getUpToDate(),
+        refusal,
+        wire.getBytes(),
+        wire.getStreams(),
+        wire.getHeld(),
+        number(wire.getOldestMs()),
+        wire.getBehind(),
+        wire.getUnavailable(),
+        wire.getUnderReplicated(),
+        each(
+            wire.getSubscriptionsList(),
+            one ->
+                new KeeperStatus.Subscription(
+                    one.getName(),
+                    one.getMembers(),
+                    one.getLag(),
+                    number(one.getOldestMs()),
+                    one.getStreams())));
   }
 
   Map<StreamId, Long> position(List<Wire.Offsets> wire) throws MalformedException {

@@ -115,4 +115,27 @@ public final class ValueEncoder {
         .setNonce(generation.nonce())
         .build();
   }
+
+  static Wire.Report report(KeeperStatus status) {
+    var wire =
+        Wire.Report.newBuilder()
+            .setUpToDate(status.upToDate())
+            .setBytes(status.bytes())
+            .setStreams(status.streams())
+            .setHeld(status.held())
+            .setOldestMs(status.oldestMs())
+            .setBehind(status.behind())
+            .setUnavailable(status.unavailable())
+            .setUnderReplicated(status.underReplicated());
+    for (KeeperStatus.Subscription subscription : status.subscriptions()) {
+      wire.addSubscriptions(
+          Wire.SubscriptionReport.newBuilder()
+              .setName(subscription.name())
+              .setMembers(subscription.members())
+              .setLag(subscription.lag())
+              .setOldestMs(subscription.oldestMs())
+              .setStreams(subscription.streams()));
+    }
+    return wire.build();
+  }
 }

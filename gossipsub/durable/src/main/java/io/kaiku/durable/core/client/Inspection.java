@@ -1,0 +1,119 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
+import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.DurableMessage.Report;
+import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Outbox;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/** Collects the status of a topic from all its keepers, including the retired ones. */
+public final class Inspection
+    implements Machine<Inspection.Request, DurableMessage, Inspection.Timer, Inspection.Result> {
+  private static final long TICK_MS = 250;
+  private static final long RETRY_MS = 1_000;
+
+  /** How long it waits for the other keepers once the manifest is known. */
+  private static final long TIMEOUT_MS = 3_000;
+
+  private final KeeperView view;
+  private final Map<PeerId, KeeperStatus> reports = new LinkedHashMap<>();
+  private final Map<PeerId, Refusal> refusals = new LinkedHashMap<>();
+  private boolean givesUp;
+  private long deadlineMs = Long.MAX_VALUE;
+  private long retryMs = Long.MIN_VALUE;
+  private boolean ended;
+
+  /**
+   * The only command, which must be given once.
+   *
+   * @param givesUp see {@link Inspect}
+   */
+  public record Request(boolean givesUp) {}
+
+  /** The only timer. */
+  public enum Timer {
+    TICK
+  }
+
+  /** The only event, which follows within ten seconds. */
+  public sealed interface Result {}
+
+  /** The responses. A keeper that is in neither map has not responded. */
+  public record Reports(
+      Manifest manifest, Map<PeerId, KeeperStatus> reports, Map<PeerId, Refusal> refusals)
+      implements Result {}
+
+  /** No keeper has responded, or this peer is not allowed to ask. */
+  public record Failed(String cause) implements Result {}
+
+  public Inspection(ClientConfig config) {
+    this.view = new KeeperView(config);
+  }
+
+  @Override
+  public void handle(
+      In<Request, DurableMessage, Timer> in,
+      long nowMs,
+      Outbox<DurableMessage, Timer, Result> out) {
+    if (ended) {
+      return;
+    }
+    view.observe(in, nowMs, out);
+    switch (in) {
+      case In.Do(Request request) -> {
+        givesUp = request.givesUp;
+        deadlineMs = nowMs + KeeperView.PATIENCE_MS;
+      }
+      case In.Received(PeerId from, Report report)
+          when report.client() == view.client && awaited().contains(from) ->
+          reports.put(from, report.status());
+      case In.Received(PeerId from, Refused refused)
+          when refused.client() == view.client && awaited().contains(from) ->
+          refusals.put(from, refused.refusal());
+      default -> {}
+    }
+    if (in instanceof In.Do || in instanceof In.Fired) {
+      out.after(TICK_MS, Timer.TICK);
+      view.tick(nowMs, out);
+    }
+    Manifest manifest = view.manifest();
+    if (nowMs >= deadlineMs || (manifest != null && awaited().isEmpty())) {
+      ended = true;
+      out.emit(result(nowMs));
+    } else if (manifest != null && (nowMs >= retryMs || in instanceof In.PeerUp)) {
+      retryMs = nowMs + RETRY_MS;
+      deadlineMs = Math.min(deadlineMs, nowMs + TIMEOUT_MS);
+      awaited().stream().filter(manifest.retired()::contains).forEach(out::dial);
+      awaited().forEach(keeper -> out.send(keeper, new Inspect(view.client, givesUp)));
+    }
+  }
+
+  private List<PeerId> awaited() {
+    Manifest manifest = view.manifest();
+    return manifest == null
+        ? List.of()
+        : Stream.concat(view.keepers().stream(), manifest.retired().stream())
+            .filter(keeper -> !reports.containsKey(keeper) && !refusals.containsKey(keeper))
+            .toList();
+  }
+
+  private Result result(long nowMs) {
+    Manifest manifest = view.manifest();
+    if (manifest == null) {
+      return new Failed(view.explain(nowMs));
+    }
+    return reports.isEmpty() && refusals.containsValue(Refusal.DENIED)
+        ? new Failed("the keepers refuse, because " + Refusal.DENIED.text())
+        : new Reports(manifest, reports, refusals);
+  }
+}

@@ -1,0 +1,93 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Describe;
+import io.kaiku.durable.core.rpc.DurableMessage.Description;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Out;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.machine.PeerLink;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.random.RandomGenerator;
+
+/** Runs the {@link Keeper}s of all topics in one store, which only one thread may use. */
+public final class KeeperHost
+    implements Machine<Keeper.Start, Envelope, KeeperHost.Timer, KeeperHost.Event> {
+  private final Bytes storeId;
+  private final Map<String, Keeper> keepers = new LinkedHashMap<>();
+  private final Outbox<DurableMessage, Keeper.Timer, KeeperEvent> effects = new Outbox<>();
+
+  /** A timer of one topic. */
+  public record Timer(String topic, Keeper.Timer timer) {}
+
+  /** An event of one topic. */
+  public record Event(String topic, KeeperEvent event) {}
+
+  /** Opens the topics; see {@link Keeper#Keeper}. */
+  public KeeperHost(
+      List<Keeper.Config> topics, EventStore store, RandomGenerator random, long nowMs) {
+    this.storeId = store.id();
+    topics.forEach(config -> keepers.put(config.topic(), new Keeper(config, store, random, nowMs)));
+  }
+
+  @Override
+  public void handle(
+      In<Keeper.Start, Envelope, Timer> in, long nowMs, Outbox<Envelope, Timer, Event> out) {
+    switch (in) {
+      case In.Received(PeerId from, Envelope(String topic, DurableMessage message)) -> {
+        if (keepers.containsKey(topic)) {
+          step(topic, new In.Received<>(from, message), nowMs, out);
+        } else if (message instanceof Describe request) {
+          out.send(
+              from,
+              new Envelope(
+                  topic,
+                  new Description(
+                      request.client(), request.sentMs(), null, 0, storeId, Refusal.NOT_KEPT)));
+        }
+      }
+      case In.Fired(Timer timer) -> step(timer.topic, new In.Fired<>(timer.timer), nowMs, out);
+      case In.Do(Keeper.Start start) -> stepAll(new In.Do<>(start), nowMs, out);
+      case In.PeerUp(PeerId peer, PeerLink link) ->
+          stepAll(new In.PeerUp<>(peer, link), nowMs, out);
+      case In.PeerDown(PeerId peer) -> stepAll(new In.PeerDown<>(peer), nowMs, out);
+      default -> {}
+    }
+  }
+
+  private void stepAll(
+      In<Keeper.Start, DurableMessage, Keeper.Timer> in,
+      long nowMs,
+      Outbox<Envelope, Timer, Event> out) {
+    keepers.keySet().forEach(topic -> step(topic, in, nowMs, out));
+  }
+
+  private void step(
+      String topic,
+      In<Keeper.Start, DurableMessage, Keeper.Timer> in,
+      long nowMs,
+      Outbox<Envelope, Timer, Event> out) {
+    Objects.requireNonNull(keepers.get(topic)).handle(in, nowMs, effects);
+    effects.drain(
+        effect -> {
+          switch (effect) {
+            case Out.Send(PeerId to, DurableMessage message) ->
+                out.send(to, new Envelope(topic, message));
+            case Out.After(long delayMs, Keeper.Timer timer) ->
+                out.after(delayMs, new Timer(topic, timer));
+            case Out.Dial(PeerId peer) -> out.dial(peer);
+            case Out.Emit(KeeperEvent event) -> out.emit(new Event(topic, event));
+            default -> throw new IllegalStateException("unexpected effect of a keeper: " + effect);
+          }
+        });
+  }
+}
