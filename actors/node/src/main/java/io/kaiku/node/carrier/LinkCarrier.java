@@ -96,10 +96,25 @@ public final class LinkCarrier<M> implements Carrier<M> {
   private String lastProtocol = "";
   private @Nullable Frame lastFrame;
 
+  /** The protocol of each peer that is up but has not been sent anything; see {@link #onDemand}. */
+  private final Map<PeerId, String> unopened = new HashMap<>();
+
+  private boolean opensOnDemand;
+
   /** Creates a protocol handler. Create a new one each time the actor starts or restarts. */
   public LinkCarrier(LinkConfig config, LinkCodec<M> codec) {
     this.config = config;
     this.codec = codec;
+  }
+
+  /**
+   * Returns a protocol handler that opens the substream to a peer only for the first message to it.
+   * That suits a protocol that uses few of the connected peers.
+   */
+  public static <M> LinkCarrier<M> onDemand(LinkConfig config, LinkCodec<M> codec) {
+    var carrier = new LinkCarrier<>(config, codec);
+    carrier.opensOnDemand = true;
+    return carrier;
   }
 
   @Override
@@ -117,18 +132,27 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   @Override
   public void peerUp(PeerId peer, PeerLink peerLink) {
+    if (opensOnDemand) {
+      unopened.put(peer, peerLink.protocol());
+    } else {
+      open(peer, peerLink.protocol());
+    }
+  }
+
+  private void open(PeerId peer, String protocol) {
     PeerSendQueue queue =
         new PeerSendQueue(
             config.maxQueueBytes(),
             config.maxQueueFrames(),
             (frame, cause) -> onDropped(peer, frame, cause));
-    MessageStreamSender link = new MessageStreamSender(this, peer, peerLink.protocol(), queue);
+    MessageStreamSender link = new MessageStreamSender(this, peer, protocol, queue);
     links.put(peer, link);
     link.start();
   }
 
   @Override
   public void peerDown(PeerId peer) {
+    unopened.remove(peer);
     MessageStreamSender link = links.remove(peer);
     if (link != null) {
       link.close();
@@ -170,6 +194,10 @@ public final class LinkCarrier<M> implements Carrier<M> {
 
   @Override
   public void send(PeerId to, M message) {
+    String protocol = opensOnDemand && !stopped ? unopened.remove(to) : null;
+    if (protocol != null) {
+      open(to, protocol);
+    }
     MessageStreamSender link = links.get(to);
     if (link == null) { // the peer is down, but the state machine has not received PeerDown yet
       onDropped(to, encode(message, config.protocols().getFirst()), Cause.DISCONNECTED);
