@@ -13,7 +13,7 @@ make_repository() {
   for entry in "$shared"/* "$shared"/io/*; do
     [[ -e $repository/${entry#"$shared/"} || ! -e $entry ]] || ln -s "$entry" "$repository/${entry#"$shared/"}"
   done
-  for pom in "$root"/pom.xml "$root"/*/pom.xml "$root"/{actors,streams-api}/*/pom.xml; do
+  for pom in "$root"/pom.xml "$root"/*/pom.xml "$root"/{actors,gossipsub,streams-api}/*/pom.xml; do
     [[ $pom != "$root/deploy/pom.xml" ]] || continue
     artifact=$(element artifactId "$pom")
     directory=$repository/io/kaiku/$artifact/$kaiku_version

@@ -179,7 +179,8 @@ public abstract sealed class KaikuException extends RuntimeException {
   }
 
   /** A request failed or timed out. */
-  public static sealed class Unanswered extends KaikuException permits NotHeard, CallException {
+  public static sealed class Unanswered extends KaikuException
+      permits NotHeard, CallException, DurableException {
     /** Creates the exception for an operation, such as {@code "ping to 12D3…"}. */
     public Unanswered(String setting, String operation, Throwable cause) {
       super(

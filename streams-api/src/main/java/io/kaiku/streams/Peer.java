@@ -13,7 +13,6 @@ import io.kaiku.node.Slot;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.ProtocolModule;
-import io.kaiku.services.Services;
 import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.internal.AddressParser;
@@ -91,11 +90,11 @@ public final class Peer implements AutoCloseable {
       Attributes.apply(Attributes.nestedMaterializationCancellationPolicyPropagateToNested());
 
   static {
-    PeerAccess.install(peer -> ((Peer) peer).services);
+    PeerAccess.install(peer -> ((Peer) peer).runtime);
   }
 
   private final PeerRuntime runtime;
-  private final Services services;
+
   private final PeerHandle handle;
   private final ReloadableSettings settings;
   private final SortedMap<String, Dht> dhts = new TreeMap<>();
@@ -113,9 +112,8 @@ public final class Peer implements AutoCloseable {
     this.connector = new PeerConnector(runtime, finder.routing());
     this.remotePeers = new RemotePeerView(handle);
     this.reach = new Reach(runtime);
-    this.services =
-        runtime.startServices(
-            connector::dial, () -> runtime.seeds().first().thenCompose(this::connect));
+    runtime.startServices(
+        connector::dial, () -> runtime.seeds().first().thenCompose(this::connect));
   }
 
   /** Returns a new builder. */

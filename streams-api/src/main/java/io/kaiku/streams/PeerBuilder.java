@@ -108,6 +108,15 @@ public final class PeerBuilder {
   }
 
   /**
+   * Makes this peer a keeper of durable topics: it stores their events in its {@linkplain
+   * #dataFolder data directory}. Unless {@code kaiku.durable} lists several keepers, it must be the
+   * only one.
+   */
+  public PeerBuilder keep(String... topics) {
+    return set("kaiku.durable.keep", Arrays.asList(topics));
+  }
+
+  /**
    * Sets the peer's key pair. Without an identity, a key file or a data directory, the peer has a
    * new ID at each start.
    */
@@ -403,6 +412,7 @@ public final class PeerBuilder {
     Config kaiku = all.getConfig("kaiku");
     PeerConfig node = PeerConfig.parse(all);
     StreamsConfig streams = StreamsConfig.parse(kaiku.getConfig("streams"));
+    Identity keyPair = identity == null ? defaultIdentity(node.dataFolder()) : identity.get();
     var options =
         new PeerRuntime.Options(
             all,
@@ -410,8 +420,14 @@ public final class PeerBuilder {
             streams,
             ServicesSettings.parse(kaiku.getConfig("services")),
             PeerProtocols.create(
-                kaiku, node, streams, dataCentre, namespaces, customProtocols.values()),
-            identity == null ? defaultIdentity(node.dataFolder()) : identity.get(),
+                kaiku,
+                keyPair.peerId(),
+                node,
+                streams,
+                dataCentre,
+                namespaces,
+                customProtocols.values()),
+            keyPair,
             dialPolicy,
             List.copyOf(seeds),
             system);

@@ -180,9 +180,11 @@ public final class Services {
       ServerCall.Handler handler,
       CallLimits limits,
       @Nullable Supplier<CompletionStage<Void>> onDrain) {
-    if (environment.endpoints().size() >= Offer.MAX_SERVICES) {
+    if (environment.directory().offered() >= Offer.MAX_SERVICES) {
       throw new IllegalArgumentException(
-          "a peer can have at most " + Offer.MAX_SERVICES + " services and queue groups");
+          "a peer can have at most "
+              + Offer.MAX_SERVICES
+              + " services, queue groups and kept topics");
     }
     var service =
         new Served(

@@ -93,9 +93,7 @@ final class ArchitectureRules {
             "gossipsub",
             "discovery",
             "nat",
-            "overlay",
-            "services",
-            "reach",
+            "overlay", "services", "durable", "reach",
             "node",
             "swarm",
             "kernel"));

@@ -1,5 +1,8 @@
 package io.kaiku.architecture;
 
+import java.security.SecureRandom;
+import io.kaiku.kernel.id.KeyType;
+import io.kaiku.kernel.id.Identity;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigResolveOptions;
@@ -41,7 +44,7 @@ final class SnippetSettings {
     Config kaiku = all.getConfig("kaiku");
     PeerConfig node = PeerConfig.parse(all);
     StreamsConfig streams = StreamsConfig.parse(kaiku.getConfig("streams"));
-    var unused = PeerProtocols.create(kaiku, node, streams, null, Map.of(), List.of());
+    var unused = PeerProtocols.create(kaiku, Identity.generate(KeyType.ED25519, new SecureRandom()).peerId(), node, streams, null, Map.of(), List.of());
 
     // A peer ignores what may belong to the application, and translates deprecated keys.
     for (var entry : snippet.entrySet()) {

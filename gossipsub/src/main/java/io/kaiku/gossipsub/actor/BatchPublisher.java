@@ -79,16 +79,7 @@ public final class BatchPublisher {
   public CompletionStage<PublishResult> publish(
       String topic, Batch.Entry given, Bytes optional, long maxBlockMs, boolean trace) {
     TopicConfig config = pubSub.publishConfig(topic);
-    boolean fits =
-        config.publishesBatches()
-            && given.size() + optional.size() <= config.maxDataBytes()
-            && given.attributes().size() + optional.size() <= EventAttributes.MAX_BYTES;
-    Batch.Entry event =
-        optional.isEmpty() || !fits
-            ? given
-            : new Batch.Entry(
-                given.attributes().isEmpty() ? optional : given.attributes().concat(optional),
-                given.payload());
+    Batch.Entry event = withOptional(config, given, optional);
     String violation = violationOf(config, event);
     if (violation != null) {
       return CompletableFuture.failedFuture(new PublishException.Rejected(topic, violation));
@@ -106,6 +97,39 @@ public final class BatchPublisher {
       result = writerOf(topic).add(config, event, trace);
     }
     return result;
+  }
+
+  /** Returns an event with further attributes, if the topic is ordered and they fit. */
+  public static Batch.Entry withOptional(TopicConfig config, Batch.Entry given, Bytes optional) {
+    boolean fits =
+        config.publishesBatches()
+            && given.size() + optional.size() <= config.maxDataBytes()
+            && given.attributes().size() + optional.size() <= EventAttributes.MAX_BYTES;
+    return optional.isEmpty() || !fits
+        ? given
+        : new Batch.Entry(
+            given.attributes().isEmpty() ? optional : given.attributes().concat(optional),
+            given.payload());
+  }
+
+  /** Returns the author of this peer's messages, for a stream that the caller seals itself. */
+  public MessageAuthor author() {
+    return author;
+  }
+
+  /**
+   * Publishes a batch that the caller has sealed with the {@link #author}. The caller must keep the
+   * order of its stream, and limit the number of batches without a result.
+   */
+  public CompletionStage<PublishResult> publishSealed(Batch sealed) {
+    var batch = new OpenBatch();
+    long key = sealed.seqnoOf(0);
+    inFlight.put(key, batch);
+    return pubSub
+        .publishQueue
+        .publish(sealed.message(), -1)
+        .thenCompose(result -> CopyPublisher.combine(result, batch.copies))
+        .whenComplete((result, failure) -> inFlight.remove(key));
   }
 
   /**

@@ -534,7 +534,8 @@ public final class PubSub {
         topic, data, publishConfig(topic).policy(), shouldTrace(topic, traceRequested));
   }
 
-  TopicConfig publishConfig(String topic) {
+  /** Returns the configuration that applies to a publish. */
+  public TopicConfig publishConfig(String topic) {
     return Objects.requireNonNullElse(topics.get(checkName(topic)).config, defaults());
   }
 

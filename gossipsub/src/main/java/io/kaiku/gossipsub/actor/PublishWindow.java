@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * Limits the number and size of the ordered events whose publish has no result yet, and blocks
  * callers beyond that limit. Thread-safe.
  */
-final class PublishWindow {
+public final class PublishWindow {
 
   private final int maxEvents;
   private final long maxBytes;
@@ -35,7 +35,7 @@ final class PublishWindow {
    * @param maxBytes the limit for the sum of the events; a single event may exceed it
    * @param executor completes the futures of {@link #whenIdle}
    */
-  PublishWindow(int maxEvents, long maxBytes, Executor executor) {
+  public PublishWindow(int maxEvents, long maxBytes, Executor executor) {
     this.maxEvents = maxEvents;
     this.maxBytes = maxBytes;
     this.executor = executor;
@@ -47,7 +47,7 @@ final class PublishWindow {
    * @param maxBlockMs how long to wait for room; if negative, the event is admitted regardless
    * @return null, or the reason why the event was not admitted
    */
-  @Nullable PublishException acquire(String topic, int size, long maxBlockMs) {
+  public @Nullable PublishException acquire(String topic, int size, long maxBlockMs) {
     lock.lock();
     try {
       long remainingNanos = TimeUnit.MILLISECONDS.toNanos(maxBlockMs);
@@ -74,7 +74,7 @@ final class PublishWindow {
     }
   }
 
-  void release(int count, long size) {
+  public void release(int count, long size) {
     update(
         () -> {
           events -= count;
@@ -83,12 +83,12 @@ final class PublishWindow {
   }
 
   /** Rejects the blocked callers and all later ones. */
-  void close() {
+  public void close() {
     update(() -> closed = true);
   }
 
   /** Returns a future that completes when no event is in progress. */
-  CompletionStage<Void> whenIdle() {
+  public CompletionStage<Void> whenIdle() {
     var idle = new CompletableFuture<Void>();
     update(() -> idleListeners.add(idle));
     return idle;

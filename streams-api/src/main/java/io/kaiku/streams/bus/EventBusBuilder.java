@@ -91,6 +91,16 @@ public final class EventBusBuilder {
   }
 
   /**
+   * Makes this service a keeper of {@linkplain DurableTopic durable topics}: it stores their events
+   * in its {@linkplain #dataFolder data directory}. Unless {@code kaiku.durable} lists several
+   * keepers, it must be the only one.
+   */
+  public EventBusBuilder keep(String... topics) {
+    peer.keep(topics);
+    return this;
+  }
+
+  /**
    * Adds settings in HOCON that override {@code application.conf} and earlier calls. The prefix
    * {@code kaiku.} is optional.
    */

@@ -44,7 +44,8 @@ import org.apache.pekko.stream.javadsl.Source;
  * <p>A subscriber receives each publisher's events in the order of publication, and once. Events
  * that it misses during an outage are fetched from the memory of other services, which keep them
  * for a minute. If that fails, it is notified of their number. There is no order between publishers
- * or across a publisher's restart, and events are not stored for services that subscribe later.
+ * or across a publisher's restart, and events are not stored for services that subscribe later,
+ * unless they are published to the {@linkplain #durable durable form} of the topic.
  *
  * <p>Peers of other libp2p implementations and of earlier Kaiku releases can take part. They
  * exchange plain gossipsub messages whose payload is exactly the codec's output, at best effort. So
@@ -58,7 +59,8 @@ public final class EventTopic<T> {
   /** The number of events that a source prefetches from its buffer. */
   static final int PREFETCH = 4;
 
-  private static final int SINK_MAX_IN_FLIGHT = 1_024;
+  static final int SINK_MAX_IN_FLIGHT = 1_024;
+
   private static final Duration DEFAULT_READY_TIMEOUT = Duration.ofMinutes(1);
 
   private final Topic topic;
@@ -70,11 +72,14 @@ public final class EventTopic<T> {
   /** The encoded header with the codec's content type; empty if the codec has none of its own. */
   private final Bytes contentType;
 
+  private final Runnable warnIfKept;
+
   EventTopic(Topic topic, Codec<T> codec, Peer peer, Counters counters) {
     this.topic = topic;
     this.codec = codec;
     this.peer = peer;
     this.counters = counters;
+    this.warnIfKept = PeerAccess.durableOf(peer).warningIfKept(topic.name());
     this.publisher = new OrderedPublisher<>(topic, this::toPublished);
     String type = Objects.requireNonNullElse(codec.contentType(), "");
     this.contentType =
@@ -138,27 +143,50 @@ public final class EventTopic<T> {
   }
 
   private CompletionStage<Published> publish(T event, Meta meta, boolean blocking) {
-    Bytes attributes = meta.encoded();
-    Bytes payload;
+    Batch.Entry entry;
     try {
-      payload = Objects.requireNonNull(codec.encode(event), "the codec returned null");
-    } catch (RuntimeException e) {
+      entry = encode(event, meta);
+    } catch (KaikuException.CodecFailed e) {
       ObservedFuture<Published> failed = new ObservedFuture<>();
-      failed.fail(new KaikuException.CodecFailed(name(), "this peer", e), topic::complain);
+      failed.fail(e, topic::complain);
       return failed;
     }
+    return publisher.publish(entry, contentTypeFor(meta), blocking, meta.isTraced());
+  }
+
+  /** Encodes an event, or throws {@link KaikuException.CodecFailed}. */
+  Batch.Entry encode(T event, Meta meta) {
+    Bytes attributes = meta.encoded();
+    try {
+      return new Batch.Entry(
+          attributes, Objects.requireNonNull(codec.encode(event), "the codec returned null"));
+    } catch (RuntimeException e) {
+      throw new KaikuException.CodecFailed(name(), "this peer", e);
+    }
+  }
+
+  /** Returns the attributes to add to an event if they fit. */
+  Bytes contentTypeFor(Meta meta) {
     boolean addsType =
         !meta.headers().containsKey(ContentTypes.HEADER)
             && meta.headers().size() < Meta.MAX_HEADERS;
-    return publisher.publish(
-        new Batch.Entry(attributes, payload),
-        addsType ? contentType : Bytes.EMPTY,
-        blocking,
-        meta.isTraced());
+    return addsType ? contentType : Bytes.EMPTY;
+  }
+
+  /**
+   * Returns the durable form of this topic, whose events keepers store. This does not contact them.
+   *
+   * @throws KaikuException.TopicRefused if the topic is not ordered and signed, or its name is too
+   *     long or ends in {@code .dead}
+   */
+  public DurableTopic<T> durable() {
+    publisher.retainRules();
+    return new DurableTopic<>(this, codec, peer, counters);
   }
 
   /** Creates the result of a batch once the data centres of its recipients are resolved. */
   private CompletionStage<Published> toPublished(Handed handed, long startNanos) {
+    warnIfKept.run();
     return peer.dataCentres(handed)
         .thenApply(
             dataCentres ->

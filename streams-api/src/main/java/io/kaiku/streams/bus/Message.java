@@ -78,4 +78,22 @@ public interface Message<T> {
    * counts the events of all publishers and subjects.
    */
   long missed();
+
+  /**
+   * Returns which attempt of a {@linkplain DurableConsumerBuilder durable consumer} this is, from
+   * 1. The count starts again when the event moves to another member, so 1 does not prove that it
+   * is new. For all other consumers it is 1.
+   */
+  default int attempt() {
+    return 1;
+  }
+
+  /**
+   * Returns the fencing token of a durable consumer, or else 0. For one key, it rises each time
+   * that another member takes over. A resource that stores the highest token of each key can thus
+   * refuse a member that has been replaced.
+   */
+  default long token() {
+    return 0;
+  }
 }

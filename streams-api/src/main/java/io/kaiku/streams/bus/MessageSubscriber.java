@@ -30,12 +30,7 @@ final class MessageSubscriber<T> implements Flow.Subscriber<Received>, OrderedEv
       LongConsumer onMissed,
       Consumer<Delivery.Unreadable<T>> onUnreadable) {
     boolean matches(String subject) {
-      for (SubjectPattern pattern : subjects) {
-        if (pattern.matches(subject)) {
-          return true;
-        }
-      }
-      return subjects.isEmpty();
+      return SubjectPattern.matchesAny(subjects, subject);
     }
   }
 
@@ -101,7 +96,7 @@ final class MessageSubscriber<T> implements Flow.Subscriber<Received>, OrderedEv
       @Nullable OrderedEvent position,
       Bytes plainId) {
     if (decoded instanceof Event<T> event) {
-      target.onNext(new ReceivedMessage<>(event, attributes, position, plainId));
+      target.onNext(new ReceivedMessage<>(event, attributes, position, plainId, null));
     } else if (decoded instanceof Delivery.Unreadable<T> unreadable) {
       calls.logUnreadable(unreadable);
       calls.call(options.onUnreadable::accept, unreadable);

@@ -125,6 +125,11 @@ public final class Meta {
     return attributes.headers();
   }
 
+  /** Returns the metadata of a received event. */
+  static Meta of(EventAttributes attributes) {
+    return new Meta(attributes, false);
+  }
+
   Bytes encoded() {
     return encoded;
   }

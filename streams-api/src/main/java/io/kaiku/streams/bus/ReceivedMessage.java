@@ -14,10 +14,18 @@ import org.jspecify.annotations.Nullable;
  * @param event the part that {@link EventTopic#subscribe} delivers
  * @param position the event in its stream; null if it is not ordered
  * @param plainId the ID of an event that is not ordered
+ * @param turn null unless a durable consumer handles it
  */
 record ReceivedMessage<T>(
-    Event<T> event, EventAttributes attributes, @Nullable OrderedEvent position, Bytes plainId)
+    Event<T> event,
+    EventAttributes attributes,
+    @Nullable OrderedEvent position,
+    Bytes plainId,
+    @Nullable Turn turn)
     implements Message<T> {
+
+  /** The call of a durable consumer's handler. */
+  record Turn(int bucket, int attempt, long token) {}
 
   @Override
   public T value() {
@@ -88,6 +96,16 @@ record ReceivedMessage<T>(
   @Override
   public long missed() {
     return event.missed();
+  }
+
+  @Override
+  public int attempt() {
+    return turn == null ? 1 : turn.attempt;
+  }
+
+  @Override
+  public long token() {
+    return turn == null ? 0 : turn.token;
   }
 
   /** Omits the values of the headers, which may be secret. */

@@ -4,6 +4,7 @@ import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import java.util.Arrays;
+import java.util.List;
 
 /**
  * A filter for subjects, which are tokens separated by dots. As in NATS, {@code *} matches one
@@ -41,6 +42,16 @@ final class SubjectPattern {
     if (hasWildcard(subject)) {
       throw invalid(subject, "has a wildcard", "use * and > only in the filter of a consumer");
     }
+  }
+
+  /** Returns whether a subject passes a filter. An empty filter passes all. */
+  static boolean matchesAny(List<SubjectPattern> filter, String subject) {
+    for (SubjectPattern pattern : filter) {
+      if (pattern.matches(subject)) {
+        return true;
+      }
+    }
+    return filter.isEmpty();
   }
 
   /** Returns whether a subject matches. An event without a subject matches no pattern. */

@@ -88,6 +88,11 @@ public final class OrderedPublisher<R> {
     }
   }
 
+  /** Keeps the topic's rules applied for as long as the peer runs. */
+  public void retainRules() {
+    var unused = manager.registry().use(topic, true);
+  }
+
   private CompletionStage<R> track(CompletionStage<PublishResult> batch, long startNanos) {
     Registration use = manager.registry().use(topic, true);
     var completion = new BatchCompletion<R>(batch, topic::complain);

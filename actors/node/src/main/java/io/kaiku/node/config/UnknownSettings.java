@@ -40,7 +40,9 @@ public final class UnknownSettings {
 
   /** Matches the settings of user-named topics, which are checked where they are parsed. */
   private static final Pattern NAMED =
-      Pattern.compile("(streams\\.topics|services\\.(address-book|access|groups))\\..+");
+      Pattern.compile(
+          "(streams\\.topics|durable\\.topics|services\\.(address-book|access|groups))\\..+"
+              + "|durable\\.topic\\.keepers(\\..+)?");
 
   /**
    * Matches the prefix of an additional, user-named DHT, which has the same settings as the default

@@ -66,6 +66,11 @@ public final class DirectoryModule
     return index;
   }
 
+  /** Returns the number of services that this peer offers. */
+  public synchronized int offered() {
+    return services.size();
+  }
+
   /**
    * Offers or withdraws a service.
    *

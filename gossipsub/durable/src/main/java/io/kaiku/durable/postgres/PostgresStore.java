@@ -7,12 +7,12 @@ import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import java.security.SecureRandom;
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import javax.sql.DataSource;
 
 /**
  * An event store in the current schema of a PostgreSQL database, version 14 or newer. It holds one
@@ -48,21 +48,27 @@ public final class PostgresStore implements EventStore {
   private final Map<String, PostgresTopic> opened = new TreeMap<>();
   private Bytes id = Bytes.EMPTY;
 
+  /** Opens a connection to the database. */
+  @FunctionalInterface
+  public interface Connector {
+    Connection connect() throws SQLException;
+  }
+
   private PostgresStore(Session session) {
     this.session = session;
   }
 
   /**
-   * Opens the store, and creates its tables if there are none. Set a socket timeout on the data
-   * source, or a network partition blocks the store indefinitely.
+   * Opens the store, and creates its tables if there are none. Set a socket timeout on the
+   * connection, or a network partition blocks the store indefinitely.
    *
    * @throws StoreException.Failed if the store is in use or has another version, or the server is
    *     unreachable or runs with {@code fsync=off}
    */
-  public static PostgresStore open(DataSource dataSource) {
+  public static PostgresStore open(Connector connector) {
     Session session;
     try {
-      session = new Session(dataSource.getConnection());
+      session = new Session(connector.connect());
     } catch (SQLException e) {
       throw new StoreException.Failed("the store cannot connect to PostgreSQL (" + e + ")", e);
     }

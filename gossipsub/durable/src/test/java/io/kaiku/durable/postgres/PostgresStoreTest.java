@@ -20,7 +20,6 @@ import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.concurrent.atomic.AtomicInteger;
-import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -50,7 +49,7 @@ class PostgresStoreTest extends EventStoreContract {
   @Override
   protected EventStore open() throws SQLException {
     execute("CREATE SCHEMA IF NOT EXISTS " + schema);
-    return PostgresStore.open(server.dataSource(schema));
+    return PostgresStore.open(server.dataSource(schema)::getConnection);
   }
 
   @Override
@@ -130,7 +129,7 @@ class PostgresStoreTest extends EventStoreContract {
               Connection.class,
               (self, method, arguments) ->
                   method.getName().equals("close") ? null : method.invoke(pooled, arguments));
-      PostgresStore.open(proxy(DataSource.class, (self, method, arguments) -> lent)).close();
+      PostgresStore.open(() -> lent).close();
       openTopic();
       assertThat(pooled.isClosed()).isFalse();
     }
@@ -143,7 +142,7 @@ class PostgresStoreTest extends EventStoreContract {
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreException.Failed.class)
         .hasMessageContainingAll("schema version [2]", "only version 1");
-    assertThatThrownBy(() -> PostgresStore.open(server.dataSource("absent")))
+    assertThatThrownBy(() -> PostgresStore.open(server.dataSource("absent")::getConnection))
         .isInstanceOf(StoreException.Failed.class)
         .hasMessageContaining("no existing schema");
   }

@@ -7,17 +7,22 @@ import org.jspecify.annotations.Nullable;
 
 /** Gives other packages of this module what {@code Peer} does not make public. */
 public final class PeerAccess {
-  private static volatile @Nullable Function<Object, Services> services;
+  private static volatile @Nullable Function<Object, PeerRuntime> runtimes;
 
   private PeerAccess() {}
 
   /** Sets the accessor. {@code Peer} calls this when it is loaded. */
-  public static void install(Function<Object, Services> accessor) {
-    services = accessor;
+  public static void install(Function<Object, PeerRuntime> accessor) {
+    runtimes = accessor;
   }
 
   /** Returns the services of a {@code Peer}. */
   public static Services servicesOf(Object peer) {
-    return Objects.requireNonNull(services).apply(peer);
+    return Objects.requireNonNull(runtimes).apply(peer).services();
+  }
+
+  /** Returns the durable topics of a {@code Peer}. */
+  public static DurableRuntime durableOf(Object peer) {
+    return Objects.requireNonNull(runtimes).apply(peer).durable();
   }
 }

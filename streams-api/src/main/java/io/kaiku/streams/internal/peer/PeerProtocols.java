@@ -7,6 +7,7 @@ import io.kaiku.discovery.pex.actor.PeerExchangeModule;
 import io.kaiku.discovery.pex.actor.PeerExchangeSettings;
 import io.kaiku.discovery.rendezvous.actor.RendezvousModule;
 import io.kaiku.discovery.rendezvous.actor.RendezvousSettings;
+import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.identify.actor.IdentifyModule;
@@ -17,6 +18,7 @@ import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kademlia.actor.KademliaSettings;
 import io.kaiku.kademlia.core.Validator;
 import io.kaiku.kademlia.core.ValidatorRegistry;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.nat.NatTraversal;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolModule;
@@ -51,6 +53,7 @@ public record PeerProtocols(
     Optional<RendezvousModule> rendezvous,
     NatTraversal nat,
     DirectoryModule directory,
+    DurableModule durable,
     List<ProtocolModule<?>> custom) {
 
   private static final Pattern NAME = Pattern.compile("[a-z][a-z0-9-]*");
@@ -73,6 +76,7 @@ public record PeerProtocols(
    */
   public static PeerProtocols create(
       Config kaiku,
+      PeerId self,
       PeerConfig node,
       StreamsConfig streams,
       @Nullable String dataCentre,
@@ -103,6 +107,8 @@ public record PeerProtocols(
     NatTraversal nat = new NatTraversal(kaiku, identify::requestObservedAddress);
     identify.onObservedAddress(nat::onObservedAddress);
 
+    var directory =
+        new DirectoryModule(Objects.requireNonNullElse(dataCentre, peerExchange.dataCentre()));
     PeerProtocols protocols =
         new PeerProtocols(
             identify,
@@ -116,7 +122,8 @@ public record PeerProtocols(
                 ? Optional.of(new RendezvousModule(rendezvous))
                 : Optional.empty(),
             nat,
-            new DirectoryModule(Objects.requireNonNullElse(dataCentre, peerExchange.dataCentre())),
+            directory,
+            DurableRuntime.createModule(kaiku, node, self, directory),
             List.copyOf(custom));
     protocols.requireDistinctProtocolIds();
     return protocols;
@@ -139,7 +146,7 @@ public record PeerProtocols(
   /** Returns all modules, in the order in which they start. */
   List<ProtocolModule<?>> all() {
     List<ProtocolModule<?>> all =
-        new ArrayList<>(List.of(identify, ping, peerExchange, gossipsub, directory));
+        new ArrayList<>(List.of(identify, ping, peerExchange, gossipsub, directory, durable));
     all.addAll(dhts.values());
     mdns.ifPresent(all::add);
     rendezvous.ifPresent(all::add);

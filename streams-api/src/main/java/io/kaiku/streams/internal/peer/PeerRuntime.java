@@ -1,7 +1,9 @@
 package io.kaiku.streams.internal.peer;
 
 import com.typesafe.config.Config;
+import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
@@ -63,6 +65,7 @@ public final class PeerRuntime {
   private final TopicManager topics;
   private final DatagramProtocols datagrams;
   private final OverlayMonitor overlay;
+  private final DurableRuntime durable;
   private final long closeTimeoutMs;
   private final ServicesSettings servicesSettings;
   private volatile @Nullable Services services;
@@ -98,7 +101,19 @@ public final class PeerRuntime {
    * @param facade wraps the runtime; if it throws, the start has failed
    */
   public static <T> CompletionStage<T> start(Options options, Function<PeerRuntime, T> facade) {
-    SharedRuntime shared = SharedRuntime.acquire(options.system, options.config);
+    DurableModule durable = options.protocols.durable();
+    durable.open(
+        topic ->
+            Optional.ofNullable(options.streams.topics().get(topic))
+                .map(StreamsConfig.Profile::access)
+                .orElse(TopicAccess.OPEN));
+    SharedRuntime shared;
+    try {
+      shared = SharedRuntime.acquire(options.system, options.config);
+    } catch (Throwable failure) {
+      durable.close();
+      throw failure;
+    }
     return CompletableFuture.completedFuture(shared.transports())
         .thenApply(
             transports ->
@@ -112,7 +127,14 @@ public final class PeerRuntime {
         .thenApply(handle -> facade.apply(new PeerRuntime(shared, handle, options)))
         .exceptionallyCompose(
             failure ->
-                shared.release().thenCompose(done -> CompletableFuture.failedStage(failure)));
+                release(durable, shared)
+                    .thenCompose(done -> CompletableFuture.failedStage(failure)));
+  }
+
+  /** Closes the store, which blocks, and then releases the threads. */
+  private static CompletionStage<?> release(DurableModule durable, SharedRuntime shared) {
+    return CompletableFuture.runAsync(durable::close, ApiFutures::runCallback)
+        .thenCompose(closed -> shared.release());
   }
 
   private PeerRuntime(SharedRuntime shared, PeerHandle handle, Options options) {
@@ -144,6 +166,7 @@ public final class PeerRuntime {
         SeedDialer.start(
             handle, config, pubSub.settings().direct().stream().map(List::of).toList());
 
+    this.durable = new DurableRuntime(handle, protocols, pubSub, config);
     metricRemovers.add(topics::removeMetrics);
     metricRemovers.add(new DataCentreMetrics(handle, dataCentres)::close);
     addGauge(
@@ -201,6 +224,14 @@ public final class PeerRuntime {
     return datagrams;
   }
 
+  public DurableRuntime durable() {
+    return durable;
+  }
+
+  public Services services() {
+    return Objects.requireNonNull(services);
+  }
+
   public OverlayMonitor overlay() {
     return overlay;
   }
@@ -209,9 +240,9 @@ public final class PeerRuntime {
    * Creates the peer's services, which {@link #stop} then drains. See {@link Services} for the
    * arguments.
    */
-  public Services startServices(
+  public void startServices(
       Function<PeerId, CompletionStage<?>> dial, Supplier<CompletionStage<?>> bootstrap) {
-    var started =
+    services =
         new Services(
             servicesSettings,
             handle,
@@ -219,8 +250,6 @@ public final class PeerRuntime {
             counters("calls_and_groups"),
             dial,
             bootstrap);
-    services = started;
-    return started;
   }
 
   /** Returns the event counters of a module, which are removed when the peer stops. */
@@ -242,20 +271,26 @@ public final class PeerRuntime {
   public CompletionStage<Done> stop(boolean callerBlocks) {
     if (stopping.compareAndSet(false, true)) {
       overlay.stop();
-      Services calls = Objects.requireNonNull(services);
+      Services calls = services();
       Thread caller = Thread.currentThread();
       Deadline deadline = Deadline.inMs(closeTimeoutMs);
-      // Calls end first, because their handlers may publish. They get half of the time.
+      LongSupplier remainingMs =
+          () -> Math.max(0, Math.ceilDiv(deadline.remainingNanos(), 1_000_000));
+      // Calls and durable consumers end first, because their handlers may publish. They get half of
+      // the time. Stored events are gossiped before the topics drain, and the topics' handlers may
+      // store more.
       var unused =
-          calls
-              .drain()
+          CompletableFuture.allOf(
+                  calls.drain(), durable.module().stopMembers(callerBlocks ? caller : null))
+              .thenCompose(ended -> durable.module().whenIdle())
               .completeOnTimeout(null, closeTimeoutMs / 2, TimeUnit.MILLISECONDS)
+              .thenCompose(served -> topics.drain(caller, callerBlocks, remainingMs.getAsLong()))
               .thenCompose(
-                  served ->
-                      topics.drain(
-                          caller,
-                          callerBlocks,
-                          Math.max(0, Math.ceilDiv(deadline.remainingNanos(), 1_000_000))))
+                  drained ->
+                      durable
+                          .module()
+                          .whenIdle()
+                          .completeOnTimeout(null, remainingMs.getAsLong(), TimeUnit.MILLISECONDS))
               .thenCompose(
                   drained -> {
                     calls.stop();
@@ -268,7 +303,7 @@ public final class PeerRuntime {
               .thenCompose(
                   done -> {
                     dataCentres.stop();
-                    return shared.release();
+                    return release(durable.module(), shared);
                   })
               .whenComplete(
                   (done, failure) -> {

@@ -1,0 +1,70 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.client.ClientConfig;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.gossipsub.core.rpc.MessageVerifier;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.node.protocol.ProtocolContext;
+import java.util.random.RandomGenerator;
+
+/** A publisher, a reader or a request of one durable topic. */
+abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
+  final DurableModule module;
+  final String topic;
+
+  /** The start of its actor's name. */
+  final String role;
+
+  private long id;
+
+  Client(DurableModule module, String topic, String role) {
+    this.module = module;
+    this.topic = topic;
+    this.role = role;
+  }
+
+  /** Creates the machine of a new incarnation. */
+  abstract Machine<C, DurableMessage, T, E> createMachine(
+      ClientConfig config, RandomGenerator random);
+
+  /** Handles the loss of the machine's state, because its actor has ended. */
+  abstract void onInterrupted();
+
+  /** Ends what is still in progress, because the peer has stopped. */
+  abstract void abort();
+
+  @Override
+  final Machine<C, DurableMessage, T, E> createMachine(ProtocolContext context) {
+    RandomGenerator random = context.tools().random();
+    id = random.nextLong(1, Long.MAX_VALUE);
+    var config =
+        new ClientConfig(
+            topic,
+            id,
+            module.dataCentre,
+            () -> module.finder.locate(topic, context),
+            new MessageVerifier()::verify,
+            nowMs -> System.currentTimeMillis());
+    Machine<C, DurableMessage, T, E> machine = createMachine(config, random);
+    module.routes.put(id, this);
+    return machine;
+  }
+
+  @Override
+  final void onStop() {
+    module.routes.remove(id);
+    onInterrupted();
+  }
+
+  @Override
+  final void finish() {
+    module.clients.remove(this);
+    super.finish();
+  }
+
+  final void receive(PeerId from, DurableMessage message, Runnable release) {
+    offer(new In.Received<>(from, message), release);
+  }
+}

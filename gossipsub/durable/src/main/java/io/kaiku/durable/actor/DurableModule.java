@@ -1,0 +1,266 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.client.Inspection;
+import io.kaiku.durable.core.client.Replay;
+import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.core.TopicAccess;
+import io.kaiku.gossipsub.core.rpc.MessageVerifier;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.protocol.Incarnation;
+import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.protocol.ProtocolModule;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.apache.pekko.actor.typed.Behavior;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The durable topics of one peer: its keeper, if it has one, and its clients. They are kept here,
+ * so a restarted actor starts them again. Thread-safe.
+ */
+public final class DurableModule implements ProtocolModule<DurableModule.Flush> {
+  static final String PROTOCOL = "/kaiku/log/1.0.0";
+
+  /** Runs callbacks and handlers, each on a thread of its own. */
+  static final Executor CALLBACKS = task -> Thread.ofVirtual().name("kaiku-callback").start(task);
+
+  private static final int MAX_CLIENTS = 1_024;
+
+  final String dataCentre;
+  final KeeperFinder finder;
+  final Set<Client<?, ?, ?>> clients = ConcurrentHashMap.newKeySet();
+  final Map<String, TopicPublisher> publishers = new ConcurrentHashMap<>();
+
+  /** The running clients, by the ID in their messages. */
+  final Map<Long, Client<?, ?, ?>> routes = new ConcurrentHashMap<>();
+
+  volatile @Nullable KeeperActor keeper;
+  volatile @Nullable RoutingActor root;
+
+  private final DurableSettings settings;
+  private final PeerId self;
+  private final List<String> kept;
+  private boolean stopped;
+
+  /** Asks the actor to send what it has queued. */
+  public record Flush(Runnable flushed) {}
+
+  /** The services that other peers announce. */
+  @FunctionalInterface
+  public interface Announcements {
+    /** Returns the peers that announce a service, with their addresses. It must not block. */
+    Map<PeerId, List<Multiaddr>> providersOf(String service);
+  }
+
+  /** Creates the module of a peer. */
+  public DurableModule(
+      DurableSettings settings, PeerId self, String dataCentre, Announcements announcements) {
+    this.settings = settings;
+    this.self = self;
+    this.dataCentre = dataCentre;
+    this.kept = settings.keptBy(self);
+    this.finder = new KeeperFinder(settings, announcements, kept);
+  }
+
+  /** Returns the service that the keepers of a topic announce. */
+  public static String serviceOf(String topic) {
+    return "/kaiku/keeper/"
+        + Sha256.of(Bytes.utf8(DeadLetterRecord.originOf(topic))).slice(0, 16).hex();
+  }
+
+  /** Returns the topics that this peer keeps, without those of their dead letters. */
+  public List<String> keptTopics() {
+    return kept;
+  }
+
+  /**
+   * Opens and recovers the store, if this peer keeps a topic. It blocks, and must precede the start
+   * of the peer. {@link #close} must follow.
+   *
+   * @param liveAccess returns the access lists of a topic's live events
+   * @throws IllegalArgumentException if the store or a manifest is unusable
+   */
+  public void open(Function<String, TopicAccess> liveAccess) {
+    if (kept.isEmpty()) {
+      return;
+    }
+    var verifier = new MessageVerifier();
+    List<Keeper.Config> topics = new ArrayList<>();
+    for (String topic : kept) {
+      Stream.of(topic, DeadLetterRecord.topicFor(topic))
+          .forEach(
+              name ->
+                  topics.add(
+                      settings
+                          .of(topic)
+                          .keeperConfig(
+                              name, self, dataCentre, liveAccess.apply(topic), verifier::verify)));
+    }
+    EventStore store = null;
+    try {
+      store = settings.store.open();
+      keeper = new KeeperActor(topics, store, finder);
+    } catch (StoreException e) {
+      throw new UnusableFileException(
+          "kaiku.durable", "this peer cannot keep its topics", String.valueOf(e.getMessage()), e);
+    } finally {
+      if (keeper == null && store != null) {
+        store.close();
+      }
+    }
+  }
+
+  /** Returns this peer's publisher of a topic. */
+  public TopicPublisher publisher(String topic, PubSub pubSub) {
+    TopicPublisher known = publishers.get(topic);
+    return known != null ? known : addPublisher(topic, pubSub);
+  }
+
+  private synchronized TopicPublisher addPublisher(String topic, PubSub pubSub) {
+    return publishers.computeIfAbsent(
+        topic, same -> start(new TopicPublisher(this, topic, pubSub)));
+  }
+
+  /** Joins a named subscription. */
+  public TopicMember join(
+      String topic, SubscriptionMember.Options options, HandlerRunner runner, PubSub pubSub) {
+    return start(new TopicMember(this, topic, options, runner, pubSub));
+  }
+
+  /** Starts a replay; see {@link Replay#Replay}. */
+  public TopicReplay replay(String topic, long startMs, boolean follows) {
+    return start(new TopicReplay(this, topic, startMs, follows));
+  }
+
+  /** Creates, resets or deletes a subscription. The stage completes in an actor. */
+  public CompletionStage<Definition> change(String topic, SubscriptionChange.Request request) {
+    return start(new TopicRequest<>(this, topic, SubscriptionChange::new, request))
+        .result
+        .thenApply(
+            result ->
+                switch (result) {
+                  case SubscriptionChange.Done(Definition definition) -> definition;
+                  case SubscriptionChange.Rejected(String cause) ->
+                      throw new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause);
+                });
+  }
+
+  /** Asks the keepers for their status. The stage completes in an actor. */
+  public CompletionStage<Inspection.Reports> inspect(String topic, Inspection.Request request) {
+    return start(
+            new TopicRequest<>(this, topic, (config, random) -> new Inspection(config), request))
+        .result
+        .thenApply(
+            result ->
+                switch (result) {
+                  case Inspection.Reports reports -> reports;
+                  case Inspection.Failed(String cause) ->
+                      throw new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause);
+                });
+  }
+
+  /** Starts a client, or throws {@link DurableFailure}. */
+  private synchronized <K extends Client<?, ?, ?>> K start(K client) {
+    if (stopped) {
+      throw DurableFailure.stopped();
+    }
+    if (clients.size() >= MAX_CLIENTS) {
+      throw new DurableFailure(
+          DurableFailure.Kind.UNAVAILABLE,
+          "this peer already has "
+              + MAX_CLIENTS
+              + " publishers, consumers, replays and requests of durable topics");
+    }
+    clients.add(client);
+    RoutingActor current = root;
+    if (current != null) {
+      current.onOpened(client);
+    }
+    return client;
+  }
+
+  /**
+   * Lets all members finish their handlers and commit.
+   *
+   * @param caller a thread whose member is not waited for, or null
+   * @return a stage that never fails
+   */
+  public CompletableFuture<Void> stopMembers(@Nullable Thread caller) {
+    List<CompletableFuture<?>> awaited = new ArrayList<>();
+    for (Client<?, ?, ?> client : clients) {
+      if (client instanceof TopicMember member) {
+        member.stop();
+        if (caller == null || !member.runsOn(caller)) {
+          awaited.add(member.ended().handle((done, failure) -> true).toCompletableFuture());
+        }
+      }
+    }
+    return CompletableFuture.allOf(awaited.toArray(CompletableFuture[]::new));
+  }
+
+  /** Returns a stage that completes when all published events have their result. */
+  public CompletableFuture<Void> whenIdle() {
+    return CompletableFuture.allOf(
+        publishers.values().stream()
+            .map(publisher -> publisher.whenIdle().toCompletableFuture())
+            .toArray(CompletableFuture[]::new));
+  }
+
+  /** Ends all clients and closes the store. The actors must have ended. It blocks. */
+  public void close() {
+    synchronized (this) {
+      stopped = true;
+    }
+    clients.forEach(Client::abort);
+    Optional.ofNullable(keeper).ifPresent(KeeperActor::close);
+  }
+
+  @Override
+  public String name() {
+    // The name of an application's module cannot contain an underscore.
+    return "durable_topics";
+  }
+
+  @Override
+  public List<String> protocols() {
+    return List.of(PROTOCOL);
+  }
+
+  /** A peer that uses no durable topic accepts none of their messages. */
+  @Override
+  public boolean isWithheldAtFirst() {
+    return kept.isEmpty();
+  }
+
+  @Override
+  public Behavior<Flush> behavior(ProtocolContext context) {
+    return Incarnation.<Flush, Flush, Envelope, Void, Void>behavior(
+        Flush.class, context, incarnation -> new RoutingActor(this, incarnation));
+  }
+
+  @Override
+  public Optional<Flush> farewell(Runnable flushed) {
+    return Optional.of(new Flush(flushed));
+  }
+}

@@ -1,0 +1,101 @@
+package io.kaiku.durable.actor;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Spelling;
+import io.kaiku.kernel.id.PeerId;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/** The settings under {@code kaiku.durable}; {@code reference.conf} describes them. */
+public final class DurableSettings {
+  /** The most bytes in the name of a kept topic, which leaves room for that of its dead letters. */
+  public static final int MAX_NAME_BYTES = 200;
+
+  private static final int MAX_KEPT = 128;
+
+  final StoreSettings store;
+  private final List<String> keep;
+  private final ManifestSettings defaults;
+  private final Map<String, ManifestSettings> topics = new TreeMap<>();
+
+  /** Parses and checks the settings. An invalid one causes an {@link IllegalArgumentException}. */
+  public DurableSettings(Config durable, Optional<Path> dataDirectory) {
+    Config defaultTopic = durable.getConfig("topic");
+    store = StoreSettings.parse(durable, dataDirectory);
+    keep = durable.getStringList("keep");
+    keep.forEach(DurableSettings::checkName);
+    defaults = ManifestSettings.parse("kaiku.durable.topic", defaultTopic);
+    for (String name : durable.getObject("topics").keySet()) {
+      checkName(name);
+      String path = ConfigUtil.joinPath("topics", name);
+      Config topic = durable.getConfig(path);
+      rejectUnknownKeys("kaiku.durable." + path, topic, defaultTopic.root().keySet());
+      Config inherited =
+          topic.hasPath("keepers") ? defaultTopic.withoutPath("keepers") : defaultTopic;
+      topics.put(
+          name, ManifestSettings.parse("kaiku.durable." + path, topic.withFallback(inherited)));
+    }
+  }
+
+  /** Throws {@link IllegalArgumentException} unless a durable topic can have a name. */
+  public static void checkName(String topic) {
+    if (topic.isEmpty() || Bytes.utf8(topic).size() > MAX_NAME_BYTES) {
+      throw new IllegalArgumentException(
+          "the name of a durable topic must have 1 to " + MAX_NAME_BYTES + " bytes");
+    }
+    if (!DeadLetterRecord.originOf(topic).equals(topic)) {
+      throw new IllegalArgumentException(
+          "the name "
+              + topic
+              + " is reserved for the dead letters of "
+              + DeadLetterRecord.originOf(topic));
+    }
+  }
+
+  private static void rejectUnknownKeys(String path, Config topic, Set<String> known) {
+    for (String key : topic.root().keySet()) {
+      if (!known.contains(key)) {
+        throw new IllegalArgumentException(
+            path
+                + "."
+                + key
+                + " is not a setting; "
+                + Spelling.closestMatch(key, known)
+                    .map(match -> "did you mean " + match + "?")
+                    .orElse(
+                        "a topic has the keys of kaiku.durable.topic, and a name with dots needs"
+                            + " quotes"));
+      }
+    }
+  }
+
+  /** Returns the settings of a topic, which its dead letters share. */
+  ManifestSettings of(String topic) {
+    return topics.getOrDefault(DeadLetterRecord.originOf(topic), defaults);
+  }
+
+  /** Returns the topics that a peer keeps, without those of their dead letters. */
+  List<String> keptBy(PeerId self) {
+    List<String> kept =
+        Stream.concat(
+                keep.stream(), topics.keySet().stream().filter(topic -> of(topic).lists(self)))
+            .distinct()
+            .toList();
+    if (kept.size() > MAX_KEPT) {
+      throw new IllegalArgumentException(
+          "a peer can keep at most "
+              + MAX_KEPT
+              + " topics, but this one is to keep "
+              + kept.size());
+    }
+    return kept;
+  }
+}

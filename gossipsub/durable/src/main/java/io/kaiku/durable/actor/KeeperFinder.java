@@ -1,0 +1,56 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.swarm.peers.Provenance;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/** Finds the keepers of a topic: those in the settings, or else those that announce it. */
+final class KeeperFinder {
+  private static final int MAX_ANNOUNCED = 2 * Manifest.MAX_KEEPERS;
+
+  private final DurableSettings settings;
+  private final DurableModule.Announcements announcements;
+  private final List<String> kept;
+
+  KeeperFinder(
+      DurableSettings settings, DurableModule.Announcements announcements, List<String> kept) {
+    this.settings = settings;
+    this.announcements = announcements;
+    this.kept = kept;
+  }
+
+  /**
+   * Returns the keepers, and adds the addresses of those that are not connected to the peerstore.
+   */
+  List<PeerId> locate(String topic, ProtocolContext context) {
+    ManifestSettings manifest = settings.of(topic);
+    Map<PeerId, List<Multiaddr>> announced =
+        announcements.providersOf(DurableModule.serviceOf(topic));
+    Stream.of(manifest.addresses(), announced)
+        .flatMap(addresses -> addresses.entrySet().stream().limit(MAX_ANNOUNCED))
+        .forEach(entry -> introduce(entry.getKey(), entry.getValue(), context));
+    if (!manifest.keepers().isEmpty()) {
+      return List.copyOf(manifest.keepers().keySet());
+    }
+    Stream<PeerId> local =
+        Stream.of(context.localPeer())
+            .filter(self -> kept.contains(DeadLetterRecord.originOf(topic)));
+    return Stream.concat(local, announced.keySet().stream().limit(MAX_ANNOUNCED))
+        .distinct()
+        .toList();
+  }
+
+  private static void introduce(PeerId peer, List<Multiaddr> addresses, ProtocolContext context) {
+    if (!peer.equals(context.localPeer()) && context.swarm().peer(peer).isEmpty()) {
+      context
+          .peerstore()
+          .update((store, nowMs) -> store.add(peer, addresses, Provenance.PEER_EXCHANGE, nowMs));
+    }
+  }
+}

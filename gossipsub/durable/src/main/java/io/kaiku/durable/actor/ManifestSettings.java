@@ -1,0 +1,204 @@
+package io.kaiku.durable.actor;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigObject;
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.gossipsub.core.TopicAccess;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.config.ConfigValues;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The settings of one durable topic; {@code reference.conf} describes them.
+ *
+ * @param keepers the data centre of each; empty for a lone keeper
+ * @param copies 0 for the default, as for {@code dataCentres}
+ */
+record ManifestSettings(
+    String path,
+    long version,
+    boolean forced,
+    SequencedMap<PeerId, String> keepers,
+    List<PeerId> retired,
+    Map<PeerId, List<Multiaddr>> addresses,
+    int copies,
+    int dataCentres,
+    Manifest.Retention retention,
+    Manifest.Access access) {
+  private static final long MIN_AGE_MS = 3_600_000;
+  private static final int DEFAULT_COPIES = 2;
+
+  /** Parses the section at a path. An invalid value causes an {@link IllegalArgumentException}. */
+  static ManifestSettings parse(String path, Config topic) {
+    Map<PeerId, List<Multiaddr>> addresses = new HashMap<>();
+    SequencedMap<PeerId, String> keepers = new TreeMap<>();
+    for (var place : keeperLists(topic).entrySet()) {
+      for (PeerId keeper : peers(path, topic, place.getValue(), addresses)) {
+        require(
+            keepers.put(keeper, place.getKey()) == null,
+            path + ".keepers lists " + keeper + " twice");
+      }
+    }
+    long maxAgeMs = topic.getDuration("max-age").toMillis();
+    require(maxAgeMs >= MIN_AGE_MS, path + ".max-age must be at least 1h");
+    long maxBytes = topic.getBytes("max-bytes");
+    String whenFull = topic.getString("when-full");
+    require(
+        whenFull.equals("refuse") || whenFull.equals("discard-oldest"),
+        path + ".when-full must be refuse or discard-oldest, but is " + whenFull);
+    var settings =
+        new ManifestSettings(
+            path,
+            topic.getLong("version"),
+            topic.getLong("force-version") == topic.getLong("version"),
+            keepers,
+            peers(path, topic, "retired", addresses),
+            addresses,
+            count(path, topic, "copies"),
+            count(path, topic, "data-centres"),
+            new Manifest.Retention(
+                Math.min(maxAgeMs, Batch.MAX_NUMBER),
+                maxBytes == 0 ? Long.MAX_VALUE : maxBytes,
+                whenFull.equals("discard-oldest")),
+            new Manifest.Access(
+                allowed(path, topic, "publishers"),
+                allowed(path, topic, "readers"),
+                allowed(path, topic, "managers")));
+    if (!keepers.isEmpty()) {
+      var unused = settings.manifestOf(keepers, TopicAccess.OPEN);
+    }
+    return settings;
+  }
+
+  /** Returns whether a peer is a current or a retired keeper. */
+  boolean lists(PeerId peer) {
+    return keepers.containsKey(peer) || retired.contains(peer);
+  }
+
+  /**
+   * Returns the configuration of a keeper.
+   *
+   * @param live the access lists of the topic's live events
+   */
+  Keeper.Config keeperConfig(
+      String topic,
+      PeerId self,
+      String dataCentre,
+      TopicAccess live,
+      Predicate<GossipMessage> isSigned) {
+    require(
+        keepers.isEmpty() || lists(self),
+        "this peer is to keep the topic "
+            + topic
+            + ", but "
+            + path
+            + ".keepers does not list its PeerId "
+            + self);
+    Manifest manifest =
+        manifestOf(keepers.isEmpty() ? new TreeMap<>(Map.of(self, dataCentre)) : keepers, live);
+    Keeper.Succession listed = forced ? Keeper.Succession.FORCED : Keeper.Succession.CHECKED;
+    return new Keeper.Config(
+        topic,
+        self,
+        DeadLetterRecord.originOf(topic).equals(topic) ? manifest : manifest.forDeadLetters(),
+        keepers.isEmpty() ? Keeper.Succession.IMPLICIT : listed,
+        isSigned,
+        nowMs -> System.currentTimeMillis());
+  }
+
+  private Manifest manifestOf(SequencedMap<PeerId, String> all, TopicAccess live) {
+    int stores = copies > 0 ? copies : Math.min(DEFAULT_COPIES, all.size());
+    int places = Math.min(Math.min(DEFAULT_COPIES, stores), new HashSet<>(all.values()).size());
+    try {
+      return new Manifest(
+          version,
+          all,
+          retired,
+          stores,
+          dataCentres > 0 ? dataCentres : places,
+          retention,
+          new Manifest.Access(
+              orElse(access.publishers(), live.publishers()),
+              orElse(access.readers(), live.subscribers()),
+              access.managers()));
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(path + ": " + e.getMessage(), e);
+    }
+  }
+
+  private static @Nullable List<PeerId> orElse(
+      @Nullable List<PeerId> list, @Nullable Set<PeerId> fallback) {
+    return list != null || fallback == null ? list : fallback.stream().sorted().toList();
+  }
+
+  /** Returns the path of the list of each data centre. */
+  private static Map<String, String> keeperLists(Config topic) {
+    Map<String, String> paths = new TreeMap<>();
+    // System properties write a list as an object with the keys 0, 1 and so on.
+    if (topic.getValue("keepers") instanceof ConfigObject places && !places.containsKey("0")) {
+      places.keySet().forEach(place -> paths.put(place, ConfigUtil.joinPath("keepers", place)));
+    } else {
+      paths.put("", "keepers");
+    }
+    return paths;
+  }
+
+  private static int count(String path, Config topic, String key) {
+    require(
+        isAuto(topic, key) || topic.getInt(key) >= 1,
+        path + "." + key + " must be auto or at least 1");
+    return isAuto(topic, key) ? 0 : topic.getInt(key);
+  }
+
+  private static @Nullable List<PeerId> allowed(String path, Config topic, String key) {
+    return isAuto(topic, key) ? null : peers(path, topic, key, new HashMap<>());
+  }
+
+  private static boolean isAuto(Config topic, String key) {
+    return topic.getValue(key).unwrapped().equals("auto");
+  }
+
+  /**
+   * Returns the peers in their natural order, so that the order in a file does not change a
+   * manifest.
+   */
+  private static List<PeerId> peers(
+      String path, Config topic, String key, Map<PeerId, List<Multiaddr>> addresses) {
+    ConfigValues.Parser<PeerId> parser =
+        text -> {
+          if (!text.startsWith("/")) {
+            return PeerId.parse(text);
+          }
+          Multiaddr address = Multiaddr.parse(text);
+          PeerId peer =
+              address
+                  .peerId()
+                  .orElseThrow(() -> new MalformedException(text + " does not end in /p2p/…"));
+          addresses.computeIfAbsent(peer, same -> new ArrayList<>()).add(address.withoutPeerId());
+          return peer;
+        };
+    return ConfigValues.list(topic, path + ".", key, parser).stream().distinct().sorted().toList();
+  }
+
+  private static void require(boolean condition, String problem) {
+    if (!condition) {
+      throw new IllegalArgumentException(problem);
+    }
+  }
+}

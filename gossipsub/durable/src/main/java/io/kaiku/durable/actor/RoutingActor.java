@@ -1,0 +1,198 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Description;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.PeerLink;
+import io.kaiku.node.carrier.FrameReader;
+import io.kaiku.node.carrier.LinkCarrier;
+import io.kaiku.node.carrier.LinkConfig;
+import io.kaiku.node.protocol.Carrier;
+import io.kaiku.node.protocol.Incarnation;
+import io.kaiku.node.protocol.StateMachineAdapter;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.WeakHashMap;
+import java.util.function.Consumer;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.DispatcherSelector;
+import org.apache.pekko.actor.typed.Props;
+import org.apache.pekko.actor.typed.SupervisorStrategy;
+import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The root actor of durable topics. It owns the links to other peers, starts a child for the keeper
+ * and for each client, and passes each message to the child that it is for.
+ */
+final class RoutingActor extends StateMachineAdapter<DurableModule.Flush, Envelope, Void, Void> {
+  private static final SupervisorStrategy RESTART =
+      SupervisorStrategy.restartWithBackoff(Duration.ofMillis(100), Duration.ofSeconds(10), 0.2);
+  private static final Runnable NO_CREDIT = () -> {};
+
+  /** What may wait for the children from one peer. It also limits what one sync covers. */
+  private static final FrameReader.Credit CREDIT =
+      new FrameReader.Credit(Envelope.MAX_BYTES, 256, 1 << 20);
+
+  /** Keeps the connections to the keepers in use from being pruned. */
+  private static final int KEEPER_VALUE = 100;
+
+  private final DurableModule module;
+  private final ActorContext<?> actor;
+  private final LinkCarrier<Envelope> carrier;
+  private final Set<Client<?, ?, ?>> spawned = Collections.newSetFromMap(new WeakHashMap<>());
+  private final Set<PeerId> valued = new HashSet<>();
+  private Runnable credit = NO_CREDIT;
+  private long lastChild;
+
+  RoutingActor(DurableModule module, Incarnation<DurableModule.Flush, Envelope> incarnation) {
+    super(incarnation);
+    this.module = module;
+    this.actor = incarnation.actor();
+    LinkConfig limits = LinkConfig.of(protocols(), Envelope.MAX_BYTES);
+    this.carrier =
+        LinkCarrier.onDemand(
+            new LinkConfig(
+                protocols(),
+                limits.maxQueueBytes(),
+                limits.maxQueueFrames(),
+                CREDIT,
+                limits.maxInboundBytes()),
+            new EnvelopeCodec());
+    onStart(this::begin);
+    onStop(() -> valued.forEach(peer -> context.swarm().value(peer, 0)));
+  }
+
+  private void begin() {
+    module.root = this;
+    KeeperActor keeper = module.keeper;
+    if (keeper != null) {
+      spawn("keeper", keeper.behavior(context, this::send), DispatcherSelector.blocking());
+    }
+    module.clients.forEach(this::spawn);
+  }
+
+  /** Starts the actor of a new client. Thread-safe. */
+  void onOpened(Client<?, ?, ?> client) {
+    execute(() -> spawn(client));
+  }
+
+  private void spawn(Client<?, ?, ?> client) {
+    if (spawned.add(client)) {
+      context.self().withhold(DurableModule.PROTOCOL, false);
+      spawn(
+          client.role + "-" + ++lastChild,
+          client.behavior(context, (to, message) -> send(to, new Envelope(client.topic, message))),
+          Props.empty());
+    }
+  }
+
+  private <X> void spawn(String name, Behavior<X> behavior, Props props) {
+    var unused = actor.spawn(Behaviors.supervise(behavior).onFailure(RESTART), name, props);
+  }
+
+  /** Sends a message of a child. Thread-safe. */
+  private void send(PeerId to, Envelope envelope) {
+    if (to.equals(context.localPeer())) {
+      deliver(to, envelope, NO_CREDIT);
+    } else {
+      execute(
+          () -> {
+            carrier.send(to, envelope);
+            carrier.handOver();
+          });
+    }
+  }
+
+  private void deliver(PeerId from, Envelope envelope, Runnable release) {
+    Client<?, ?, ?> client = clientOf(envelope);
+    KeeperActor keeper = module.keeper;
+    if (client != null) {
+      client.receive(from, envelope.message(), release);
+    } else if (keeper != null) {
+      keeper.offer(new In.Received<>(from, envelope), release);
+    } else {
+      release.run();
+    }
+  }
+
+  private @Nullable Client<?, ?, ?> clientOf(Envelope envelope) {
+    Client<?, ?, ?> client =
+        switch (envelope.message()) {
+          case DurableMessage.Response response -> module.routes.get(response.client());
+          case Ack ack -> module.publishers.get(envelope.topic());
+          default -> null;
+        };
+    return client != null && client.topic.equals(envelope.topic()) ? client : null;
+  }
+
+  private void route(In<DurableModule.Flush, Envelope, Void> in) {
+    switch (in) {
+      case In.Received(PeerId from, Envelope envelope) -> {
+        if (envelope.message() instanceof Description
+            && clientOf(envelope) != null
+            && valued.add(from)) {
+          context.swarm().value(from, KEEPER_VALUE);
+        }
+        Runnable release = credit;
+        credit = NO_CREDIT;
+        deliver(from, envelope, release);
+      }
+      case In.PeerUp(PeerId peer, PeerLink link) ->
+          forEachChild(child -> child.offer(new In.PeerUp<>(peer, link), NO_CREDIT));
+      case In.PeerDown(PeerId peer) -> {
+        if (valued.remove(peer)) {
+          context.swarm().value(peer, 0);
+        }
+        forEachChild(child -> child.offer(new In.PeerDown<>(peer), NO_CREDIT));
+      }
+      case In.Do(DurableModule.Flush(Runnable flushed)) -> carrier.flush(flushed);
+      default -> throw in.unexpected();
+    }
+  }
+
+  private void forEachChild(Consumer<ChildActor<?, ?, ?, ?>> action) {
+    module.clients.forEach(action);
+    Optional.ofNullable(module.keeper).ifPresent(action);
+  }
+
+  /** Lets {@link #route} pass the credit of a message on to the child that handles it. */
+  @Override
+  public void received(Runnable handle, Runnable release) {
+    credit = release;
+    handle.run();
+  }
+
+  @Override
+  public Machine<DurableModule.Flush, Envelope, Void, Void> machine() {
+    return (in, nowMs, out) -> route(in);
+  }
+
+  @Override
+  public Carrier<Envelope> carrier() {
+    return carrier;
+  }
+
+  @Override
+  public List<String> protocols() {
+    return module.protocols();
+  }
+
+  /** A client need not wait for identify, because it knows which peers are keepers. */
+  @Override
+  public boolean isForAll() {
+    return true;
+  }
+
+  @Override
+  public void emitted(Void none) {}
+}

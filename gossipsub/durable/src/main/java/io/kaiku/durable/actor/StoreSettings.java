@@ -1,0 +1,113 @@
+package io.kaiku.durable.actor;
+
+import com.typesafe.config.Config;
+import io.kaiku.durable.core.log.LogStore;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.file.FileDisk;
+import io.kaiku.durable.postgres.PostgresStore;
+import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.kernel.text.TextReader;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Properties;
+
+/**
+ * Where a keeper stores its events.
+ *
+ * @param url the JDBC URL, or an empty string for the log store
+ */
+public record StoreSettings(
+    Optional<Path> directory, String url, String user, String passwordFile) {
+  private static final int MAX_PASSWORD_BYTES = 4 << 10;
+  private static final String SOCKET_TIMEOUT_SECONDS = "30";
+
+  /** Parses the section {@code kaiku.durable}. */
+  public static StoreSettings parse(Config durable, Optional<Path> dataDirectory) {
+    String directory = durable.getString("directory");
+    String url = durable.getString("jdbc.url");
+    if (!url.isEmpty() && !directory.isEmpty()) {
+      throw new IllegalArgumentException(
+          "kaiku.durable.directory and kaiku.durable.jdbc.url are both set, but a keeper has one"
+              + " store");
+    }
+    if (url.toLowerCase(Locale.ROOT).contains("password=")) {
+      throw new IllegalArgumentException(
+          "kaiku.durable.jdbc.url contains a password, which would appear in reports of the"
+              + " settings; use kaiku.durable.jdbc.password-file");
+    }
+    return new StoreSettings(
+        directory.isEmpty()
+            ? dataDirectory.map(data -> data.resolve("events"))
+            : Optional.of(Path.of(directory)),
+        url,
+        durable.getString("jdbc.user"),
+        durable.getString("jdbc.password-file"));
+  }
+
+  /**
+   * Opens the store, or creates it.
+   *
+   * @throws StoreException if it is in use or cannot be read
+   */
+  public EventStore open() {
+    if (!url.isEmpty()) {
+      Properties properties = connectionProperties();
+      return PostgresStore.open(() -> DriverManager.getConnection(url, properties));
+    }
+    Path path =
+        directory.orElseThrow(
+            () ->
+                new UnusableFileException(
+                    "kaiku.durable.directory",
+                    "this peer is to keep topics, but has no place to store them",
+                    "give it a data directory, or set kaiku.durable.directory",
+                    null));
+    return LogStore.open(FileDisk.open(path), new SecureRandom(), LogStore.Options.DEFAULT);
+  }
+
+  private Properties connectionProperties() {
+    try {
+      var unused = DriverManager.getDriver(url);
+    } catch (SQLException e) {
+      throw new UnusableFileException(
+          "kaiku.durable.jdbc.url",
+          "no JDBC driver accepts " + url,
+          "use a URL that starts with jdbc:postgresql:, and add the dependency"
+              + " org.postgresql:postgresql",
+          e);
+    }
+    var properties = new Properties();
+    properties.setProperty("socketTimeout", SOCKET_TIMEOUT_SECONDS);
+    if (!user.isEmpty()) {
+      properties.setProperty("user", user);
+    }
+    if (!passwordFile.isEmpty()) {
+      properties.setProperty("password", readPassword());
+    }
+    return properties;
+  }
+
+  private String readPassword() {
+    try (InputStream file = Files.newInputStream(Path.of(passwordFile))) {
+      return TextReader.readBytes(file, MAX_PASSWORD_BYTES)
+          .utf8()
+          .replace("\ufeff", "")
+          .lines()
+          .findFirst()
+          .orElse("");
+    } catch (IOException e) {
+      throw new UnusableFileException(
+          "kaiku.durable.jdbc.password-file",
+          "the file " + passwordFile + " cannot be read: " + TextReader.describe(e),
+          "name a file whose first line is the password",
+          e);
+    }
+  }
+}

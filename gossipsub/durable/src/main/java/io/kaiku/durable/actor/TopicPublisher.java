@@ -1,0 +1,188 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.client.ClientConfig;
+import io.kaiku.durable.core.client.DurablePublisher;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.actor.PublishException;
+import io.kaiku.gossipsub.actor.PublishWindow;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.random.RandomGenerator;
+
+/**
+ * Publishes this peer's events to the keepers of one topic, and to its live subscribers once they
+ * are stored. Thread-safe.
+ */
+public final class TopicPublisher
+    extends Client<DurablePublisher.Command, DurablePublisher.Timer, DurablePublisher.Event> {
+  /**
+   * The most bytes of an event with its attributes. Its dead letter must fit into a stored batch.
+   */
+  public static final int MAX_EVENT_BYTES = StoredBatch.MAX_BYTES / 2;
+
+  private final PubSub pubSub;
+
+  /** Its own, so that keepers that are full or unreachable block no other topic. */
+  private final PublishWindow window;
+
+  /** Dead letters are not gossiped, because the access lists of their origin would not apply. */
+  private final boolean isLive;
+
+  /** The events that the machine has not seen. Guarded by this. */
+  private List<Pending> queued = new ArrayList<>();
+
+  private boolean aborted;
+
+  // The following fields are used only in the actor.
+  private final Map<Long, Pending> submitted = new HashMap<>();
+  private long nextToken;
+
+  /**
+   * Receives the result of an event, on a thread that it shares with the rest of the event's batch.
+   * It must not block.
+   */
+  public interface Outcome {
+    void onStored(Batch batch, int index);
+
+    void onFailed(DurableFailure failure);
+  }
+
+  private record Pending(Batch.Entry entry, Outcome outcome) {}
+
+  TopicPublisher(DurableModule module, String topic, PubSub pubSub) {
+    super(module, topic, "publisher");
+    this.pubSub = pubSub;
+    this.isLive = DeadLetterRecord.originOf(topic).equals(topic);
+    this.window =
+        new PublishWindow(
+            pubSub.settings().maxWaiting(),
+            pubSub.settings().maxWaitingBytes(),
+            DurableModule.CALLBACKS);
+  }
+
+  /**
+   * Publishes an event, whose size the caller has checked.
+   *
+   * @param maxBlockMs how long to wait while too many events have no result; if negative, the
+   *     caller must limit their number
+   */
+  public void publish(Batch.Entry entry, long maxBlockMs, Outcome outcome) {
+    PublishException refusal = window.acquire(topic, entry.size(), maxBlockMs);
+    if (refusal != null) {
+      outcome.onFailed(
+          new DurableFailure(DurableFailure.Kind.NOT_STORED, String.valueOf(refusal.getMessage())));
+      return;
+    }
+    synchronized (this) {
+      queued.add(new Pending(entry, outcome));
+      if (aborted) {
+        abort();
+      } else if (queued.size() == 1) {
+        actor().execute(this::submit);
+      }
+    }
+  }
+
+  CompletionStage<Void> whenIdle() {
+    return window.whenIdle();
+  }
+
+  private synchronized List<Pending> takeQueued() {
+    List<Pending> taken = queued;
+    queued = new ArrayList<>();
+    return taken;
+  }
+
+  private void submit() {
+    List<Pending> events = takeQueued();
+    long firstToken = nextToken;
+    events.forEach(event -> submitted.put(nextToken++, event));
+    int maxBatchBytes =
+        isLive
+            ? pubSub.settings().router().maxMessageBytes(pubSub.publishConfig(topic))
+            : Batch.MAX_BYTES;
+    command(
+        new DurablePublisher.Publish(
+            firstToken, events.stream().map(Pending::entry).toList(), maxBatchBytes));
+  }
+
+  @Override
+  DurablePublisher createMachine(ClientConfig config, RandomGenerator random) {
+    return new DurablePublisher(config, pubSub.batches().author(), random);
+  }
+
+  @Override
+  void onStart() {
+    submit();
+  }
+
+  @Override
+  void onEvent(DurablePublisher.Event result) {
+    switch (result) {
+      case DurablePublisher.Stored(Batch batch, List<Long> tokens) -> onStored(batch, take(tokens));
+      case DurablePublisher.NotStored(List<Long> tokens, String cause) ->
+          fail(take(tokens), DurableFailure.Kind.NOT_STORED, cause);
+      case DurablePublisher.OutcomeUnknown(List<Long> tokens, String cause) ->
+          fail(take(tokens), DurableFailure.Kind.OUTCOME_UNKNOWN, cause);
+    }
+  }
+
+  private List<Pending> take(List<Long> tokens) {
+    return tokens.stream().map(submitted::remove).map(Objects::requireNonNull).toList();
+  }
+
+  /**
+   * The events count against the window until the live subscribers have them too, which bounds the
+   * router's queue.
+   */
+  private void onStored(Batch batch, List<Pending> events) {
+    CompletionStage<?> gossiped =
+        isLive ? pubSub.batches().publishSealed(batch) : CompletableFuture.completedFuture(true);
+    DurableModule.CALLBACKS.execute(
+        () -> {
+          for (int index = 0; index < events.size(); index++) {
+            events.get(index).outcome.onStored(batch, index);
+          }
+          var unused = gossiped.whenComplete((result, failure) -> release(events));
+        });
+  }
+
+  private void fail(List<Pending> events, DurableFailure.Kind kind, String cause) {
+    if (!events.isEmpty()) {
+      var failure = new DurableFailure(kind, cause);
+      DurableModule.CALLBACKS.execute(
+          () -> {
+            events.forEach(event -> event.outcome.onFailed(failure));
+            release(events);
+          });
+    }
+  }
+
+  private void release(List<Pending> events) {
+    window.release(events.size(), events.stream().mapToLong(event -> event.entry.size()).sum());
+  }
+
+  @Override
+  void onInterrupted() {
+    fail(
+        List.copyOf(submitted.values()),
+        DurableFailure.Kind.OUTCOME_UNKNOWN,
+        "the peer has stopped, or its actor has failed, before the keepers acknowledged it");
+    submitted.clear();
+  }
+
+  @Override
+  synchronized void abort() {
+    aborted = true;
+    window.close();
+    fail(takeQueued(), DurableFailure.Kind.NOT_STORED, "the peer has stopped");
+  }
+}

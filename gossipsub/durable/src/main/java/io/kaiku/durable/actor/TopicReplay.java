@@ -1,0 +1,76 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.client.ClientConfig;
+import io.kaiku.durable.core.client.Replay;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.random.RandomGenerator;
+
+/** A replay that one thread reads at its own pace. */
+public final class TopicReplay extends Client<Replay.Demand, Replay.Timer, Replay.Event> {
+  private static final long READ_AHEAD_BYTES = 2 << 20;
+
+  private final long startMs;
+  private final boolean follows;
+  private final BlockingQueue<Replay.Event> events = new LinkedBlockingQueue<>();
+
+  /** What has been taken since the last demand. */
+  private long takenBytes;
+
+  TopicReplay(DurableModule module, String topic, long startMs, boolean follows) {
+    super(module, topic, "replay");
+    this.startMs = startMs;
+    this.follows = follows;
+  }
+
+  /** Waits for the next output. {@link Replay.Completed} and {@link Replay.Failed} are the last. */
+  public Replay.Event take() throws InterruptedException {
+    Replay.Event event = events.take();
+    takenBytes += event instanceof Replay.Events taken ? taken.batch().message().encodedSize() : 0;
+    if (takenBytes >= READ_AHEAD_BYTES / 8) {
+      var demand = new Replay.Demand(takenBytes);
+      takenBytes = 0;
+      actor().execute(() -> command(demand));
+    }
+    return event;
+  }
+
+  /** Ends the replay, and a waiting {@link #take}. Thread-safe. */
+  public void close() {
+    end(new Replay.Completed());
+  }
+
+  @Override
+  Replay createMachine(ClientConfig config, RandomGenerator random) {
+    return new Replay(config, startMs, follows);
+  }
+
+  @Override
+  void onStart() {
+    command(new Replay.Demand(READ_AHEAD_BYTES));
+  }
+
+  @Override
+  void onEvent(Replay.Event event) {
+    if (event instanceof Replay.Completed || event instanceof Replay.Failed) {
+      end(event);
+    } else {
+      events.add(event);
+    }
+  }
+
+  @Override
+  void onInterrupted() {
+    end(new Replay.Failed("the peer is stopping, or its actor has failed"));
+  }
+
+  @Override
+  void abort() {
+    end(new Replay.Failed("the peer has stopped"));
+  }
+
+  private void end(Replay.Event last) {
+    finish();
+    events.add(last);
+  }
+}

@@ -1,0 +1,102 @@
+package io.kaiku.durable.actor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.typesafe.config.ConfigFactory;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.gossipsub.core.TopicAccess;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.simkit.SimPeer;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class DurableSettingsTest {
+  private static final PeerId A = SimPeer.numbered(1);
+  private static final PeerId B = SimPeer.numbered(2);
+  private static final PeerId C = SimPeer.numbered(3);
+
+  /** Parses settings in which $A, $B and $C stand for peers. */
+  private static DurableSettings parse(String hocon) {
+    String text =
+        hocon.replace("$A", A.toString()).replace("$B", B.toString()).replace("$C", C.toString());
+    return new DurableSettings(
+        ConfigFactory.parseString(text)
+            .withFallback(ConfigFactory.defaultReference().getConfig("kaiku.durable")),
+        Optional.empty());
+  }
+
+  private static Manifest manifestOf(String hocon) {
+    return parse(hocon)
+        .of("orders")
+        .keeperConfig("orders", A, "eu", TopicAccess.OPEN, message -> true)
+        .manifest();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          keep = [orders]                                         | 1 | 1 | 1
+          topic.keepers = [$A, $B, $C]                            | 3 | 2 | 1
+          topic.keepers { 0 = $A, 1 = $B }                        | 2 | 2 | 1
+          topic.keepers { eu = [$A, $B], us = [$C] }              | 3 | 2 | 2
+          topic { keepers { eu = [$A], us = [$B] }, copies = 1 }  | 2 | 1 | 1
+          topic.keepers.eu = [$B], topics.orders.keepers.us = [$A] | 1 | 1 | 1
+          """)
+  void theDefaultRuleIsTheSafestThatTheKeepersAllow(
+      String hocon, int keepers, int copies, int dataCentres) {
+    Manifest manifest = manifestOf(hocon);
+
+    assertThat(List.of(manifest.keepers().size(), manifest.copies(), manifest.dataCentres()))
+        .containsExactly(keepers, copies, dataCentres);
+  }
+
+  @Test
+  void theOrderAndTheAddressesOfPeersDoNotChangeAManifest() {
+    assertThat(manifestOf("topic { keepers = [$A, $B], readers = [$B, $C] }"))
+        .isEqualTo(
+            manifestOf("topic { keepers = [\"/dns4/b/tcp/1/p2p/$B\", $A], readers = [$C, $B] }"));
+  }
+
+  @Test
+  void aPeerKeepsTheTopicsThatListIt() {
+    DurableSettings settings =
+        parse(
+            "topics { a.keepers = [$A], b { keepers = [$B], retired = [$A] }, c.keepers = [$B],"
+                + " d.max-age = 1h }");
+
+    assertThat(settings.keptBy(A)).containsExactly("a", "b");
+    assertThat(settings.keptBy(C)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          topic.keepers = [$B]                       | does not list its PeerId
+          topic.keepers = [nobody]                   | kaiku.durable.topic.keepers
+          topic.keepers = ["/dns4/b/tcp/1"]          | does not end in /p2p/
+          topic.keepers { eu = [$A], us = [$A] }     | twice
+          topic.copies = 2                           | copies must be 1 to the number of keepers
+          topic { keepers = [$A, $B], data-centres = 2 } | allow 1 to 1 data centres
+          topic.copies = 0                           | auto or at least 1
+          topic.max-age = 5m                         | at least 1h
+          topic.when-full = drop                     | refuse or discard-oldest
+          topics.orders.max-ages = 1d                | did you mean max-age?
+          topics.eu.orders.max-age = 1d              | needs quotes
+          keep = [orders.dead]                       | reserved for the dead letters
+          directory = d, jdbc.url = u                | one store
+          jdbc.url = "jdbc:postgresql:d?password=p"  | password-file
+          """)
+  void anInvalidSettingNamesItsCause(String hocon, String message) {
+    assertThatThrownBy(() -> manifestOf(hocon))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessageContaining(message);
+  }
+}

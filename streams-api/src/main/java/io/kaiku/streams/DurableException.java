@@ -1,0 +1,47 @@
+package io.kaiku.streams;
+
+/**
+ * An operation on a durable topic has failed. A publish fails with one of the subclasses, which
+ * tell whether the event can still be delivered.
+ *
+ * <p>This class extends {@link KaikuException.Unanswered} so that an exhaustive {@code switch} over
+ * {@code KaikuException} needs no case for it.
+ */
+public non-sealed class DurableException extends KaikuException.Unanswered {
+  private static final long serialVersionUID = 1;
+
+  /** Creates the exception from a description of the problem and its remedy. */
+  public DurableException(String problem, String remedy) {
+    super("kaiku.durable", problem, remedy);
+  }
+
+  /**
+   * The event was not sent to any keeper, and will never be delivered. Publishing it again is safe.
+   */
+  public static final class NotStored extends DurableException {
+    private static final long serialVersionUID = 1;
+
+    /** Creates the exception for a topic and the cause. */
+    public NotStored(String topic, String cause) {
+      super(
+          "an event of topic " + topic + " was not stored: " + cause,
+          "check that enough keepers of the topic run, and publish it again");
+    }
+  }
+
+  /**
+   * The event was sent, but too few keepers have acknowledged it. It may still be stored and
+   * delivered, so publishing it again can make a second event.
+   */
+  public static final class OutcomeUnknown extends DurableException {
+    private static final long serialVersionUID = 1;
+
+    /** Creates the exception for a topic and the cause. */
+    public OutcomeUnknown(String topic, String cause) {
+      super(
+          "an event of topic " + topic + " may or may not be stored: " + cause,
+          "if you publish it again, give both copies one ID by which consumers can recognize the"
+              + " second");
+    }
+  }
+}

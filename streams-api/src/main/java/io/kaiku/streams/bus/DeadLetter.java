@@ -1,0 +1,112 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.codec.CodecException;
+import io.kaiku.streams.internal.ContentTypes;
+import java.time.Instant;
+
+/**
+ * An event that a subscription has given up, because its handler kept failing or its codec could
+ * not decode it. Immutable. Any reader of a topic can write a dead letter; {@link Message#from}
+ * tells which one has.
+ *
+ * @see DurableTopic#deadLetters()
+ */
+public final class DeadLetter {
+  private final DeadLetterRecord letter;
+
+  private DeadLetter(DeadLetterRecord letter) {
+    this.letter = letter;
+  }
+
+  /** Returns the codec of the dead letters of a topic. */
+  static Codec<DeadLetter> codec(String topic) {
+    return new Codec<>() {
+      @Override
+      public String contentType() {
+        return ContentTypes.BYTES;
+      }
+
+      @Override
+      public Bytes encode(DeadLetter value) {
+        return value.letter.encode();
+      }
+
+      @Override
+      public DeadLetter decode(Bytes bytes) {
+        try {
+          return new DeadLetter(DeadLetterRecord.decode(topic, bytes));
+        } catch (MalformedException e) {
+          throw new CodecException("it is not a dead letter: " + e.getMessage(), e);
+        }
+      }
+    };
+  }
+
+  /** Returns the name of the subscription. */
+  public String subscription() {
+    return letter.subscription();
+  }
+
+  /** Returns the last failure, in up to 1,000 characters. */
+  public String reason() {
+    return letter.reason();
+  }
+
+  /** Returns the number of failed attempts. */
+  public int attempts() {
+    return letter.attempts();
+  }
+
+  /** Returns the payload of the event, which the topic's codec may be able to decode. */
+  public Bytes bytes() {
+    return letter.event().payload();
+  }
+
+  /**
+   * Returns the key, the subject and the headers of the event, with which it can be published
+   * again.
+   */
+  public Meta meta() {
+    return Meta.of(EventAttributes.decode(letter.event().attributes()));
+  }
+
+  /** Returns the peer ID of the event's publisher. */
+  public String from() {
+    return letter.stream().author().toString();
+  }
+
+  /** Returns the event's {@link Message#epoch}. */
+  public String epoch() {
+    return letter.stream().epoch().hex();
+  }
+
+  /** Returns the event's {@link Message#sequence}. */
+  public long sequence() {
+    return letter.number();
+  }
+
+  /** Returns the timestamp of the event. */
+  public Instant publishedAt() {
+    return Instant.ofEpochMilli(letter.timeMs());
+  }
+
+  @Override
+  public String toString() {
+    return "DeadLetter(subscription="
+        + subscription()
+        + ", from="
+        + from()
+        + ", sequence="
+        + sequence()
+        + ", attempts="
+        + attempts()
+        + ", reason="
+        + reason()
+        + ")";
+  }
+}

@@ -1,0 +1,72 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.actor.TopicMember;
+import io.kaiku.streams.internal.flow.Blocking;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import org.apache.pekko.Done;
+
+/**
+ * A running consumer of a named subscription. Stopping it does not delete the subscription.
+ * Thread-safe.
+ */
+public final class DurableConsumer implements AutoCloseable {
+  private final EventLog<?> log;
+  private final String operation;
+  private final TopicMember member;
+
+  DurableConsumer(EventLog<?> log, String operation, TopicMember member) {
+    this.log = log;
+    this.operation = operation;
+    this.member = member;
+  }
+
+  /**
+   * Returns a stage that completes once the subscription exists, so that it receives every event
+   * that is published afterwards. It fails if the consumer ends first.
+   */
+  public CompletionStage<Done> ready() {
+    return log.translated(operation, member.ready().thenApply(none -> Done.getInstance()));
+  }
+
+  /**
+   * Returns a stage that completes when the consumer has stopped. It fails with a {@link
+   * io.kaiku.streams.DurableException}, which is also logged, if the subscription is deleted, has
+   * other subjects or has expired, or if the keepers deny access.
+   */
+  public CompletionStage<Done> ended() {
+    return log.translated(operation, member.ended().thenApply(none -> Done.getInstance()));
+  }
+
+  /**
+   * Lets the running calls of the handler finish, stores the position, and passes the keys on to
+   * the other consumers. No event is then repeated. After {@code kaiku.streams.shutdown-timeout},
+   * it interrupts the handler and stops without that. Idempotent.
+   *
+   * @return a stage that completes when the consumer has stopped; it never fails
+   */
+  public CompletionStage<Done> stop() {
+    member.stop();
+    CompletableFuture<Done> stopped =
+        member.ended().handle((none, failure) -> Done.getInstance()).toCompletableFuture();
+    return log.translated(
+        operation,
+        stopped
+            .completeOnTimeout(
+                Done.getInstance(), log.runtime.config().closeTimeoutMs(), TimeUnit.MILLISECONDS)
+            .whenComplete((done, failure) -> member.abort()));
+  }
+
+  /**
+   * Calls {@link #stop}, and blocks until the consumer has stopped, unless its own handler calls
+   * it.
+   */
+  @Override
+  public void close() {
+    CompletionStage<Done> stopped = stop();
+    if (!member.runsOn(Thread.currentThread())) {
+      var unused = Blocking.join(stopped);
+    }
+  }
+}

@@ -1,0 +1,209 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.actor.HandlerRunner;
+import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.peer.DurableRuntime;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
+
+/**
+ * A builder for a consumer of a named subscription, created by {@link EventLog#consumer}. Not
+ * thread-safe.
+ *
+ * <pre>{@code
+ * DurableConsumer billing =
+ *     orders
+ *         .consumer("billing")
+ *         .concurrency(16)
+ *         .retry(5, Duration.ofSeconds(1))
+ *         .start(message -> charge(message.value()));
+ * }</pre>
+ *
+ * <p>A handler that returns has acknowledged its event. One that throws is called again, while
+ * later events of the same key wait. After the last attempt, or at once if it cannot be decoded,
+ * the event becomes a {@link DeadLetter}. A crash repeats the events of the last quarter second or
+ * so, so handlers should be idempotent.
+ *
+ * <p>Consumers with the same name divide the keys among them. They work only while they reach a
+ * majority of the keepers. When one crashes, the others take over its keys after ten seconds.
+ *
+ * @param <T> the event type
+ */
+public final class DurableConsumerBuilder<T> {
+  private static final Duration MAX_DURATION = Duration.ofDays(1);
+
+  private final EventLog<T> log;
+  private final String name;
+  private final List<String> subjects = new ArrayList<>();
+  private Start start = Start.beginning();
+  private int concurrency = 1;
+  private int attempts = 5;
+  private long backoffMs = 1_000;
+  private long timeoutMs = 30_000;
+  private LongConsumer onMissed = count -> {};
+
+  DurableConsumerBuilder(EventLog<T> log, String name) {
+    this.log = log;
+    this.name = name;
+  }
+
+  /**
+   * Sets where the subscription starts if this consumer creates it. The default is the beginning.
+   * It has no effect on a subscription that exists; see {@link EventLog#resetSubscription}.
+   */
+  public DurableConsumerBuilder<T> from(Start first) {
+    start = Objects.requireNonNull(first, "start");
+    return this;
+  }
+
+  /**
+   * Restricts the subscription to the events whose subject matches a pattern, like {@link
+   * ConsumerBuilder#subject}. The patterns are stored with the subscription, and a consumer with
+   * other ones fails.
+   */
+  public DurableConsumerBuilder<T> subject(String pattern) {
+    var unused = SubjectPattern.of(pattern);
+    subjects.add(pattern);
+    return this;
+  }
+
+  /**
+   * Lets the handler run for several events at a time, like {@link ConsumerBuilder#concurrency}.
+   * The default is 1.
+   *
+   * @param handlers 1 to 64
+   */
+  public DurableConsumerBuilder<T> concurrency(int handlers) {
+    if (handlers < 1 || handlers > BucketOffsets.BUCKETS) {
+      throw new KaikuException.Misconfigured(
+          "concurrency", "the concurrency is " + handlers, "use 1 to " + BucketOffsets.BUCKETS);
+    }
+    concurrency = handlers;
+    return this;
+  }
+
+  /**
+   * Sets how often the handler is called for an event before that becomes a dead letter. The
+   * default is 5 attempts and one second.
+   *
+   * @param maxAttempts at least 1; {@link Integer#MAX_VALUE} never gives up
+   * @param backoff the delay after the first failure, of up to a day. It doubles after each further
+   *     one, up to a minute, and is rounded up to a quarter second when the consumer is idle.
+   */
+  public DurableConsumerBuilder<T> retry(int maxAttempts, Duration backoff) {
+    if (maxAttempts < 1) {
+      throw new KaikuException.Misconfigured(
+          "retry", "the number of attempts is " + maxAttempts, "use at least 1");
+    }
+    backoffMs = toMillis("retry", backoff, 0);
+    attempts = maxAttempts;
+    return this;
+  }
+
+  /**
+   * Sets the time after which a call of the handler is interrupted, of up to a day. The default is
+   * 30 s. The call has failed only if it then throws.
+   */
+  public DurableConsumerBuilder<T> timeout(Duration limit) {
+    timeoutMs = toMillis("timeout", limit, 1);
+    return this;
+  }
+
+  /**
+   * Sets a callback for events that the subscription will never receive, because they have expired
+   * or were given up. Their number includes all subjects, and each consumer of the subscription may
+   * report it. The loss is also logged. If the callback throws, it is called again.
+   */
+  public DurableConsumerBuilder<T> onMissed(LongConsumer callback) {
+    onMissed = Objects.requireNonNull(callback, "callback");
+    return this;
+  }
+
+  /**
+   * Starts a consumer, and creates the subscription if it does not exist. It waits for the keepers
+   * for as long as that takes. The handler runs on virtual threads.
+   */
+  public DurableConsumer start(MessageHandler<T> handler) {
+    Objects.requireNonNull(handler, "handler");
+    List<String> stored = EventLog.checkSubjects(subjects);
+    List<SubjectPattern> patterns = stored.stream().map(SubjectPattern::of).toList();
+    boolean hasDeadLetters = log instanceof DurableTopic;
+    var options =
+        new SubscriptionMember.Options(
+            name,
+            stored,
+            subject -> SubjectPattern.matchesAny(patterns, subject),
+            start.timeMs,
+            concurrency,
+            hasDeadLetters ? attempts : Integer.MAX_VALUE,
+            backoffMs);
+    DurableRuntime runtime = log.runtime;
+    var runner =
+        new HandlerRunner(
+            "the subscription " + name + " of topic " + log.name(),
+            new Application<>(log, handler, onMissed),
+            timeoutMs,
+            runtime.tools());
+    String operation = "consuming the subscription " + name;
+    try {
+      return new DurableConsumer(
+          log, operation, runtime.module().join(log.name(), options, runner, runtime.pubSub()));
+    } catch (DurableFailure e) {
+      throw log.failureOf(operation, e);
+    }
+  }
+
+  private static long toMillis(String setting, Duration duration, long minMs) {
+    if (duration.compareTo(Duration.ofMillis(minMs)) < 0 || duration.compareTo(MAX_DURATION) > 0) {
+      throw new KaikuException.Misconfigured(
+          setting, "the duration is " + duration, "use " + minMs + " ms to a day");
+    }
+    return duration.toMillis();
+  }
+
+  /** Decodes the events for the application's handler. */
+  private static final class Application<T> implements HandlerRunner.Application {
+    private final EventLog<T> log;
+    private final MessageHandler<T> handler;
+    private final LongConsumer onMissed;
+    private final AtomicLong missed = new AtomicLong();
+
+    Application(EventLog<T> log, MessageHandler<T> handler, LongConsumer onMissed) {
+      this.log = log;
+      this.handler = handler;
+      this.onMissed = onMissed;
+    }
+
+    @Override
+    public HandlerRunner.Handler newHandler() {
+      StoredEventDecoder<T> decoder = log.newDecoder();
+      decoder.onMissed(missed.getAndSet(0));
+      return call -> {
+        var turn = new ReceivedMessage.Turn(call.bucket(), call.attempt(), call.token());
+        handler.on(
+            Objects.requireNonNull(
+                decoder.decode(
+                    call.batch(), call.index(), call.attributes(), turn, Application::reject)));
+      };
+    }
+
+    private static void reject(Delivery.Unreadable<?> event) {
+      throw new HandlerRunner.UnreadableException(
+          "the codec cannot decode it: "
+              + Objects.requireNonNull(event.why().getCause()).getMessage());
+    }
+
+    @Override
+    public void onMissed(long count) {
+      onMissed.accept(count);
+      missed.addAndGet(count);
+    }
+  }
+}

@@ -1,0 +1,174 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.actor.DurableSettings;
+import io.kaiku.durable.actor.TopicPublisher;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.gossipsub.actor.BatchPublisher;
+import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.node.metrics.Counters;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.flow.IsolatedFuture;
+import java.util.concurrent.CompletionStage;
+import org.apache.pekko.Done;
+import org.apache.pekko.stream.javadsl.Keep;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A topic whose events are stored by its keepers, obtained from {@link EventTopic#durable}.
+ *
+ * <pre>{@code
+ * DurableTopic<Order> orders = bus.topic("orders", Codec.json(Order.class)).durable();
+ * orders.consumer("billing").start(message -> charge(message.value()));
+ * orders.publish(order, Meta.key(order.id())).toCompletableFuture().join();
+ * }</pre>
+ *
+ * <p>An acknowledged event reaches every named subscription at least once, also one whose consumers
+ * were down, as long as the topic's retention keeps it. The events of one publisher with the same
+ * key are handled in order. There is no order between publishers or across a publisher's restart.
+ * Live subscribers of the topic receive each event once it is stored.
+ *
+ * <p>This class is thread-safe, and only {@link #publish} blocks.
+ *
+ * @param <T> the event type
+ * @see EventBusBuilder#keep
+ */
+public final class DurableTopic<T> extends EventLog<T> {
+  private final EventTopic<T> live;
+  private volatile @Nullable TopicPublisher publisher;
+
+  DurableTopic(EventTopic<T> live, Codec<T> codec, Peer peer, Counters counters) {
+    super(live.name(), codec, peer, counters);
+    this.live = live;
+    try {
+      DurableSettings.checkName(name());
+    } catch (IllegalArgumentException e) {
+      throw new KaikuException.TopicRefused(
+          name(), String.valueOf(e.getMessage()), "use another name");
+    }
+    TopicConfig rules = runtime.pubSub().publishConfig(name());
+    if (!rules.publishesBatches() || rules.policy() != SignaturePolicy.STRICT_SIGN) {
+      throw new KaikuException.TopicRefused(
+          name(),
+          "a durable topic must be ordered and signed",
+          "use the default signature policy, message id and ordered = on");
+    }
+  }
+
+  /** Returns the topic of the live subscribers. What is published there is not stored. */
+  public EventTopic<T> live() {
+    return live;
+  }
+
+  /**
+   * Publishes an event of up to 1 MiB. It is encoded on the calling thread. The events that are
+   * published while the keepers sync share the next sync, so do not wait for each result if
+   * throughput matters.
+   *
+   * <p>While too many events have no result, this method blocks for up to {@code
+   * kaiku.streams.publish.max-block}. A failure is logged if the caller ignores the stage.
+   *
+   * @return a stage that completes once enough keepers have synced the event, and all that this
+   *     service has published to the topic before. It fails within 30 s with {@link
+   *     DurableException.NotStored} or {@link DurableException.OutcomeUnknown}, or at once with
+   *     {@link KaikuException.CodecFailed} or {@link KaikuException.PublishRefused}.
+   */
+  public CompletionStage<Stored> publish(T event) {
+    return publish(event, Meta.none());
+  }
+
+  /** Publishes an event like {@link #publish(Object)}, with a key, a subject or headers. */
+  public CompletionStage<Stored> publish(T event, Meta meta) {
+    return publish(event, meta, runtime.config().maxBlockMs());
+  }
+
+  /**
+   * Publishes like {@link #publish(Object, Meta)}, but never blocks. The caller must limit the
+   * number of incomplete stages.
+   */
+  public CompletionStage<Stored> publishInTurn(T event, Meta meta) {
+    return publish(event, meta, -1);
+  }
+
+  /**
+   * Returns a sink that publishes its elements, with back-pressure at 1,024 events in flight. It
+   * fails with the first event that is not acknowledged.
+   */
+  public Sink<T, CompletionStage<Done>> sink() {
+    return org.apache.pekko.stream.javadsl.Flow.<T>create()
+        .mapAsync(EventTopic.SINK_MAX_IN_FLIGHT, event -> publishInTurn(event, Meta.none()))
+        .toMat(Sink.ignore(), Keep.right());
+  }
+
+  /**
+   * Returns the dead letters of all subscriptions. The subject of each is the name of its
+   * subscription. A consumer of dead letters retries without a limit.
+   */
+  public EventLog<DeadLetter> deadLetters() {
+    return new EventLog<>(
+        DeadLetterRecord.topicFor(name()), DeadLetter.codec(name()), peer, counters);
+  }
+
+  /**
+   * Returns a builder for a consumer of the dead letters of one subscription. Its own subscription
+   * has the same name.
+   */
+  public DurableConsumerBuilder<DeadLetter> deadLetters(String subscription) {
+    return deadLetters().consumer(subscription).subject(subscription);
+  }
+
+  private CompletionStage<Stored> publish(T event, Meta meta, long maxBlockMs) {
+    var result = new Result();
+    try {
+      Batch.Entry entry = entryOf(event, meta);
+      TopicPublisher current = publisher;
+      if (current == null) {
+        current = runtime.module().publisher(name(), runtime.pubSub());
+        publisher = current;
+      }
+      current.publish(entry, maxBlockMs, result);
+    } catch (KaikuException e) {
+      result.fail(e, live.raw()::complain);
+    } catch (DurableFailure e) {
+      result.fail(
+          new DurableException.NotStored(name(), String.valueOf(e.getMessage())),
+          live.raw()::complain);
+    }
+    return result;
+  }
+
+  private Batch.Entry entryOf(T event, Meta meta) {
+    TopicConfig rules = runtime.pubSub().publishConfig(name());
+    Batch.Entry given = live.encode(event, meta);
+    String refusal =
+        given.size() > TopicPublisher.MAX_EVENT_BYTES
+            ? "the event has "
+                + given.size()
+                + " bytes, but a durable topic allows "
+                + TopicPublisher.MAX_EVENT_BYTES
+                + ": split it"
+            : rules.refusalOf(peer.id(), given.size());
+    if (refusal != null) {
+      throw new KaikuException.PublishRefused(name(), refusal);
+    }
+    return BatchPublisher.withOptional(rules, given, live.contentTypeFor(meta));
+  }
+
+  private final class Result extends IsolatedFuture<Stored> implements TopicPublisher.Outcome {
+    @Override
+    public void onStored(Batch batch, int index) {
+      succeed(new Stored(batch, index));
+    }
+
+    @Override
+    public void onFailed(DurableFailure failure) {
+      reject(failureOf("publishing an event", failure), live.raw()::complain);
+    }
+  }
+}

@@ -1,0 +1,202 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.core.client.Inspection;
+import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.node.metrics.Counters;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.peer.DurableRuntime;
+import io.kaiku.streams.internal.peer.PeerAccess;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import org.apache.pekko.Done;
+
+/**
+ * The stored events of a topic, and its named subscriptions. It is a {@link DurableTopic}, or the
+ * dead letters of one.
+ *
+ * <p>This class is thread-safe, and no method blocks. Stages fail with a {@link DurableException},
+ * within ten seconds if too few keepers respond.
+ *
+ * @param <T> the event type
+ */
+public class EventLog<T> {
+  private static final Pattern SUBSCRIPTION =
+      Pattern.compile("[\\p{L}\\p{N}_:-]+(\\.[\\p{L}\\p{N}_:-]+)*");
+  private static final int MAX_NAME_CHARS = 128;
+
+  final DurableRuntime runtime;
+  final Peer peer;
+  final Counters counters;
+
+  private final String name;
+  private final Codec<T> codec;
+
+  EventLog(String name, Codec<T> codec, Peer peer, Counters counters) {
+    this.name = name;
+    this.codec = codec;
+    this.peer = peer;
+    this.counters = counters;
+    this.runtime = PeerAccess.durableOf(peer);
+  }
+
+  /** Returns the name of the topic. */
+  public final String name() {
+    return name;
+  }
+
+  /**
+   * Returns a builder for a consumer of a named subscription, which resumes where it has stopped.
+   * Consumers with the same name share the events; each name receives them all.
+   *
+   * @param subscription up to 128 letters, digits, hyphens, underscores, colons and inner dots; it
+   *     is local to the topic
+   */
+  public final DurableConsumerBuilder<T> consumer(String subscription) {
+    return new DurableConsumerBuilder<>(this, checkName(subscription));
+  }
+
+  /** Returns a replay of the stored events, which leaves no state at the keepers. */
+  public final EventReplay<T> replay(Start start) {
+    return new EventReplay<>(this, Objects.requireNonNull(start, "start"));
+  }
+
+  /**
+   * Creates a subscription, unless it exists. A consumer also does that, if its peer is one of the
+   * topic's managers.
+   *
+   * @param subjects the patterns by which its consumers must {@linkplain
+   *     DurableConsumerBuilder#subject filter}
+   */
+  public final CompletionStage<Done> createSubscription(
+      String subscription, Start start, String... subjects) {
+    return change(
+        "creating",
+        SubscriptionChange.Kind.OPEN,
+        subscription,
+        checkSubjects(List.of(subjects)),
+        start);
+  }
+
+  /**
+   * Moves a subscription to a new start, forwards or backwards. Running consumers follow within a
+   * second.
+   */
+  public final CompletionStage<Done> resetSubscription(String subscription, Start start) {
+    return change("resetting", SubscriptionChange.Kind.RESET, subscription, List.of(), start);
+  }
+
+  /** Deletes a subscription. Its running consumers end with a failure. */
+  public final CompletionStage<Done> deleteSubscription(String subscription) {
+    return change(
+        "deleting", SubscriptionChange.Kind.DELETE, subscription, List.of(), Start.beginning());
+  }
+
+  /**
+   * Asks all keepers for their state and that of the subscriptions. It needs only one of them, and
+   * waits three seconds for the others.
+   */
+  public final CompletionStage<LogStatus> status() {
+    return inspect("reading the status", false);
+  }
+
+  /**
+   * Declares the {@linkplain LogStatus.Keeper#unavailable events of which no copy is left} lost.
+   * Their streams then go on, and consumers are told how many they have missed. It has no effect
+   * unless all keepers, also the retired ones, confirm within ten seconds that they lack them.
+   *
+   * @return the status before the change
+   */
+  public final CompletionStage<LogStatus> giveUpUnavailable() {
+    return inspect("giving up the unavailable events", true);
+  }
+
+  private CompletionStage<LogStatus> inspect(String operation, boolean givesUp) {
+    return call(
+        operation,
+        () ->
+            runtime
+                .module()
+                .inspect(name, new Inspection.Request(givesUp))
+                .thenApply(reports -> new LogStatus(name, reports)));
+  }
+
+  private CompletionStage<Done> change(
+      String verb,
+      SubscriptionChange.Kind kind,
+      String subscription,
+      List<String> subjects,
+      Start start) {
+    var request =
+        new SubscriptionChange.Request(kind, checkName(subscription), subjects, start.timeMs);
+    return call(
+        verb + " the subscription " + subscription,
+        () -> runtime.module().change(name, request).thenApply(definition -> Done.getInstance()));
+  }
+
+  private <R> CompletionStage<R> call(String operation, Supplier<CompletionStage<R>> request) {
+    return translated(
+        operation, CompletableFuture.completedFuture(request).thenCompose(Supplier::get));
+  }
+
+  <R> CompletionStage<R> translated(String operation, CompletionStage<R> stage) {
+    return ApiFutures.translated(stage, cause -> failureOf(operation, cause));
+  }
+
+  /** Translates a failure of the module into an exception of the API. */
+  KaikuException failureOf(String operation, Throwable cause) {
+    String reason = String.valueOf(cause.getMessage());
+    return switch (cause instanceof DurableFailure failure
+        ? failure.kind()
+        : DurableFailure.Kind.UNAVAILABLE) {
+      case NOT_STORED -> new DurableException.NotStored(name, reason);
+      case OUTCOME_UNKNOWN -> new DurableException.OutcomeUnknown(name, reason);
+      case STOPPED -> new KaikuException.Stopped(operation + " of topic " + name);
+      case UNAVAILABLE -> unavailable(operation, reason);
+    };
+  }
+
+  DurableException unavailable(String operation, String reason) {
+    return new DurableException(
+        operation + " of topic " + name + " failed: " + reason,
+        "check the topic's keepers, access lists and subscriptions");
+  }
+
+  StoredEventDecoder<T> newDecoder() {
+    return new StoredEventDecoder<>(new EventDecoder<>(name, codec, peer, counters));
+  }
+
+  private static String checkName(String subscription) {
+    if (subscription.length() > MAX_NAME_CHARS || !SUBSCRIPTION.matcher(subscription).matches()) {
+      throw new KaikuException.Misconfigured(
+          "subscription",
+          "the name of the subscription is empty, too long, or has an invalid character",
+          "use up to "
+              + MAX_NAME_CHARS
+              + " letters, digits, hyphens, underscores, colons and inner dots");
+    }
+    return subscription;
+  }
+
+  /** Checks the patterns of a subscription, and returns them in the form that is stored. */
+  static List<String> checkSubjects(List<String> patterns) {
+    patterns.forEach(SubjectPattern::of);
+    List<String> distinct = patterns.stream().distinct().sorted().toList();
+    if (distinct.size() > Definition.MAX_SUBJECTS) {
+      throw new KaikuException.Misconfigured(
+          "subject",
+          "the subscription has " + distinct.size() + " patterns",
+          "use at most " + Definition.MAX_SUBJECTS);
+    }
+    return distinct;
+  }
+}

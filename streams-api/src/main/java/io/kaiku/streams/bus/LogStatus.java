@@ -1,0 +1,254 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.core.client.Inspection;
+import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.kernel.id.PeerId;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The state of a durable topic, as its keepers have reported it. Immutable. */
+public final class LogStatus {
+  private final String topic;
+  private final Manifest manifest;
+  private final List<Keeper> keepers;
+  private final List<Subscription> subscriptions;
+
+  LogStatus(String topic, Inspection.Reports result) {
+    this.topic = topic;
+    this.manifest = result.manifest();
+    this.keepers =
+        Stream.concat(manifest.keepers().keySet().stream(), manifest.retired().stream())
+            .map(
+                id ->
+                    new Keeper(
+                        id,
+                        manifest.keepers().get(id),
+                        result.reports().get(id),
+                        result.refusals().get(id)))
+            .toList();
+    this.subscriptions =
+        result.reports().entrySet().stream()
+            .filter(report -> manifest.isKeeper(report.getKey()))
+            .map(Map.Entry::getValue)
+            .max(Comparator.comparing(KeeperStatus::upToDate).thenComparingLong(KeeperStatus::held))
+            .map(KeeperStatus::subscriptions)
+            .orElse(List.of())
+            .stream()
+            .map(Subscription::new)
+            .toList();
+  }
+
+  /** Returns the name of the topic. */
+  public String topic() {
+    return topic;
+  }
+
+  /** Returns the version of the topic's manifest. */
+  public long version() {
+    return manifest.version();
+  }
+
+  /** Returns the number of keepers that must sync an event before it is acknowledged. */
+  public int copies() {
+    return manifest.copies();
+  }
+
+  /** Returns the number of data centres that those keepers must be in. */
+  public int dataCentres() {
+    return manifest.dataCentres();
+  }
+
+  /** Returns how long events are kept. */
+  public Duration maxAge() {
+    return Duration.ofMillis(manifest.retention().maxAgeMs());
+  }
+
+  /** Returns the size limit at each keeper, if there is one. */
+  public OptionalLong maxBytes() {
+    long limit = manifest.retention().maxBytes();
+    return limit == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(limit);
+  }
+
+  /** Returns all keepers, also those that are retired or have not responded. */
+  public List<Keeper> keepers() {
+    return keepers;
+  }
+
+  /** Returns the subscriptions by name, according to the keeper that is most up to date. */
+  public List<Subscription> subscriptions() {
+    return subscriptions;
+  }
+
+  @Override
+  public String toString() {
+    return "LogStatus(topic="
+        + topic
+        + ", keepers="
+        + keepers
+        + ", subscriptions="
+        + subscriptions
+        + ")";
+  }
+
+  private static Optional<Instant> timeOf(long timeMs) {
+    return timeMs == 0 ? Optional.empty() : Optional.of(Instant.ofEpochMilli(timeMs));
+  }
+
+  /** The state of one keeper. Its numbers are 0 if it has not {@linkplain #reported reported}. */
+  public static final class Keeper {
+    private static final KeeperStatus NONE =
+        new KeeperStatus(0, false, null, 0, 0, 0, 0, 0, 0, 0, List.of());
+
+    private final PeerId id;
+    private final @Nullable String dataCentre;
+    private final boolean reported;
+    private final KeeperStatus status;
+    private final @Nullable Refusal refusal;
+
+    private Keeper(
+        PeerId id,
+        @Nullable String dataCentre,
+        @Nullable KeeperStatus report,
+        @Nullable Refusal refusal) {
+      this.id = id;
+      this.dataCentre = dataCentre;
+      this.reported = report != null;
+      this.status = Objects.requireNonNullElse(report, NONE);
+      this.refusal = report == null ? refusal : report.refusal();
+    }
+
+    /** Returns its peer ID. */
+    public String id() {
+      return id.toString();
+    }
+
+    /** Returns its data centre in the manifest, or an empty string. */
+    public String dataCentre() {
+      return Objects.requireNonNullElse(dataCentre, "");
+    }
+
+    /**
+     * Returns whether it only hands over its events. It may be wiped once it is {@link #upToDate}
+     * and nothing is {@link #underReplicated}.
+     */
+    public boolean retired() {
+      return dataCentre == null;
+    }
+
+    /** Returns whether it has reported its state. */
+    public boolean reported() {
+      return reported;
+    }
+
+    /** Returns why it takes no new events, as a clause such as "its disk is full". */
+    public Optional<String> problem() {
+      if (refusal == null) {
+        return reported ? Optional.empty() : Optional.of("it does not respond");
+      }
+      return Optional.of(refusal.text());
+    }
+
+    /** Returns the version of the manifest that it runs. */
+    public long version() {
+      return status.version();
+    }
+
+    /**
+     * Returns whether it has recently heard from all other keepers. Otherwise {@link #unavailable}
+     * and {@link #underReplicated} can be wrong.
+     */
+    public boolean upToDate() {
+      return status.upToDate();
+    }
+
+    /** Returns the number of events that it holds. */
+    public long events() {
+      return status.held();
+    }
+
+    /** Returns about how much space they take. */
+    public long bytes() {
+      return status.bytes();
+    }
+
+    /** Returns the number of streams, of which each start of a publisher makes one. */
+    public int streams() {
+      return status.streams();
+    }
+
+    /** Returns the timestamp of its oldest event. */
+    public Optional<Instant> oldest() {
+      return timeOf(status.oldestMs());
+    }
+
+    /** Returns the number of acknowledged events that it lacks. */
+    public long behind() {
+      return status.behind();
+    }
+
+    /**
+     * Returns how many of those no keeper is known to have. Their streams wait until a copy
+     * returns, or until {@link EventLog#giveUpUnavailable}.
+     */
+    public long unavailable() {
+      return status.unavailable();
+    }
+
+    /** Returns how many of its events have too few copies at present. */
+    public long underReplicated() {
+      return status.underReplicated();
+    }
+
+    @Override
+    public String toString() {
+      return id + " (" + problem().orElse(events() + " events, " + behind() + " behind") + ")";
+    }
+  }
+
+  /** The state of one named subscription. */
+  public static final class Subscription {
+    private final KeeperStatus.Subscription status;
+
+    private Subscription(KeeperStatus.Subscription status) {
+      this.status = status;
+    }
+
+    /** Returns its name. */
+    public String name() {
+      return status.name();
+    }
+
+    /** Returns the number of its running consumers. */
+    public int consumers() {
+      return status.members();
+    }
+
+    /**
+     * Returns the number of events from the oldest unhandled one of each stream onwards. It
+     * includes those of other subjects, and later ones that are handled.
+     */
+    public long lag() {
+      return status.lag();
+    }
+
+    /** Returns the timestamp of the oldest unhandled event. */
+    public Optional<Instant> oldest() {
+      return timeOf(status.oldestMs());
+    }
+
+    @Override
+    public String toString() {
+      return name() + " (" + consumers() + " consumers, lag " + lag() + ")";
+    }
+  }
+}

@@ -1,0 +1,46 @@
+package io.kaiku.streams.internal.flow;
+
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A future that is completed together with many others, on one thread. Its callbacks get a thread
+ * of their own, which is not started if there are none.
+ */
+public class IsolatedFuture<T> extends ObservedFuture<T> {
+  private volatile @Nullable Runnable settlement;
+
+  /** Completes the future with a value. */
+  public final void succeed(T value) {
+    settle(() -> complete(value));
+  }
+
+  /** Fails the future like {@link #fail}. */
+  public final void reject(Throwable failure, Consumer<Throwable> onUnobserved) {
+    settle(
+        () -> {
+          if (!isDone()) {
+            fail(failure, onUnobserved);
+          }
+        });
+  }
+
+  private void settle(Runnable action) {
+    settlement = action;
+    // Stages such as thenCompose add a dependent without observing the future.
+    if (isObserved() || getNumberOfDependents() > 0) {
+      ApiFutures.runCallback(action);
+    } else {
+      action.run();
+    }
+  }
+
+  /** Completes first, so that a callback that is being attached runs on the caller's thread. */
+  @Override
+  protected final void onObserved() {
+    Runnable action = settlement;
+    if (action != null) {
+      action.run();
+    }
+  }
+}

@@ -1,0 +1,100 @@
+package io.kaiku.streams.internal.peer;
+
+import com.typesafe.config.Config;
+import io.kaiku.durable.actor.DurableModule;
+import io.kaiku.durable.actor.DurableSettings;
+import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.PeerConfig;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.node.protocol.Tools;
+import io.kaiku.services.actor.DirectoryModule;
+import io.kaiku.services.actor.OfferIndex;
+import io.kaiku.streams.internal.StreamsConfig;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** What the API of durable topics needs from its peer. Thread-safe. */
+public final class DurableRuntime {
+  private static final Logger LOG = LoggerFactory.getLogger(DurableRuntime.class);
+  private static final int MAX_WARNINGS = 128;
+
+  private final DurableModule module;
+  private final PubSub pubSub;
+  private final OfferIndex offers;
+  private final Tools tools;
+  private final StreamsConfig config;
+  private final Set<String> warned = ConcurrentHashMap.newKeySet();
+
+  /** Announces the topics that a running peer keeps. */
+  DurableRuntime(PeerHandle peer, PeerProtocols protocols, PubSub pubSub, StreamsConfig config) {
+    this.module = protocols.durable();
+    this.pubSub = pubSub;
+    this.offers = protocols.directory().index();
+    this.tools = peer.tools();
+    this.config = config;
+    for (String topic : module.keptTopics()) {
+      var unused = protocols.directory().offer(peer, DurableModule.serviceOf(topic), 0);
+    }
+  }
+
+  /** Creates the module of a peer, which finds keepers in the service directory. */
+  static DurableModule createModule(
+      Config kaiku, PeerConfig node, PeerId self, DirectoryModule directory) {
+    return new DurableModule(
+        new DurableSettings(kaiku.getConfig("durable"), node.dataFolder()),
+        self,
+        directory.dataCentre(),
+        service -> {
+          Map<PeerId, List<Multiaddr>> providers = new LinkedHashMap<>();
+          directory
+              .index()
+              .providersOf(service)
+              .forEach(offer -> providers.put(offer.peer(), offer.addresses()));
+          return providers;
+        });
+  }
+
+  public DurableModule module() {
+    return module;
+  }
+
+  public PubSub pubSub() {
+    return pubSub;
+  }
+
+  public Tools tools() {
+    return tools;
+  }
+
+  public StreamsConfig config() {
+    return config;
+  }
+
+  /**
+   * Returns a quick check for each ordinary publish, which warns once if the topic is known to have
+   * keepers.
+   */
+  public Runnable warningIfKept(String topic) {
+    String service = DurableModule.serviceOf(topic);
+    boolean isKeptHere = module.keptTopics().contains(topic);
+    return () -> {
+      if ((isKeptHere || !offers.providersOf(service).isEmpty())
+          && warned.size() < MAX_WARNINGS
+          && warned.add(topic)) {
+        LOG.atWarn()
+            .addKeyValue("topic", topic)
+            .log(
+                "topic {} has keepers, but this event is not stored, and only live subscribers"
+                    + " receive it; publish to the durable topic to store events",
+                topic);
+      }
+    };
+  }
+}

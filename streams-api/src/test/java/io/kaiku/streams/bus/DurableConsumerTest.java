@@ -1,0 +1,270 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.simkit.GroupHistoryChecker;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.IntFunction;
+import java.util.stream.Stream;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs named subscriptions against a lone keeper. */
+class DurableConsumerTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+
+  @TempDir private Path directory;
+
+  @AfterAll
+  static void close() {
+    BUSES.close();
+  }
+
+  @AfterEach
+  void stop() {
+    BUSES.stopAll();
+  }
+
+  private final List<Integer> handled = new CopyOnWriteArrayList<>();
+  private EventBus keeper;
+
+  @BeforeEach
+  void startKeeper() {
+    keeper = BUSES.start("eu", Orders.keptIn(directory));
+  }
+
+  private DurableConsumer bill(EventBus bus) {
+    return Orders.of(bus).consumer("billing").start(message -> handled.add(message.value()));
+  }
+
+  private void awaitHandled(int count) {
+    Poll.until(count + " events are handled", () -> handled.size() >= count);
+  }
+
+  @Test
+  void aServiceThatWasDownReceivesWhatItHasMissedOnce() {
+    EventBus billing = BUSES.start("eu", "", keeper);
+    bill(billing);
+    Orders.publish(keeper, 1, 1_000);
+    awaitHandled(1_000);
+    billing.close();
+    Orders.publish(keeper, 1_001, 3_000);
+    assertThat(Poll.done(Orders.of(keeper).status()).subscriptions())
+        .singleElement()
+        .satisfies(
+            subscription -> {
+              assertThat(subscription.lag()).isEqualTo(2_000);
+              assertThat(subscription.oldest()).isPresent();
+            });
+    Poll.done(keeper.stop());
+    startKeeper();
+
+    bill(BUSES.start("eu", "", keeper));
+
+    awaitHandled(3_000);
+    assertThat(handled).isEqualTo(Orders.numbers(1, 3_000));
+  }
+
+  @Test
+  void consumersShareASubscriptionAndHandOverWithoutRepeats() {
+    var checker = new GroupHistoryChecker();
+    Map<String, Long> tokens = new ConcurrentHashMap<>();
+    Set<Integer> working = ConcurrentHashMap.newKeySet();
+    IntFunction<DurableConsumer> start =
+        member ->
+            Orders.of(keeper)
+                .consumer("billing")
+                .concurrency(4)
+                .start(
+                    message -> {
+                      checker.handled("shop", message.value(), message.key());
+                      assertThat(tokens.merge(message.key(), message.token(), Math::max))
+                          .isEqualTo(message.token())
+                          .isPositive();
+                      working.add(member);
+                    });
+    var published = new AtomicInteger();
+    Consumer<BooleanSupplier> publishUntil =
+        condition ->
+            Poll.until(
+                "the members have changed",
+                () -> {
+                  for (int i = 0; i < 20; i++) {
+                    checker.published("shop", published.incrementAndGet());
+                    var unused =
+                        Orders.of(keeper)
+                            .publish(published.get(), Meta.key("k" + published.get() % 100));
+                  }
+                  return condition.getAsBoolean();
+                });
+
+    DurableConsumer first = start.apply(1);
+    publishUntil.accept(() -> working.contains(1));
+    start.apply(2);
+    publishUntil.accept(() -> working.contains(2));
+    publishUntil.accept(first.stop().toCompletableFuture()::isDone);
+
+    Poll.until("all events are handled", () -> checker.verdict().unhandled() == 0);
+    assertThat(checker.verdict()).matches(GroupHistoryChecker.Verdict::isExactlyOnce);
+  }
+
+  @Test
+  void aFailingEventIsRetriedAndBecomesADeadLetterWhileOtherKeysGoOn() {
+    DurableTopic<Integer> orders = Orders.of(keeper);
+    List<Integer> attempts = new CopyOnWriteArrayList<>();
+    Stored poison = Poll.done(orders.publish(1, Meta.key("bad").header("tenant", "acme")));
+    Poll.done(orders.publish(2, Meta.key("bad")));
+    Poll.done(orders.publish(3, Meta.key("good")));
+
+    orders
+        .consumer("billing")
+        .retry(3, Duration.ofMillis(1))
+        .start(
+            message -> {
+              if (message.value() == 1 && attempts.add(message.attempt())) {
+                throw new IllegalStateException("declined");
+              }
+              handled.add(message.value());
+            });
+
+    var letter = new CompletableFuture<DeadLetter>();
+    orders.deadLetters("billing").start(message -> letter.complete(message.value()));
+    assertThat(Poll.done(letter))
+        .satisfies(
+            dead -> {
+              assertThat(
+                      List.of(
+                          dead.subscription(),
+                          dead.reason(),
+                          dead.attempts(),
+                          dead.bytes().utf8(),
+                          dead.from(),
+                          dead.epoch(),
+                          dead.sequence()))
+                  .isEqualTo(
+                      List.of(
+                          "billing",
+                          "java.lang.IllegalStateException: declined",
+                          3,
+                          "1",
+                          keeper.id(),
+                          poison.epoch(),
+                          1L));
+              assertThat(dead.meta().headers()).containsEntry("tenant", "acme");
+            });
+    awaitHandled(2);
+    assertThat(attempts).containsExactly(1, 2, 3);
+    assertThat(handled).containsExactlyInAnyOrder(2, 3);
+  }
+
+  @Test
+  void unreadableEventsAndHangingHandlersEndAsDeadLetters() {
+    DurableTopic<String> texts = keeper.topic("orders", Codec.utf8()).durable();
+    Stream.of("not a number", "1")
+        .map(text -> texts.publish(text, Meta.key("one")))
+        .forEach(Poll::done);
+
+    Orders.of(keeper)
+        .consumer("billing")
+        .retry(2, Duration.ZERO)
+        .timeout(Duration.ofMillis(200))
+        .start(message -> new CountDownLatch(1).await());
+
+    var letters =
+        texts
+            .deadLetters()
+            .replay(Start.beginning())
+            .following()
+            .source()
+            .map(Message::value)
+            .take(2)
+            .runWith(Sink.seq(), BUSES.system());
+    assertThat(Poll.done(letters))
+        .satisfiesExactly(
+            first ->
+                assertThat(first.attempts() + " " + first.reason())
+                    .startsWith("1 the codec cannot decode it"),
+            second ->
+                assertThat(second.attempts() + " " + second.reason())
+                    .isEqualTo("2 the handler took more than 200 ms"));
+  }
+
+  @Test
+  void aSubscriptionStartsNowIsResetAndIsDeleted() {
+    DurableTopic<Integer> orders = Orders.of(keeper);
+    Orders.publish(keeper, 1, 2);
+    DurableConsumer consumer =
+        orders.consumer("billing").from(Start.now()).start(message -> handled.add(message.value()));
+    Poll.done(consumer.ready());
+    Orders.publish(keeper, 3, 3);
+    awaitHandled(1);
+
+    Poll.done(orders.resetSubscription("billing", Start.beginning()));
+    awaitHandled(4);
+    Poll.done(orders.deleteSubscription("billing"));
+
+    assertThat(handled).containsExactly(3, 1, 2, 3);
+    assertThat(Orders.failureOf(consumer.ended()))
+        .isInstanceOf(DurableException.class)
+        .hasMessageContaining("has been deleted");
+    assertThat(Orders.failureOf(orders.resetSubscription("billing", Start.now())))
+        .hasMessageContaining("does not exist");
+  }
+
+  @Test
+  void allConsumersMustHaveTheSubjectsOfTheSubscription() {
+    DurableTopic<Integer> orders = Orders.of(keeper);
+    Poll.done(orders.createSubscription("billing", Start.beginning(), "us.*", "eu.*"));
+    Poll.done(orders.publish(1, Meta.none().subject("ap.placed")));
+    Poll.done(orders.publish(2, Meta.none().subject("eu.placed")));
+
+    assertThat(Orders.failureOf(bill(keeper).ready()))
+        .hasMessageContaining("filters by the subjects [eu.*, us.*]");
+    orders
+        .consumer("billing")
+        .subject("eu.*")
+        .subject("us.*")
+        .start(message -> handled.add(message.value()));
+
+    awaitHandled(1);
+    assertThat(handled).containsExactly(2);
+  }
+
+  @Test
+  void aHandlerCanCloseItsConsumer() {
+    var consumer = new CompletableFuture<DurableConsumer>();
+    Orders.publish(keeper, 1, 1);
+    consumer.complete(
+        Orders.of(keeper)
+            .consumer("billing")
+            .start(
+                message -> {
+                  consumer.join().close();
+                  handled.add(message.value());
+                }));
+
+    Poll.done(consumer.join().ended());
+
+    assertThat(handled).containsExactly(1);
+    assertThat(Poll.done(Orders.of(keeper).status()).subscriptions().getFirst().lag()).isZero();
+  }
+}

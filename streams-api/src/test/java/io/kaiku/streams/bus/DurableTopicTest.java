@@ -1,0 +1,329 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.topic.TopicRules;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Publishes to a lone keeper, and reads from it. */
+class DurableTopicTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+
+  @TempDir private Path directory;
+
+  @AfterAll
+  static void close() {
+    BUSES.close();
+  }
+
+  @AfterEach
+  void stop() {
+    BUSES.stopAll();
+  }
+
+  private EventBus keeper(String settings, EventBus... neighbours) {
+    return BUSES.start("eu", Orders.keptIn(directory) + settings, neighbours);
+  }
+
+  @Test
+  void oneServiceKeepsItsOwnTopicAcrossARestartWithOtherSettings() {
+    EventBus before = keeper("");
+    Orders.publish(before, 1, 3_000);
+    Poll.done(before.stop());
+
+    EventBus after = keeper("durable.topic.max-age = 30d");
+    Orders.publish(after, 3_001, 3_010);
+
+    assertThat(Orders.replay(after)).isEqualTo(Orders.numbers(1, 3_010));
+    LogStatus status = Poll.done(Orders.of(after).status());
+    assertThat(status.version()).isEqualTo(2);
+    assertThat(status.maxAge()).isEqualTo(Duration.ofDays(30));
+    assertThat(status.keepers())
+        .singleElement()
+        .satisfies(
+            keeper -> {
+              assertThat(keeper.id()).isEqualTo(before.id());
+              assertThat(keeper.events()).isEqualTo(3_010);
+              assertThat(keeper.streams()).isEqualTo(2);
+              assertThat(keeper.oldest()).isPresent();
+              assertThat(keeper.problem()).isEmpty();
+            });
+  }
+
+  @Test
+  void aClientFindsAKeeperThatIsNotItsNeighbour() {
+    EventBus hub = BUSES.start("eu", "", keeper(""));
+    EventBus shop = BUSES.start("us", "", hub);
+
+    Stored stored =
+        Poll.done(
+            Orders.of(shop)
+                .publish(7, Meta.key("a").subject("eu.placed").header("tenant", "acme")));
+
+    List<Message<Integer>> messages = new ArrayList<>();
+    Poll.done(Orders.of(hub).replay(Start.beginning()).forEach(messages::add));
+    assertThat(messages)
+        .singleElement()
+        .satisfies(
+            message -> {
+              assertThat(
+                      List.of(
+                          message.value(),
+                          message.key(),
+                          message.subject(),
+                          message.from(),
+                          message.epoch(),
+                          message.sequence()))
+                  .isEqualTo(
+                      List.of(7, "a", "eu.placed", shop.id(), stored.epoch(), stored.sequence()));
+              assertThat(message.header("tenant")).contains("acme");
+              assertThat(message.publishedAt()).contains(stored.publishedAt());
+            });
+  }
+
+  @Test
+  void liveSubscribersReceiveStoredAndOrdinaryEventsButOnlyTheFormerAreKept() {
+    EventBus keeper = keeper("");
+    EventBus shop = BUSES.start("eu", "", keeper);
+    List<Integer> live = new CopyOnWriteArrayList<>();
+    Orders.of(keeper).live().subscribe(event -> live.add(event.value()));
+    Poll.done(Orders.of(shop).live().ready());
+
+    for (int number = 1; number <= 100; number++) {
+      Orders.publish(shop, number, number);
+      Poll.done(Orders.of(shop).live().publish(-number));
+    }
+
+    Poll.until("all events have arrived", () -> live.size() == 200);
+    assertThat(live.stream().filter(number -> number > 0)).isEqualTo(Orders.numbers(1, 100));
+    assertThat(Orders.replay(keeper)).isEqualTo(Orders.numbers(1, 100));
+  }
+
+  @Test
+  void aCloseStoresWhatWasPublishedAndLaterCallsFail() {
+    EventBus keeper = keeper("");
+    EventBus shop = BUSES.start("eu", "", keeper);
+    DurableTopic<Integer> orders = Orders.of(shop);
+    List<CompletionStage<Stored>> results =
+        Orders.numbers(1, 500).stream().map(orders::publish).toList();
+
+    shop.close();
+
+    results.forEach(Poll::done);
+    assertThat(Orders.replay(keeper)).isEqualTo(Orders.numbers(1, 500));
+    assertThat(Orders.failureOf(orders.publish(0))).isInstanceOf(DurableException.NotStored.class);
+    assertThat(Orders.failureOf(orders.status())).isInstanceOf(KaikuException.Stopped.class);
+    assertThatThrownBy(() -> orders.consumer("late").start(message -> {}))
+        .isInstanceOf(KaikuException.Stopped.class);
+  }
+
+  @Test
+  void publishingContinuesInOrderAfterTheKeeperHasRestarted() {
+    EventBus keeper = keeper("");
+    EventBus shop = BUSES.start("eu", "", keeper);
+    Orders.publish(shop, 1, 10);
+    Poll.done(keeper.stop());
+    List<CompletionStage<Stored>> waiting =
+        Orders.numbers(11, 20).stream().map(Orders.of(shop)::publish).toList();
+
+    keeper("", shop);
+
+    waiting.forEach(Poll::done);
+    assertThat(Orders.replay(shop)).isEqualTo(Orders.numbers(1, 20));
+  }
+
+  @Test
+  void aReplayStartsAtATimeFiltersAndFollows() {
+    EventBus bus = keeper("");
+    DurableTopic<Integer> orders = Orders.of(bus);
+    Instant first = Poll.done(orders.publish(1)).publishedAt();
+    Poll.until(
+        "the clock has advanced", () -> Poll.done(orders.publish(0)).publishedAt().isAfter(first));
+    Poll.done(orders.publish(2, Meta.none().subject("eu.placed")));
+
+    assertThat(Orders.valuesOf(orders.replay(Start.at(first.plusMillis(1))))).containsExactly(0, 2);
+    assertThat(Orders.valuesOf(orders.replay(Start.now()))).isEmpty();
+    var followed =
+        orders
+            .replay(Start.beginning())
+            .subject("*.placed")
+            .following()
+            .source()
+            .map(Message::value)
+            .take(2)
+            .runWith(Sink.seq(), BUSES.system());
+    Poll.done(orders.publish(3, Meta.none().subject("us.placed")));
+    assertThat(Poll.done(followed)).containsExactly(2, 3);
+  }
+
+  @Test
+  void anUnreadableEventFailsAReplayUnlessItHasACallback() {
+    EventBus bus = keeper("");
+    Poll.done(bus.topic("orders", Codec.utf8()).durable().publish("not a number"));
+    Poll.done(bus.topic("orders", Codec.utf8()).durable().publish("2"));
+    EventReplay<Integer> replay = Orders.of(bus).replay(Start.beginning());
+    List<String> unreadable = new ArrayList<>();
+
+    assertThat(Orders.failureOf(replay.forEach(message -> {})))
+        .isInstanceOf(KaikuException.CodecFailed.class);
+    assertThat(Orders.valuesOf(replay.onUnreadable(event -> unreadable.add(event.bytes().utf8()))))
+        .containsExactly(2);
+    assertThat(unreadable).containsExactly("not a number");
+  }
+
+  @Test
+  void theLargestEventsPassAlsoAsDeadLetters() {
+    EventBus shop = BUSES.start("eu", "", keeper(""));
+    DurableTopic<Bytes> blobs = shop.topic("orders", Codec.bytes()).durable();
+    Bytes largest = Bytes.wrap(new byte[TopicConfig.DEFAULT_MAX_DATA_BYTES]);
+    IntStream.range(0, 12).mapToObj(i -> blobs.publish(largest)).toList().forEach(Poll::done);
+    blobs
+        .consumer("picky")
+        .retry(1, Duration.ZERO)
+        .start(
+            message -> {
+              throw new IllegalStateException("x".repeat(100_000));
+            });
+
+    Poll.until(
+        "all are dead letters",
+        () -> Poll.done(blobs.deadLetters().status()).keepers().getFirst().events() == 12);
+    assertThat(Orders.valuesOf(blobs.deadLetters().replay(Start.beginning())))
+        .hasSize(12)
+        .allMatch(letter -> letter.bytes().equals(largest));
+    assertThat(Orders.failureOf(blobs.publish(largest.concat(Bytes.utf8("!")))))
+        .isInstanceOf(KaikuException.PublishRefused.class);
+  }
+
+  @Test
+  void theSizeLimitStopsDurablePublishingAndNothingElse() {
+    EventBus bus = keeper("durable.topic.max-bytes = 1KiB");
+    DurableTopic<Integer> orders = Orders.of(bus);
+
+    Poll.until(
+        "an event is refused",
+        () -> Poll.done(orders.publish(1).handle((stored, failure) -> failure != null)));
+
+    assertThat(Orders.failureOf(orders.publish(2)))
+        .isInstanceOf(DurableException.class)
+        .hasMessageContaining("size limit");
+    assertThat(Poll.done(orders.status()).keepers().getFirst().problem())
+        .contains("the topic has reached its size limit");
+    assertThat(Orders.replay(bus)).isNotEmpty().containsOnly(1);
+    Poll.done(orders.live().publish(3));
+  }
+
+  @Test
+  void accessListsLimitPublishingReadingAndManaging() {
+    EventBus writer = BUSES.start("eu", "");
+    EventBus reader = BUSES.start("eu", "");
+    keeper(
+        "streams.topics.orders.publishers = [\"%1$s\"], durable.topic { readers = [\"%2$s\"], managers = [\"%1$s\"] }"
+            .formatted(writer.id(), reader.id()),
+        writer,
+        reader);
+    Orders.publish(writer, 1, 1);
+
+    assertThat(
+            Stream.of(
+                Orders.of(reader).publish(2),
+                Orders.of(writer).replay(Start.beginning()).forEach(message -> {}),
+                Orders.of(reader).consumer("billing").start(message -> {}).ended(),
+                Orders.of(reader).giveUpUnavailable()))
+        .allSatisfy(
+            stage ->
+                assertThat(Orders.failureOf(stage))
+                    .hasMessageContaining("not on the topic's access list"));
+    Poll.done(Orders.of(writer).createSubscription("billing", Start.beginning()));
+    var handled = new CompletableFuture<Integer>();
+    Orders.of(reader).consumer("billing").start(message -> handled.complete(message.value()));
+    assertThat(Poll.done(handled)).isEqualTo(1);
+    assertThat(Orders.failureOf(Orders.of(reader).deleteSubscription("billing")))
+        .hasMessageContaining("access list");
+  }
+
+  @Test
+  void twoLoneKeepersOfOneTopicStopPublishing() {
+    EventBus first = keeper("");
+    BUSES.start("eu", Orders.keptIn(directory.resolve("second")), first);
+
+    Poll.until(
+        "a publish names the conflict",
+        () ->
+            Poll.done(
+                Orders.of(first)
+                    .publish(1)
+                    .handle(
+                        (stored, failure) ->
+                            String.valueOf(failure).contains("keeps the topic independently"))));
+  }
+
+  @Test
+  void aStoreThatIsInUseOrMissingFailsTheStart() {
+    keeper("");
+
+    assertThatThrownBy(
+            () ->
+                BUSES.start(
+                    "eu",
+                    "durable.keep = [orders], durable.directory = "
+                        + ConfigUtil.quoteString(directory.resolve("events").toString())))
+        .isInstanceOf(KaikuException.Misconfigured.class)
+        .hasMessageContaining("is already open");
+    assertThatThrownBy(() -> EventBus.builder().keep("orders").startBlocking())
+        .hasMessageContaining("no place to store them");
+  }
+
+  @Test
+  void aStartThatFailsReleasesTheStore() {
+    assertThatThrownBy(
+            () ->
+                EventBus.builder()
+                    .keep("orders")
+                    .dataFolder(directory)
+                    .listen("192.0.2.1:0")
+                    .startBlocking())
+        .isInstanceOf(KaikuException.ListenFailed.class);
+
+    Orders.publish(keeper(""), 1, 1);
+  }
+
+  @Test
+  void misuseIsRefusedAtOnce() {
+    EventBus bus = BUSES.start("eu", "");
+
+    assertThatThrownBy(() -> bus.topic("ticks", Codec.utf8(), TopicRules.unsigned()).durable())
+        .hasMessageContaining("ordered and signed");
+    assertThatThrownBy(() -> bus.topic("orders.dead", Codec.utf8()).durable())
+        .hasMessageContaining("reserved for the dead letters of orders");
+    assertThatThrownBy(() -> Orders.of(bus).consumer("a b"))
+        .hasMessageContaining("invalid character");
+    assertThatThrownBy(() -> Orders.of(bus).consumer("a").retry(0, Duration.ZERO))
+        .hasMessageContaining("at least 1");
+    assertThatThrownBy(() -> Orders.of(bus).consumer("a").timeout(Duration.ofSeconds(-1)))
+        .hasMessageContaining("1 ms to a day");
+  }
+}

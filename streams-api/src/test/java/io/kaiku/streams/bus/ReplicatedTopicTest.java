@@ -1,0 +1,89 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.Keys;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs three keepers in three data centres. */
+class ReplicatedTopicTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+
+  @TempDir private Path directory;
+
+  @AfterAll
+  static void close() {
+    BUSES.close();
+  }
+
+  @AfterEach
+  void stop() {
+    BUSES.stopAll();
+  }
+
+  private static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
+
+  /** Starts a keeper with its key, and with a store that may be new. */
+  private EventBus keeper(String dataCentre, String store, EventBus... neighbours) {
+    String keepers =
+        DATA_CENTRES.stream()
+            .map(place -> place + " = [\"" + idOf(place) + "\"]")
+            .collect(Collectors.joining(", "));
+    return BUSES.start(
+        dataCentre,
+        Orders.keptIn(directory.resolve(dataCentre))
+            + "durable.topic.keepers { "
+            + keepers
+            + " }, durable.directory = "
+            + ConfigUtil.quoteString(directory.resolve(store).toString()),
+        neighbours);
+  }
+
+  private PeerId idOf(String dataCentre) {
+    return Keys.plain(directory.resolve(dataCentre).resolve("key")).loadOrCreate().peerId();
+  }
+
+  @Test
+  void acknowledgedEventsSurviveTheLossOfEachStoreInTurn() {
+    EventBus shop = BUSES.start("eu", "");
+    Map<String, EventBus> keepers = new HashMap<>();
+    DATA_CENTRES.forEach(place -> keepers.put(place, keeper(place, place + "-1", shop)));
+    int published = 0;
+
+    for (String place : DATA_CENTRES) {
+      Orders.publish(shop, published + 1, published += 500);
+      Poll.done(keepers.get(place).stop());
+      Orders.publish(shop, published + 1, published += 500);
+      keepers.put(place, keeper(place, place + "-2", shop));
+      long all = published;
+      Poll.until(
+          "the new store has caught up",
+          () ->
+              Poll.done(Orders.of(shop).status()).keepers().stream()
+                  .allMatch(keeper -> keeper.events() == all));
+    }
+
+    List<Integer> handled = new CopyOnWriteArrayList<>();
+    DurableConsumer billing =
+        Orders.of(shop).consumer("billing").start(message -> handled.add(message.value()));
+    Poll.until("all events are handled", () -> handled.size() >= 3_000);
+    billing.close();
+    assertThat(handled).isEqualTo(Orders.numbers(1, 3_000));
+    Poll.done(keepers.get("eu").stop());
+    Poll.done(keepers.get("us").stop());
+    assertThat(Orders.replay(shop)).isEqualTo(handled);
+  }
+}
