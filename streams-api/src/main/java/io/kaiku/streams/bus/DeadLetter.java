@@ -1,6 +1,7 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -8,6 +9,7 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
 import io.kaiku.streams.internal.ContentTypes;
 import java.time.Instant;
+import java.util.function.Function;
 
 /**
  * An event that a subscription has given up, because its handler kept failing or its codec could
@@ -18,13 +20,18 @@ import java.time.Instant;
  */
 public final class DeadLetter {
   private final DeadLetterRecord letter;
+  private final Batch.Entry event;
 
-  private DeadLetter(DeadLetterRecord letter) {
+  private DeadLetter(DeadLetterRecord letter, Batch.Entry event) {
     this.letter = letter;
+    this.event = event;
   }
 
-  /** Returns the codec of the dead letters of a topic. */
-  static Codec<DeadLetter> codec(String topic) {
+  /**
+   * Returns the codec of the dead letters of a topic, with a function that returns the event of
+   * each.
+   */
+  static Codec<DeadLetter> codec(String topic, Function<DeadLetterRecord, Batch.Entry> eventOf) {
     return new Codec<>() {
       @Override
       public String contentType() {
@@ -39,7 +46,8 @@ public final class DeadLetter {
       @Override
       public DeadLetter decode(Bytes bytes) {
         try {
-          return new DeadLetter(DeadLetterRecord.decode(topic, bytes));
+          DeadLetterRecord letter = DeadLetterRecord.decode(topic, bytes);
+          return new DeadLetter(letter, eventOf.apply(letter));
         } catch (MalformedException e) {
           throw new CodecException("it is not a dead letter: " + e.getMessage(), e);
         }
@@ -64,7 +72,7 @@ public final class DeadLetter {
 
   /** Returns the payload of the event, which the topic's codec may be able to decode. */
   public Bytes bytes() {
-    return letter.event().payload();
+    return event.payload();
   }
 
   /**
@@ -72,7 +80,7 @@ public final class DeadLetter {
    * again.
    */
   public Meta meta() {
-    return Meta.of(EventAttributes.decode(letter.event().attributes()));
+    return Meta.of(EventAttributes.decode(event.attributes()));
   }
 
   /** Returns the peer ID of the event's publisher. */

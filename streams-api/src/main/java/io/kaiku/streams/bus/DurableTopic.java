@@ -4,6 +4,7 @@ import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.DurableSettings;
 import io.kaiku.durable.actor.TopicPublisher;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.actor.BatchPublisher;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -15,6 +16,7 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.IsolatedFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import org.apache.pekko.Done;
 import org.apache.pekko.stream.javadsl.Keep;
 import org.apache.pekko.stream.javadsl.Sink;
@@ -112,7 +114,10 @@ public final class DurableTopic<T> extends EventLog<T> {
    */
   public EventLog<DeadLetter> deadLetters() {
     return new EventLog<>(
-        DeadLetterRecord.topicFor(name()), DeadLetter.codec(name()), peer, counters);
+        DeadLetterRecord.topicFor(name()),
+        DeadLetter.codec(name(), DeadLetterRecord::event),
+        peer,
+        counters);
   }
 
   /**
@@ -124,15 +129,25 @@ public final class DurableTopic<T> extends EventLog<T> {
   }
 
   private CompletionStage<Stored> publish(T event, Meta meta, long maxBlockMs) {
+    return publish(() -> entryOf(event, meta), this::publisher, maxBlockMs);
+  }
+
+  private TopicPublisher publisher() {
+    TopicPublisher current = publisher;
+    if (current == null) {
+      current = runtime.module().publisher(name(), runtime.pubSub());
+      publisher = current;
+    }
+    return current;
+  }
+
+  /** Publishes an event. A failure to create it, or its publisher, fails the stage. */
+  CompletionStage<Stored> publish(
+      Supplier<Batch.Entry> event, Supplier<TopicPublisher> destination, long maxBlockMs) {
     var result = new Result();
     try {
-      Batch.Entry entry = entryOf(event, meta);
-      TopicPublisher current = publisher;
-      if (current == null) {
-        current = runtime.module().publisher(name(), runtime.pubSub());
-        publisher = current;
-      }
-      current.publish(entry, maxBlockMs, result);
+      Batch.Entry entry = event.get();
+      destination.get().publish(entry, maxBlockMs, result);
     } catch (KaikuException e) {
       result.fail(e, live.raw()::complain);
     } catch (DurableFailure e) {
@@ -147,17 +162,18 @@ public final class DurableTopic<T> extends EventLog<T> {
     TopicConfig rules = runtime.pubSub().publishConfig(name());
     Batch.Entry given = live.encode(event, meta);
     String refusal =
-        given.size() > TopicPublisher.MAX_EVENT_BYTES
+        given.size() > Manifest.MAX_EVENT_BYTES
             ? "the event has "
                 + given.size()
                 + " bytes, but a durable topic allows "
-                + TopicPublisher.MAX_EVENT_BYTES
+                + Manifest.MAX_EVENT_BYTES
                 + ": split it"
             : rules.refusalOf(peer.id(), given.size());
     if (refusal != null) {
       throw new KaikuException.PublishRefused(name(), refusal);
     }
-    return BatchPublisher.withOptional(rules, given, live.contentTypeFor(meta));
+    Batch.Entry typed = BatchPublisher.withOptional(rules, given, live.contentTypeFor(meta));
+    return typed.size() <= Manifest.MAX_EVENT_BYTES ? typed : given;
   }
 
   private final class Result extends IsolatedFuture<Stored> implements TopicPublisher.Outcome {

@@ -93,6 +93,17 @@ public final class EventBus implements AutoCloseable {
     return rpc().requests(name, requests, responses, rules);
   }
 
+  /**
+   * Returns a postbox, which stores messages for peers that are offline. Some peer must {@linkplain
+   * EventBusBuilder#keep keep} the topic {@code <name>.postbox}. Keep the result, because it caches
+   * the keys of recipients.
+   *
+   * @throws io.kaiku.streams.KaikuException.TopicRefused if the name is too long
+   */
+  public <T> Postbox<T> postbox(String name, Codec<T> codec) {
+    return new Postbox<>(this, name, codec);
+  }
+
   /** Returns the entry point for RPC from Java interfaces, and for the address book. */
   public RpcSystem rpc() {
     return RpcSystem.of(peer);

@@ -1,8 +1,11 @@
 package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.ClientConfig;
+import io.kaiku.durable.core.client.MailboxCipher;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -46,7 +49,11 @@ abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
             module.dataCentre,
             () -> module.finder.locate(topic, context),
             new MessageVerifier()::verify,
-            nowMs -> System.currentTimeMillis());
+            nowMs -> System.currentTimeMillis(),
+            () ->
+                Mailbox.isPostbox(topic)
+                    ? new MailboxCipher(context.self().identity(), topic).signedKey()
+                    : Bytes.EMPTY);
     Machine<C, DurableMessage, T, E> machine = createMachine(config, random);
     module.routes.put(id, this);
     return machine;

@@ -8,9 +8,12 @@ import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.actor.PublishWindow;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -45,12 +48,12 @@ public final class DurableModule implements ProtocolModule<DurableModule.Flush> 
   /** Runs callbacks and handlers, each on a thread of its own. */
   static final Executor CALLBACKS = task -> Thread.ofVirtual().name("kaiku-callback").start(task);
 
-  private static final int MAX_CLIENTS = 1_024;
+  private static final int MAX_CLIENTS = 4_096;
 
   final String dataCentre;
   final KeeperFinder finder;
   final Set<Client<?, ?, ?>> clients = ConcurrentHashMap.newKeySet();
-  final Map<String, TopicPublisher> publishers = new ConcurrentHashMap<>();
+  final Map<Destination, TopicPublisher> publishers = new ConcurrentHashMap<>();
 
   /** The running clients, by the ID in their messages. */
   final Map<Long, Client<?, ?, ?>> routes = new ConcurrentHashMap<>();
@@ -61,7 +64,18 @@ public final class DurableModule implements ProtocolModule<DurableModule.Flush> 
   private final DurableSettings settings;
   private final PeerId self;
   private final List<String> kept;
+
+  /** Each topic has its own, so that keepers that are full or unreachable block no other topic. */
+  private final Map<String, PublishWindow> windows = new ConcurrentHashMap<>();
+
   private boolean stopped;
+
+  /** What a publisher writes to: a topic, or one mailbox of a postbox. */
+  record Destination(String topic, @Nullable Mailbox mailbox) {
+    Destination {
+      mailbox = Mailbox.isPostbox(topic) ? mailbox : null;
+    }
+  }
 
   /** Asks the actor to send what it has queued. */
   public record Flush(Runnable flushed) {}
@@ -131,15 +145,26 @@ public final class DurableModule implements ProtocolModule<DurableModule.Flush> 
     }
   }
 
-  /** Returns this peer's publisher of a topic. */
+  /** Returns this peer's publisher of a topic. In a postbox, it writes to this peer. */
   public TopicPublisher publisher(String topic, PubSub pubSub) {
-    TopicPublisher known = publishers.get(topic);
-    return known != null ? known : addPublisher(topic, pubSub);
+    return publisher(topic, self, pubSub);
   }
 
-  private synchronized TopicPublisher addPublisher(String topic, PubSub pubSub) {
+  /** Returns this peer's publisher for a recipient in a postbox. */
+  public TopicPublisher publisher(String topic, PeerId recipient, PubSub pubSub) {
+    var destination = new Destination(topic, Mailbox.of(recipient));
+    TopicPublisher known = publishers.get(destination);
+    return known != null ? known : addPublisher(destination, pubSub);
+  }
+
+  private synchronized TopicPublisher addPublisher(Destination destination, PubSub pubSub) {
+    GossipsubSettings limits = pubSub.settings();
+    PublishWindow window =
+        windows.computeIfAbsent(
+            destination.topic,
+            same -> new PublishWindow(limits.maxWaiting(), limits.maxWaitingBytes(), CALLBACKS));
     return publishers.computeIfAbsent(
-        topic, same -> start(new TopicPublisher(this, topic, pubSub)));
+        destination, same -> start(new TopicPublisher(this, destination, window, pubSub)));
   }
 
   /** Joins a named subscription. */
@@ -222,8 +247,8 @@ public final class DurableModule implements ProtocolModule<DurableModule.Flush> 
   /** Returns a stage that completes when all published events have their result. */
   public CompletableFuture<Void> whenIdle() {
     return CompletableFuture.allOf(
-        publishers.values().stream()
-            .map(publisher -> publisher.whenIdle().toCompletableFuture())
+        windows.values().stream()
+            .map(window -> window.whenIdle().toCompletableFuture())
             .toArray(CompletableFuture[]::new));
   }
 

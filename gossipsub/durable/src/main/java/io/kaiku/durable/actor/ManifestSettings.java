@@ -5,6 +5,7 @@ import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -43,6 +44,7 @@ record ManifestSettings(
     Manifest.Access access) {
   private static final long MIN_AGE_MS = 3_600_000;
   private static final int DEFAULT_COPIES = 2;
+  private static final int POSTBOX_QUOTA = 10_000;
 
   /** Parses the section at a path. An invalid value causes an {@link IllegalArgumentException}. */
   static ManifestSettings parse(String path, Config topic) {
@@ -75,13 +77,14 @@ record ManifestSettings(
             new Manifest.Retention(
                 Math.min(maxAgeMs, Batch.MAX_NUMBER),
                 maxBytes == 0 ? Long.MAX_VALUE : maxBytes,
-                whenFull.equals("discard-oldest")),
+                whenFull.equals("discard-oldest"),
+                count(path, topic, "max-events-per-publisher")),
             new Manifest.Access(
                 allowed(path, topic, "publishers"),
                 allowed(path, topic, "readers"),
                 allowed(path, topic, "managers")));
     if (!keepers.isEmpty()) {
-      var unused = settings.manifestOf(keepers, TopicAccess.OPEN);
+      var unused = settings.manifestOf(keepers, settings.retention, TopicAccess.OPEN);
     }
     return settings;
   }
@@ -111,7 +114,10 @@ record ManifestSettings(
             + ".keepers does not list its PeerId "
             + self);
     Manifest manifest =
-        manifestOf(keepers.isEmpty() ? new TreeMap<>(Map.of(self, dataCentre)) : keepers, live);
+        manifestOf(
+            keepers.isEmpty() ? new TreeMap<>(Map.of(self, dataCentre)) : keepers,
+            retentionOf(topic),
+            live);
     Keeper.Succession listed = forced ? Keeper.Succession.FORCED : Keeper.Succession.CHECKED;
     return new Keeper.Config(
         topic,
@@ -122,7 +128,15 @@ record ManifestSettings(
         nowMs -> System.currentTimeMillis());
   }
 
-  private Manifest manifestOf(SequencedMap<PeerId, String> all, TopicAccess live) {
+  private Manifest.Retention retentionOf(String topic) {
+    return Mailbox.isPostbox(topic) && retention.maxEventsPerPublisher() == 0
+        ? new Manifest.Retention(
+            retention.maxAgeMs(), retention.maxBytes(), retention.discardsOldest(), POSTBOX_QUOTA)
+        : retention;
+  }
+
+  private Manifest manifestOf(
+      SequencedMap<PeerId, String> all, Manifest.Retention limits, TopicAccess live) {
     int stores = copies > 0 ? copies : Math.min(DEFAULT_COPIES, all.size());
     int places = Math.min(Math.min(DEFAULT_COPIES, stores), new HashSet<>(all.values()).size());
     try {
@@ -132,7 +146,7 @@ record ManifestSettings(
           retired,
           stores,
           dataCentres > 0 ? dataCentres : places,
-          retention,
+          limits,
           new Manifest.Access(
               orElse(access.publishers(), live.publishers()),
               orElse(access.readers(), live.subscribers()),

@@ -4,6 +4,7 @@ import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -129,7 +130,9 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Flush, Envelo
     Client<?, ?, ?> client =
         switch (envelope.message()) {
           case DurableMessage.Response response -> module.routes.get(response.client());
-          case Ack ack -> module.publishers.get(envelope.topic());
+          case Ack ack ->
+              module.publishers.get(
+                  new DurableModule.Destination(envelope.topic(), Mailbox.ofEpoch(ack.epoch())));
           default -> null;
         };
     return client != null && client.topic.equals(envelope.topic()) ? client : null;

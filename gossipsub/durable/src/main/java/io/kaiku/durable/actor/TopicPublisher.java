@@ -3,7 +3,7 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.DurablePublisher;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
-import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishException;
 import io.kaiku.gossipsub.actor.PublishWindow;
@@ -16,24 +16,20 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes this peer's events to the keepers of one topic, and to its live subscribers once they
- * are stored. Thread-safe.
+ * Publishes this peer's events to the keepers of one topic or mailbox, and to the topic's live
+ * subscribers once they are stored. Thread-safe.
  */
 public final class TopicPublisher
     extends Client<DurablePublisher.Command, DurablePublisher.Timer, DurablePublisher.Event> {
-  /**
-   * The most bytes of an event with its attributes. Its dead letter must fit into a stored batch.
-   */
-  public static final int MAX_EVENT_BYTES = StoredBatch.MAX_BYTES / 2;
-
   private final PubSub pubSub;
 
-  /** Its own, so that keepers that are full or unreachable block no other topic. */
   private final PublishWindow window;
+  private final @Nullable Mailbox mailbox;
 
-  /** Dead letters are not gossiped, because the access lists of their origin would not apply. */
+  /** A postbox and dead letters are not gossiped, because their access rules would not apply. */
   private final boolean isLive;
 
   /** The events that the machine has not seen. Guarded by this. */
@@ -57,15 +53,16 @@ public final class TopicPublisher
 
   private record Pending(Batch.Entry entry, Outcome outcome) {}
 
-  TopicPublisher(DurableModule module, String topic, PubSub pubSub) {
-    super(module, topic, "publisher");
+  TopicPublisher(
+      DurableModule module,
+      DurableModule.Destination destination,
+      PublishWindow window,
+      PubSub pubSub) {
+    super(module, destination.topic(), "publisher");
     this.pubSub = pubSub;
-    this.isLive = DeadLetterRecord.originOf(topic).equals(topic);
-    this.window =
-        new PublishWindow(
-            pubSub.settings().maxWaiting(),
-            pubSub.settings().maxWaitingBytes(),
-            DurableModule.CALLBACKS);
+    this.window = window;
+    this.mailbox = destination.mailbox();
+    this.isLive = mailbox == null && DeadLetterRecord.originOf(topic).equals(topic);
   }
 
   /**
@@ -91,10 +88,6 @@ public final class TopicPublisher
     }
   }
 
-  CompletionStage<Void> whenIdle() {
-    return window.whenIdle();
-  }
-
   private synchronized List<Pending> takeQueued() {
     List<Pending> taken = queued;
     queued = new ArrayList<>();
@@ -116,7 +109,7 @@ public final class TopicPublisher
 
   @Override
   DurablePublisher createMachine(ClientConfig config, RandomGenerator random) {
-    return new DurablePublisher(config, pubSub.batches().author(), random);
+    return new DurablePublisher(config, pubSub.batches().author(), mailbox, random);
   }
 
   @Override

@@ -84,7 +84,8 @@ abstract class SimProcess<C, T, E> {
         dataCentre,
         world::seeds,
         DurableWorld::isSigned,
-        this::clockMs);
+        this::clockMs,
+        id::bytes);
   }
 
   /** Delivers a message at once, without the network. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.DurablePublisher;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -17,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** Publishes numbered events, and passes their results to the checker. */
 final class SimPublisher
@@ -28,6 +30,7 @@ final class SimPublisher
   final Set<Long> open = new HashSet<>();
 
   long stored;
+  @Nullable Mailbox mailbox;
   int paddingBytes;
   private long published;
 
@@ -43,6 +46,7 @@ final class SimPublisher
         config(),
         new MessageAuthor(
             id.bytes(), Bytes.EMPTY, signed -> DurableWorld.sign(id.bytes(), signed), 1),
+        mailbox,
         random);
   }
 

@@ -33,14 +33,21 @@ public final class StreamWriter {
 
   /** Starts a stream with a new epoch. */
   public StreamWriter(String topic, MessageAuthor author, RandomGenerator random) {
-    this.topic = topic;
-    this.author = author;
-    this.epoch =
+    this(
+        topic,
+        author,
         Bytes.wrap(
             ByteBuffer.allocate(StreamId.EPOCH_BYTES)
                 .putLong(author.lastSeqno())
                 .putLong(random.nextLong())
-                .array());
+                .array()));
+  }
+
+  /** Starts a stream that is never gossiped, with an epoch that the caller has made unique. */
+  public StreamWriter(String topic, MessageAuthor author, Bytes epoch) {
+    this.topic = topic;
+    this.author = author;
+    this.epoch = epoch;
   }
 
   /**

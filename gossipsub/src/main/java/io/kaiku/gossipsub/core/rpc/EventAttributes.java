@@ -63,7 +63,7 @@ public record EventAttributes(String key, String subject, Map<String, String> he
   }
 
   /** Checks an encoding against the limits. */
-  static void check(Bytes encoded) throws MalformedException {
+  public static void check(Bytes encoded) throws MalformedException {
     LIMITS.check(encoded);
   }
 

@@ -3,6 +3,7 @@ package io.kaiku.streams.internal.peer;
 import com.typesafe.config.Config;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.durable.actor.DurableSettings;
+import io.kaiku.durable.core.client.MailboxCipher;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
@@ -28,7 +29,7 @@ public final class DurableRuntime {
   private final DurableModule module;
   private final PubSub pubSub;
   private final OfferIndex offers;
-  private final Tools tools;
+  private final PeerHandle peer;
   private final StreamsConfig config;
   private final Set<String> warned = ConcurrentHashMap.newKeySet();
 
@@ -37,7 +38,7 @@ public final class DurableRuntime {
     this.module = protocols.durable();
     this.pubSub = pubSub;
     this.offers = protocols.directory().index();
-    this.tools = peer.tools();
+    this.peer = peer;
     this.config = config;
     for (String topic : module.keptTopics()) {
       var unused = protocols.directory().offer(peer, DurableModule.serviceOf(topic), 0);
@@ -70,7 +71,12 @@ public final class DurableRuntime {
   }
 
   public Tools tools() {
-    return tools;
+    return peer.tools();
+  }
+
+  /** Returns the cipher of this peer in a postbox. */
+  public MailboxCipher cipherFor(String topic) {
+    return new MailboxCipher(peer.self().identity(), topic);
   }
 
   public StreamsConfig config() {

@@ -1,7 +1,9 @@
 package io.kaiku.durable.core.client;
 
+import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 import java.util.function.LongUnaryOperator;
@@ -14,6 +16,7 @@ import java.util.function.Supplier;
  * @param id identifies the client among those of its peer; positive, and new at each start
  * @param seeds returns some keepers of the topic, from which the client learns the others
  * @param clock converts the monotonic time of a step into the time of day
+ * @param mailboxKey returns the {@link Definition#key} of a subscription that the client creates
  */
 public record ClientConfig(
     String topic,
@@ -21,7 +24,8 @@ public record ClientConfig(
     String dataCentre,
     Supplier<List<PeerId>> seeds,
     Predicate<GossipMessage> isSigned,
-    LongUnaryOperator clock) {
+    LongUnaryOperator clock,
+    Supplier<Bytes> mailboxKey) {
   /** Checks the name of the topic. */
   public ClientConfig {
     if (!DurableMessage.fitsText(topic)) {

@@ -2,6 +2,7 @@ package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -36,6 +37,12 @@ public final class DurablePublisher
   private static final long TICK_MS = 250;
 
   /**
+   * The time without events after which it stops probing the keepers. The next event then waits for
+   * a round trip.
+   */
+  private static final long IDLE_MS = 60_000;
+
+  /**
    * The unacknowledged batches beyond which only full ones are sealed. Events that arrive during a
    * sync thus share a signature, without a timer.
    */
@@ -45,6 +52,7 @@ public final class DurablePublisher
 
   private final ClientConfig config;
   private final MessageAuthor author;
+  private final @Nullable Mailbox mailbox;
   private final RandomGenerator random;
   private final KeeperView view;
   private final Deque<Queued> queue = new ArrayDeque<>();
@@ -53,6 +61,7 @@ public final class DurablePublisher
   private @Nullable StreamWriter writer;
   private @Nullable StreamSender sender;
   private long sealedMs;
+  private long busyMs;
   private boolean ticking;
 
   /** An input from the application. */
@@ -96,8 +105,17 @@ public final class DurablePublisher
 
   private record Queued(long token, Batch.Entry entry, long deadlineMs) {}
 
-  /** Creates a publisher that signs as the local peer. */
-  public DurablePublisher(ClientConfig config, MessageAuthor author, RandomGenerator random) {
+  /**
+   * Creates a publisher that signs as the local peer.
+   *
+   * @param mailbox the recipient in a postbox, or null
+   */
+  public DurablePublisher(
+      ClientConfig config,
+      MessageAuthor author,
+      @Nullable Mailbox mailbox,
+      RandomGenerator random) {
+    this.mailbox = mailbox;
     this.config = config;
     this.author = author;
     this.random = random;
@@ -110,6 +128,7 @@ public final class DurablePublisher
     view.observe(in, nowMs, out);
     switch (in) {
       case In.Do(Command command) -> {
+        busyMs = nowMs;
         if (command instanceof Publish events) {
           enqueue(events, nowMs);
         }
@@ -144,7 +163,11 @@ public final class DurablePublisher
   }
 
   private void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
-    ticking = true;
+    busyMs = queue.isEmpty() && (sender == null || sender.batches() == 0) ? busyMs : nowMs;
+    ticking = nowMs - busyMs < IDLE_MS;
+    if (!ticking) {
+      return;
+    }
     out.after(TICK_MS, Timer.TICK);
     view.tick(nowMs, out);
     if (sender != null) {
@@ -197,7 +220,10 @@ public final class DurablePublisher
         || (sender != null
             && sender.batches() == 0
             && clockMs - sealedMs > manifest.retention().maxAgeMs() / 2)) {
-      writer = new StreamWriter(config.topic(), author, random);
+      writer =
+          mailbox == null
+              ? new StreamWriter(config.topic(), author, random)
+              : new StreamWriter(config.topic(), author, mailbox.newEpoch(random));
       sender = null;
     }
     sealedMs = clockMs;

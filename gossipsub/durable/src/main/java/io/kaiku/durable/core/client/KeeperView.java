@@ -42,7 +42,7 @@ final class KeeperView {
   /** Identifies this client among those of its peer. */
   final long client;
 
-  private final ClientConfig config;
+  final ClientConfig config;
   private final Map<PeerId, Contact> contacts = new LinkedHashMap<>();
   private List<PeerId> seeds = List.of();
   private @Nullable Manifest manifest;

@@ -11,6 +11,7 @@ import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -67,6 +68,8 @@ public final class SubscriptionChange
   public enum Kind {
     /** Creates the subscription, unless it exists. */
     OPEN,
+    /** Returns an existing subscription. */
+    FIND,
     /** Moves an existing subscription to a new start. It keeps its subjects. */
     RESET,
     DELETE
@@ -271,7 +274,7 @@ public final class SubscriptionChange
     if (phase == Phase.DEFINE) {
       return new Done(Objects.requireNonNull(definition));
     }
-    if (given.kind == Kind.OPEN && existing != null) {
+    if ((given.kind == Kind.OPEN || given.kind == Kind.FIND) && existing != null) {
       return new Done(existing);
     }
     if (given.kind != Kind.OPEN && existing == null) {
@@ -290,7 +293,8 @@ public final class SubscriptionChange
               generation,
               deleted,
               existing == null ? given.subjects : existing.subjects(),
-              deleted ? Collections.emptyMap() : start);
+              deleted ? Collections.emptyMap() : start,
+              deleted ? Bytes.EMPTY : view.config.mailboxKey().get());
     }
     return null;
   }

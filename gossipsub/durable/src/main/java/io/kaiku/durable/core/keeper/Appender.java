@@ -1,7 +1,9 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SignedBatches;
@@ -55,7 +57,13 @@ final class Appender {
     if (!context.manifest.access().mayPublish(publisher)) {
       return Refusal.DENIED;
     }
-    return refusalForAll();
+    Refusal common = refusalForAll();
+    return common == null && isOverQuota(publisher) ? Refusal.QUOTA : common;
+  }
+
+  private boolean isOverQuota(PeerId publisher) {
+    long quota = context.manifest.retention().maxEventsPerPublisher();
+    return quota > 0 && streams.eventsOf(publisher) >= quota;
   }
 
   /** Returns why the new batches of every peer would be refused now, or null. */
@@ -90,7 +98,11 @@ final class Appender {
     }
     List<Batch> batches =
         SignedBatches.verify(context.topic, request.batches(), from::equals, context.isSigned);
-    if (batches == null || !batches.stream().allMatch(batch -> batch.stream().equals(id))) {
+    if (batches == null
+        || !batches.stream()
+            .allMatch(
+                batch ->
+                    batch.stream().equals(id) && batch.largestEventBytes() <= maxEventBytes())) {
       refuse(id, Ranges.of(1, Batch.MAX_NUMBER), Refusal.INVALID);
       return;
     }
@@ -103,6 +115,13 @@ final class Appender {
         refuse(id, events, refusal);
       }
     }
+  }
+
+  /** Returns the size limit, which leaves room for the dead letter of each event. */
+  private int maxEventBytes() {
+    boolean isDead = !DeadLetterRecord.originOf(context.topic).equals(context.topic);
+    return (context.isPostbox ? Mailbox.MAX_EVENT_BYTES : Manifest.MAX_EVENT_BYTES)
+        + (isDead ? DeadLetterRecord.OVERHEAD_BYTES : 0);
   }
 
   private @Nullable Refusal accept(Batch batch, Ranges events) {
@@ -130,6 +149,9 @@ final class Appender {
     }
     if (isOverSizeLimit()) {
       return Refusal.SIZE_LIMIT;
+    }
+    if (isOverQuota(id.author())) {
+      return Refusal.QUOTA;
     }
     return write(batch) ? null : Refusal.DISK_FULL;
   }

@@ -4,6 +4,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
 
 /**
@@ -30,6 +31,11 @@ final class ChangeLog<K> {
 
   boolean hasChangesAfter(long change) {
     return keys.higherKey(change) != null;
+  }
+
+  /** Returns whether a key that passes a test has changed since a change. */
+  boolean hasChangesAfter(long change, Predicate<K> test) {
+    return hasChangesAfter(change) && keys.tailMap(change, false).values().stream().anyMatch(test);
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
@@ -213,16 +214,7 @@ public final class Keeper
       case Read request -> reads.onRead(from, request);
       case Page page -> onPage(from, page);
       case Inspect request -> inspect(from, request);
-      case Locate request ->
-          afterSync.add(
-              Map.entry(
-                  from,
-                  new Located(
-                      request.client(),
-                      request.request(),
-                      version,
-                      subscriptions.definitionOf(request.name()),
-                      reads.positionAt(request.timeMs()))));
+      case Locate request -> afterSync.add(Map.entry(from, locate(from, request)));
       case Define request -> {
         subscriptions.define(request.definition());
         afterSync.add(Map.entry(from, new Defined(request.client(), request.request(), version)));
@@ -237,6 +229,28 @@ public final class Keeper
     }
   }
 
+  private Located locate(PeerId from, Locate request) {
+    Definition found = subscriptions.definitionOf(request.name());
+    return new Located(
+        request.client(),
+        request.request(),
+        context.manifest.version(),
+        found == null || context.isOwner(from, request.name()) ? found : found.withoutStart(),
+        reads.positionAt(request.timeMs(), context.visibleTo(from)));
+  }
+
+  /** In a postbox, each reader manages its own subscription, which must have a key. */
+  private boolean mayDefine(PeerId from, Definition definition) {
+    Manifest.Access access = context.manifest.access();
+    if (!context.isPostbox) {
+      return access.mayManage(from);
+    }
+    boolean isOwner = context.isOwner(from, definition.name()) && access.mayRead(from);
+    return definition.deleted()
+        ? isOwner || context.isOverseer(from)
+        : isOwner && !definition.key().isEmpty();
+  }
+
   private @Nullable Refusal refusalOf(PeerId from, DurableMessage message) {
     Manifest manifest = context.manifest;
     Manifest.Access access = manifest.access();
@@ -245,11 +259,16 @@ public final class Keeper
           case Read request when request.replica() ->
               manifest.isKeeper(from) || manifest.retired().contains(from);
           case Read request -> access.mayRead(from);
-          case Heartbeat request -> access.mayRead(from);
-          case Locate request -> access.mayRead(from) || access.mayManage(from);
-          case Define request -> access.mayManage(from);
+          case Heartbeat request -> access.mayRead(from) && context.isOwner(from, request.name());
+          case Locate request ->
+              access.mayRead(from)
+                  || access.mayManage(from)
+                  || (context.isPostbox && access.mayPublish(from));
+          case Define request -> mayDefine(from, request.definition());
           case Inspect request ->
-              access.mayManage(from) || (!request.givesUp() && access.mayRead(from));
+              context.isOverseer(from)
+                  && (access.mayManage(from)
+                      || (!request.givesUp() && (access.mayRead(from) || manifest.isKeeper(from))));
           default -> true;
         };
     if (!isAllowed) {

@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.TopicStore;
@@ -9,6 +10,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Outbox;
+import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -16,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 final class KeeperContext {
   final String topic;
   final PeerId self;
+  final boolean isPostbox;
   final Bytes storeId;
   final TopicStore store;
   final Predicate<GossipMessage> isSigned;
@@ -51,10 +54,32 @@ final class KeeperContext {
       Predicate<GossipMessage> isSigned) {
     this.topic = topic;
     this.self = self;
+    this.isPostbox = Mailbox.isPostbox(topic);
     this.manifest = manifest;
     this.storeId = store.id();
     this.store = store.topic(topic);
     this.isSigned = isSigned;
+  }
+
+  /** Returns a test for the streams that a peer may read. */
+  Predicate<StreamId> visibleTo(PeerId reader) {
+    return isPostbox ? Mailbox.of(reader)::contains : stream -> true;
+  }
+
+  /** Returns a test for the streams that a subscription reads. */
+  Predicate<StreamId> readBy(String subscription) {
+    return isPostbox ? Mailbox.named(subscription)::contains : stream -> true;
+  }
+
+  /** Returns whether a peer may use a subscription, if the access lists allow that. */
+  boolean isOwner(PeerId peer, String subscription) {
+    return !isPostbox || subscription.equals(peer.toString());
+  }
+
+  /** Returns whether a peer may see and delete the subscriptions of others. */
+  boolean isOverseer(PeerId peer) {
+    List<PeerId> managers = manifest.access().managers();
+    return !isPostbox || manifest.isKeeper(peer) || (managers != null && managers.contains(peer));
   }
 
   long forgetBeforeMs() {

@@ -24,6 +24,7 @@ import java.util.Objects;
 import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.SequencedMap;
+import java.util.function.Predicate;
 
 /**
  * Sends changes and batches to readers and to other keepers. It keeps no state for them beyond a
@@ -57,7 +58,7 @@ final class ReadServer {
 
   private record Client(PeerId peer, long id) {}
 
-  private record Waiting(Read request, long untilMs) {}
+  private record Waiting(Read request, Predicate<StreamId> visible, long untilMs) {}
 
   /** The next batch of a {@link Want}. */
   private record Head(long timeMs, StreamId stream, long number, long last) {}
@@ -86,7 +87,12 @@ final class ReadServer {
     }
     long waitMs =
         request.wants().size() > MAX_WAITING_WANTS ? 0 : Math.min(request.waitMs(), MAX_WAIT_MS);
-    waiting.put(client, new Waiting(request, context.nowMs + waitMs));
+    waiting.put(
+        client,
+        new Waiting(
+            request,
+            request.replica() ? stream -> true : context.visibleTo(from),
+            context.nowMs + waitMs));
   }
 
   void onDisconnected(PeerId peer) {
@@ -101,11 +107,9 @@ final class ReadServer {
     long bytes = 0;
     for (var entries = waiting.entrySet().iterator(); entries.hasNext() && bytes < STEP_BYTES; ) {
       var entry = entries.next();
-      Read request = entry.getValue().request;
-      if (waiting.size() > MAX_WAITING
-          || context.nowMs >= entry.getValue().untilMs
-          || hasNews(request)) {
-        Page page = pageFor(request);
+      Waiting read = entry.getValue();
+      if (waiting.size() > MAX_WAITING || context.nowMs >= read.untilMs || hasNews(read)) {
+        Page page = pageFor(read);
         bytes +=
             page.batches().stream().mapToLong(Bytes::size).sum()
                 + 128L * page.changes().streams().size();
@@ -116,24 +120,26 @@ final class ReadServer {
     return bytes < STEP_BYTES;
   }
 
-  private boolean hasNews(Read request) {
+  private boolean hasNews(Waiting read) {
+    Read request = read.request;
     return request.cursor().incarnation() != incarnation
-        || streams.readable.hasChangesAfter(request.cursor().change())
-        || request.wants().stream().anyMatch(want -> lastAvailable(request, want) >= want.first());
+        || streams.readable.hasChangesAfter(request.cursor().change(), read.visible)
+        || request.wants().stream().anyMatch(want -> lastAvailable(read, want) >= want.first());
   }
 
-  private long lastAvailable(Read request, Want want) {
+  private long lastAvailable(Waiting read, Want want) {
     StreamIndex.KeptStream stream = streams.get(want.stream());
-    if (stream == null || stream.gone.contains(want.first())) {
+    if (stream == null || !read.visible.test(stream.id) || stream.gone.contains(want.first())) {
       return 0;
     }
     return Math.min(
         stream.synced.runEnd(want.first()),
-        request.replica() ? want.last() : Math.min(want.last(), stream.stable));
+        read.request.replica() ? want.last() : Math.min(want.last(), stream.stable));
   }
 
   /** Merges the wanted streams by timestamp. */
-  private Page pageFor(Read request) {
+  private Page pageFor(Waiting read) {
+    Read request = read.request;
     var heads =
         new PriorityQueue<>(
             Comparator.comparingLong(Head::timeMs)
@@ -141,7 +147,7 @@ final class ReadServer {
                 .thenComparingLong(Head::number));
     request
         .wants()
-        .forEach(want -> addHead(heads, want.stream(), want.first(), lastAvailable(request, want)));
+        .forEach(want -> addHead(heads, want.stream(), want.first(), lastAvailable(read, want)));
     List<Bytes> batches = new ArrayList<>();
     long bytes = 0;
     long events = 0;
@@ -162,7 +168,9 @@ final class ReadServer {
     return new Page(
         request.client(),
         request.request(),
-        request.replica() ? replicaChanges(after, request.version()) : readerChanges(after),
+        request.replica()
+            ? replicaChanges(after, request.version())
+            : readerChanges(after, read.visible),
         batches,
         !heads.isEmpty());
   }
@@ -174,13 +182,16 @@ final class ReadServer {
     }
   }
 
-  private Changes readerChanges(long after) {
+  private Changes readerChanges(long after, Predicate<StreamId> visible) {
     List<StreamState> states = new ArrayList<>();
     long last =
         streams.readable.visit(
             after,
             PAGE_BYTES,
             id -> {
+              if (!visible.test(id)) {
+                return 0;
+              }
               states.add(Objects.requireNonNull(streams.get(id)).readableState());
               return states.getLast().maxEncodedSize();
             });
@@ -209,6 +220,7 @@ final class ReadServer {
                   case KeeperContext.DefinitionChange(String name) -> {
                     definitions.add(Objects.requireNonNull(subscriptions.definitionOf(name)));
                     yield 1_024 * (1 + definitions.getLast().subjects().size())
+                        + definitions.getLast().key().size()
                         + 128 * definitions.getLast().start().size();
                   }
                   case KeeperContext.ProgressChange(String name, var stream) ->
@@ -230,9 +242,12 @@ final class ReadServer {
   }
 
   /** Returns the last stable event of each stream that is known to be older than a time. */
-  Map<StreamId, Long> positionAt(long timeMs) {
+  Map<StreamId, Long> positionAt(long timeMs, Predicate<StreamId> visible) {
     Map<StreamId, Long> position = new LinkedHashMap<>();
     for (StreamIndex.KeptStream stream : streams.all()) {
+      if (!visible.test(stream.id)) {
+        continue;
+      }
       long last = timeMs > Batch.MAX_NUMBER ? stream.stable : lastBefore(stream, timeMs);
       if (last > 0 && position.size() < DurableMessage.MAX_STREAMS) {
         position.put(stream.id, last);

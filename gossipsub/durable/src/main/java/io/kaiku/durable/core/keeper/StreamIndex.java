@@ -7,7 +7,9 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -39,6 +41,7 @@ final class StreamIndex {
 
   private final KeeperContext context;
   private final NavigableMap<StreamId, KeptStream> streams = new TreeMap<>();
+  private final Map<PeerId, Set<StreamId>> byAuthor = new HashMap<>();
   private final Map<PeerId, Bytes> stores = new HashMap<>();
   private final Set<KeptStream> unsynced = new LinkedHashSet<>();
   private final Set<KeptStream> unsaved = new LinkedHashSet<>();
@@ -95,7 +98,21 @@ final class StreamIndex {
   }
 
   KeptStream getOrAdd(StreamId id) {
-    return streams.computeIfAbsent(id, KeptStream::new);
+    return streams.computeIfAbsent(
+        id,
+        same -> {
+          byAuthor.computeIfAbsent(id.author(), author -> new HashSet<>()).add(id);
+          return new KeptStream(id);
+        });
+  }
+
+  private Set<StreamId> streamsOf(PeerId author) {
+    return byAuthor.getOrDefault(author, Collections.emptySet());
+  }
+
+  /** Returns how many events of a publisher the store holds. */
+  long eventsOf(PeerId author) {
+    return streamsOf(author).stream().mapToLong(id -> context.store.held(id).count()).sum();
   }
 
   Collection<KeptStream> all() {
@@ -105,9 +122,7 @@ final class StreamIndex {
   /** Returns whether a publisher may add to a stream. */
   boolean hasRoomFor(StreamId id) {
     return streams.containsKey(id)
-        || (streams.size() < MAX_STREAMS
-            && streams.keySet().stream().filter(other -> other.author().equals(id.author())).count()
-                < MAX_STREAMS_PER_AUTHOR);
+        || (streams.size() < MAX_STREAMS && streamsOf(id.author()).size() < MAX_STREAMS_PER_AUTHOR);
   }
 
   /** Records that the store's part of a stream has changed. It is announced after the next sync. */
@@ -272,6 +287,9 @@ final class StreamIndex {
       if (stream.lastMs < context.forgetBeforeMs() && context.store.held(stream.id).isEmpty()) {
         SavedState.removeStream(context.store, stream.id);
         streams.remove(stream.id);
+        byAuthor.computeIfPresent(
+            stream.id.author(),
+            (author, ids) -> ids.remove(stream.id) && ids.isEmpty() ? null : ids);
         unsaved.remove(stream);
         unsynced.remove(stream);
         readable.remove(stream.id);

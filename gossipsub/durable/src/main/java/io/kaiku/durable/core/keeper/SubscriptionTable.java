@@ -11,6 +11,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -23,6 +24,8 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -244,10 +247,11 @@ final class SubscriptionTable {
     Generation generation = entry.definition.generation();
     boolean isCurrent = generation.equals(heartbeat.generation()) && !entry.definition.deleted();
     // The horizon stands in for the time, so one wrong clock has no effect. It is coarse to save
-    // writes.
+    // writes. A mailbox goes on after an absence of any length.
     long ageMs = context.manifest.retention().maxAgeMs();
     long usedMs =
-        heartbeat.reading() && context.horizonMs + ageMs - entry.usedMs > ageMs / 64
+        (heartbeat.reading() || context.isPostbox)
+                && context.horizonMs + ageMs - entry.usedMs > ageMs / 64
             ? context.horizonMs + ageMs
             : 0;
     merge(new Progress(heartbeat.name(), heartbeat.generation(), usedMs, heartbeat.offsets()));
@@ -313,16 +317,21 @@ final class SubscriptionTable {
     return entries.values().stream()
         .filter(entry -> !entry.definition.deleted())
         .limit(KeeperStatus.MAX_SUBSCRIPTIONS)
-        .map(
-            entry ->
-                new KeeperStatus.Subscription(
-                    entry.definition.name(),
-                    entry.leases.availableMembers(context.nowMs).size(),
-                    streams.all().stream()
-                        .mapToLong(stream -> Math.max(0, stream.stable - entry.done(stream.id)))
-                        .sum(),
-                    streams.oldestMsAfter(entry::done),
-                    entry.offsets.size()))
+        .map(this::statusOf)
         .toList();
+  }
+
+  private KeeperStatus.Subscription statusOf(Entry entry) {
+    Predicate<StreamId> isRead = context.readBy(entry.definition.name());
+    ToLongFunction<StreamId> done =
+        stream -> isRead.test(stream) ? entry.done(stream) : Batch.MAX_NUMBER;
+    return new KeeperStatus.Subscription(
+        entry.definition.name(),
+        entry.leases.availableMembers(context.nowMs).size(),
+        streams.all().stream()
+            .mapToLong(stream -> Math.max(0, stream.stable - done.applyAsLong(stream.id)))
+            .sum(),
+        streams.oldestMsAfter(done),
+        entry.offsets.size());
   }
 }

@@ -22,6 +22,9 @@ public record DeadLetterRecord(
     long number,
     long timeMs,
     Batch.Entry event) {
+  /** The most by which a dead letter is larger than its event. */
+  public static final int OVERHEAD_BYTES = 8 << 10;
+
   private static final String SUFFIX = ".dead";
   private static final int MAX_REASON_CHARS = 1_000;
 

@@ -22,7 +22,7 @@ final class EnvelopeLimits {
       message("PeerList").repeatedBytes(1, Manifest.MAX_ALLOWED, PEER_BYTES).build();
 
   private static final ProtoLimits MANIFEST =
-      message("Manifest", 1, 4, 5, 6, 7, 8)
+      message("Manifest", 1, 4, 5, 6, 7, 8, 12)
           .repeated(
               2,
               Manifest.MAX_KEEPERS,
@@ -47,6 +47,7 @@ final class EnvelopeLimits {
           .nested(2, GENERATION)
           .repeatedBytes(4, Definition.MAX_SUBJECTS, MAX_TEXT_BYTES)
           .repeated(5, DurableMessage.MAX_STREAMS, OFFSETS)
+          .bytes(6, Definition.MAX_KEY_BYTES)
           .build();
 
   private static final ProtoLimits PROGRESS =

@@ -38,6 +38,9 @@ public record Manifest(
   /** The most keepers, and the most retired ones. */
   public static final int MAX_KEEPERS = 9;
 
+  /** The most bytes of an event with its attributes. */
+  public static final int MAX_EVENT_BYTES = 1 << 20;
+
   /** The most peers in an access list. */
   public static final int MAX_ALLOWED = 1_024;
 
@@ -46,13 +49,24 @@ public record Manifest(
    *
    * @param discardsOldest whether old events are deleted at the size limit; otherwise new ones are
    *     refused
+   * @param maxEventsPerPublisher the number of kept events of one peer at which its new ones are
+   *     refused, or 0 for no limit
    */
-  public record Retention(long maxAgeMs, long maxBytes, boolean discardsOldest) {
+  public record Retention(
+      long maxAgeMs, long maxBytes, boolean discardsOldest, long maxEventsPerPublisher) {
+    /** Creates the limits without a quota. */
+    public Retention(long maxAgeMs, long maxBytes, boolean discardsOldest) {
+      this(maxAgeMs, maxBytes, discardsOldest, 0);
+    }
+
     /** Checks the limits. */
     public Retention {
       require(
-          maxAgeMs > 0 && maxAgeMs <= Batch.MAX_NUMBER && maxBytes > 0,
-          "the age and the size limit must be positive");
+          maxAgeMs > 0
+              && maxAgeMs <= Batch.MAX_NUMBER
+              && maxBytes > 0
+              && maxEventsPerPublisher >= 0,
+          "the age and the size limits must be positive");
     }
   }
 

@@ -12,11 +12,12 @@ public enum Refusal {
   DISK_FULL(5, "its disk is full"),
   SIZE_LIMIT(6, "the topic has reached its size limit"),
   TOO_MANY(7, "the topic has too many streams, subscriptions or members"),
-  INVALID(8, "the batch is malformed, or is not signed by its publisher"),
+  INVALID(8, "the batch is malformed or too large, or is not signed by its publisher"),
   EXPIRED(9, "the events are older than the topic's retention"),
   FUTURE(10, "the events' timestamps are more than five minutes ahead of its clock"),
   FORK(11, "it holds other events with the same numbers; a process may have been cloned"),
-  NOT_KEPT(12, "it is not configured to keep the topic");
+  NOT_KEPT(12, "it is not configured to keep the topic"),
+  QUOTA(13, "this peer has reached its quota of events, until some of them expire");
 
   private final int code;
   private final String text;

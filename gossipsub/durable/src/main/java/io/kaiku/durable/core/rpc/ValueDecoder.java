@@ -49,7 +49,11 @@ public final class ValueDecoder {
           peers(wire.getRetiredList()),
           wire.getCopies(),
           wire.getDataCentres(),
-          new Manifest.Retention(wire.getMaxAgeMs(), wire.getMaxBytes(), wire.getDiscardsOldest()),
+          new Manifest.Retention(
+              wire.getMaxAgeMs(),
+              wire.getMaxBytes(),
+              wire.getDiscardsOldest(),
+              wire.getMaxEventsPerPublisher()),
           access);
     } catch (IllegalArgumentException e) {
       throw new MalformedException("a manifest is invalid: " + e.getMessage(), e);
@@ -75,7 +79,8 @@ public final class ValueDecoder {
         generation(wire.getGeneration()),
         wire.getDeleted(),
         List.copyOf(wire.getSubjectsList()),
-        position(wire.getStartList()));
+        position(wire.getStartList()),
+        ProtoBytes.fromByteString(wire.getKey()));
   }
 
   public Progress progress(Wire.Progress wire) throws MalformedException {

@@ -27,7 +27,8 @@ public final class ValueEncoder {
             .setDataCentres(manifest.dataCentres())
             .setMaxAgeMs(manifest.retention().maxAgeMs())
             .setMaxBytes(manifest.retention().maxBytes())
-            .setDiscardsOldest(manifest.retention().discardsOldest());
+            .setDiscardsOldest(manifest.retention().discardsOldest())
+            .setMaxEventsPerPublisher(manifest.retention().maxEventsPerPublisher());
     manifest
         .keepers()
         .forEach(
@@ -69,6 +70,7 @@ public final class ValueEncoder {
         .setDeleted(definition.deleted())
         .addAllSubjects(definition.subjects())
         .addAllStart(position(definition.start()))
+        .setKey(ProtoBytes.toByteString(definition.key()))
         .build();
   }
 

@@ -1,0 +1,216 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.actor.HandlerRunner;
+import io.kaiku.durable.core.client.MailboxCipher;
+import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.services.PeerNames;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.pekko.Done;
+
+/**
+ * Messages for single peers, which keepers store until the recipient is online. It is obtained from
+ * {@link EventBus#postbox}.
+ *
+ * <pre>{@code
+ * Postbox<Note> notes = bus.postbox("notes", Codec.json(Note.class));
+ * notes.receive(message -> read(message.from(), message.value()));
+ * notes.send(recipient, new Note("call me"));
+ * }</pre>
+ *
+ * <p>The postbox {@code notes} is the {@linkplain DurableTopic durable topic} {@code
+ * notes.postbox}, with the same guarantees and settings. Each message is encrypted to its
+ * recipient, who alone can fetch it. Keepers see who has sent how much to whom, and when. Whoever
+ * steals a recipient's key can read all that was ever sent to it.
+ *
+ * <p>This class is thread-safe, and only {@link #send} blocks.
+ *
+ * @param <T> the message type
+ */
+public final class Postbox<T> {
+  private static final int MAX_CACHED_KEYS = 1_024;
+
+  private final EventTopic<T> plain;
+  private final DurableTopic<Bytes> log;
+  private final MailboxCipher cipher;
+  private final Map<PeerId, Bytes> keys = new ConcurrentHashMap<>();
+
+  Postbox(EventBus bus, String name, Codec<T> codec) {
+    this.plain = bus.topic(Mailbox.topicFor(name), codec);
+    this.log = bus.topic(plain.name(), Codec.bytes()).durable();
+    this.cipher = log.runtime.cipherFor(plain.name());
+  }
+
+  /**
+   * Sends a message of up to 64 KiB. The recipient must have called {@link #receive} at some time.
+   * The first message to a recipient blocks for up to ten seconds, while the keepers are asked for
+   * its key; otherwise this behaves like {@link DurableTopic#publish(Object)}.
+   *
+   * @param recipient a peer ID, or a name in the address book that stands for one peer
+   * @throws KaikuException.Misconfigured if it is neither
+   */
+  public CompletionStage<Stored> send(String recipient, T message) {
+    return send(recipient, message, Meta.none());
+  }
+
+  /**
+   * Sends a message like {@link #send(String, Object)}, with a key, a subject or headers, which are
+   * encrypted too.
+   */
+  public CompletionStage<Stored> send(String recipient, T message, Meta meta) {
+    PeerId to = resolve(recipient);
+    return log.publish(
+        () -> seal(to, plain.encode(message, meta)),
+        () -> log.runtime.module().publisher(log.name(), to, log.runtime.pubSub()),
+        log.runtime.config().maxBlockMs());
+  }
+
+  /**
+   * Passes this peer's messages to a handler, first those that have waited. The first call leaves a
+   * key with the keepers, so others can send once the consumer is {@linkplain DurableConsumer#ready
+   * ready}.
+   *
+   * <p>Each message arrives at least once, in the order of its sender. The handler has the
+   * {@linkplain DurableConsumerBuilder defaults of a consumer}: after five failures, the message
+   * goes to the {@link #deadLetters}.
+   */
+  public DurableConsumer receive(MessageHandler<T> handler) {
+    Objects.requireNonNull(handler, "handler");
+    return log.consumer(log.peer.id().toString())
+        .start(stored -> handler.on(open((ReceivedMessage<Bytes>) stored)));
+  }
+
+  /**
+   * Returns this peer's messages that could not be handled. They are stored encrypted, and are
+   * decrypted here if that is possible.
+   */
+  public EventReplay<DeadLetter> deadLetters() {
+    return new EventLog<>(
+            DeadLetterRecord.topicFor(log.name()),
+            DeadLetter.codec(log.name(), this::openIfPossible),
+            log.peer,
+            log.counters)
+        .replay(Start.beginning());
+  }
+
+  /**
+   * Removes this peer's key and position, so that its consumers end and others cannot begin to send
+   * to it.
+   */
+  public CompletionStage<Done> unregister() {
+    return log.deleteSubscription(log.peer.id().toString());
+  }
+
+  private PeerId resolve(String recipient) {
+    List<PeerNames.Entry> peers;
+    try {
+      peers = plain.services().names().resolve(recipient);
+    } catch (IllegalArgumentException e) {
+      throw new KaikuException.Misconfigured("recipient", e);
+    }
+    if (peers.size() != 1) {
+      throw new KaikuException.Misconfigured(
+          "recipient",
+          "the name " + recipient + " stands for " + peers.size() + " peers",
+          "name one");
+    }
+    return peers.getFirst().peer();
+  }
+
+  /** The visible key is that of the sender, so that its messages are handled in order. */
+  private Batch.Entry seal(PeerId recipient, Batch.Entry message) {
+    if (message.size() > Mailbox.MAX_MESSAGE_BYTES) {
+      throw new KaikuException.PublishRefused(
+          log.name(),
+          "the message has "
+              + message.size()
+              + " bytes, but a postbox allows "
+              + Mailbox.MAX_MESSAGE_BYTES
+              + ": split it");
+    }
+    try {
+      return new Batch.Entry(
+          Meta.key(log.peer.id().toString()).encoded(),
+          cipher.seal(recipient, keyOf(recipient), message, log.runtime.tools().random()));
+    } catch (MalformedException e) {
+      throw new DurableException.NotStored(
+          log.name(), "the key of the recipient is unusable: " + e.getMessage());
+    }
+  }
+
+  private Bytes keyOf(PeerId recipient) throws MalformedException {
+    Bytes key = keys.get(recipient);
+    if (key == null) {
+      key = MailboxCipher.keyOf(recipient, findSubscription(recipient).key());
+      if (keys.size() >= MAX_CACHED_KEYS) {
+        keys.clear();
+      }
+      keys.put(recipient, key);
+    }
+    return key;
+  }
+
+  private Definition findSubscription(PeerId recipient) {
+    var request =
+        new SubscriptionChange.Request(
+            SubscriptionChange.Kind.FIND, recipient.toString(), List.of(), SubscriptionChange.NOW);
+    try {
+      return log.runtime.module().change(log.name(), request).toCompletableFuture().join();
+    } catch (CompletionException e) {
+      throw new DurableException.NotStored(
+          log.name(),
+          "the key that the recipient leaves at its first receive was not found: "
+              + ApiFutures.cause(e).getMessage());
+    }
+  }
+
+  private Message<T> open(ReceivedMessage<Bytes> sealed) {
+    OrderedEvent position = Objects.requireNonNull(sealed.position());
+    Batch.Entry message;
+    try {
+      message = cipher.open(position.origin().stream().author(), sealed.value());
+    } catch (MalformedException e) {
+      throw new HandlerRunner.UnreadableException("it cannot be decrypted: " + e.getMessage());
+    }
+    var opened =
+        new OrderedEvent(
+            position.origin(), position.index(), message.attributes(), message.payload());
+    EventDecoder<T> decoder = plain.newDecoder();
+    decoder.onMissed(sealed.missed());
+    Delivery<T> delivery = decoder.decode(opened);
+    if (delivery instanceof Delivery.Unreadable<T> unreadable) {
+      throw new HandlerRunner.UnreadableException(String.valueOf(unreadable.why().getMessage()));
+    }
+    return new ReceivedMessage<>(
+        (Event<T>) delivery,
+        EventAttributes.decode(message.attributes()),
+        opened,
+        Bytes.EMPTY,
+        sealed.turn());
+  }
+
+  private Batch.Entry openIfPossible(DeadLetterRecord letter) {
+    try {
+      return cipher.open(letter.stream().author(), letter.event().payload());
+    } catch (MalformedException stillEncrypted) {
+      return letter.event();
+    }
+  }
+}
