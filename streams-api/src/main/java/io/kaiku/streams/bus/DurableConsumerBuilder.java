@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 
 /**
  * A builder for a consumer of a named subscription, created by {@link EventLog#consumer}. Not
@@ -47,6 +48,7 @@ public final class DurableConsumerBuilder<T> {
   private int attempts = 5;
   private long backoffMs = 1_000;
   private long timeoutMs = 30_000;
+  private Predicate<Exception> isPermanent = failure -> false;
   private LongConsumer onMissed = count -> {};
 
   DurableConsumerBuilder(EventLog<T> log, String name) {
@@ -108,6 +110,16 @@ public final class DurableConsumerBuilder<T> {
   }
 
   /**
+   * Sets which exceptions of the handler make their event a dead letter without a further attempt.
+   * With unlimited {@linkplain #retry attempts}, a consumer thus waits out an outage but not an
+   * invalid event. A consumer of dead letters never gives up.
+   */
+  public DurableConsumerBuilder<T> giveUpOn(Predicate<Exception> permanent) {
+    isPermanent = Objects.requireNonNull(permanent, "permanent");
+    return this;
+  }
+
+  /**
    * Sets the time after which a call of the handler is interrupted, of up to a day. The default is
    * 30 s. The call has failed only if it then throws.
    */
@@ -148,7 +160,8 @@ public final class DurableConsumerBuilder<T> {
     var runner =
         new HandlerRunner(
             "the subscription " + name + " of topic " + log.name(),
-            new Application<>(log, handler, onMissed),
+            new Application<>(
+                log, hasDeadLetters ? givingUp(handler, isPermanent) : handler, onMissed),
             timeoutMs,
             runtime.tools());
     String operation = "consuming the subscription " + name;
@@ -158,6 +171,17 @@ public final class DurableConsumerBuilder<T> {
     } catch (DurableFailure e) {
       throw log.failureOf(operation, e);
     }
+  }
+
+  private static <T> MessageHandler<T> givingUp(
+      MessageHandler<T> handler, Predicate<Exception> isPermanent) {
+    return message -> {
+      try {
+        handler.on(message);
+      } catch (Exception e) {
+        throw isPermanent.test(e) ? new HandlerRunner.PermanentException(e.toString()) : e;
+      }
+    };
   }
 
   private static long toMillis(String setting, Duration duration, long minMs) {
@@ -195,7 +219,7 @@ public final class DurableConsumerBuilder<T> {
     }
 
     private static void reject(Delivery.Unreadable<?> event) {
-      throw new HandlerRunner.UnreadableException(
+      throw new HandlerRunner.PermanentException(
           "the codec cannot decode it: "
               + Objects.requireNonNull(event.why().getCause()).getMessage());
     }

@@ -187,7 +187,7 @@ public final class Postbox<T> {
     try {
       message = cipher.open(position.origin().stream().author(), sealed.value());
     } catch (MalformedException e) {
-      throw new HandlerRunner.UnreadableException("it cannot be decrypted: " + e.getMessage());
+      throw new HandlerRunner.PermanentException("it cannot be decrypted: " + e.getMessage());
     }
     var opened =
         new OrderedEvent(
@@ -196,7 +196,7 @@ public final class Postbox<T> {
     decoder.onMissed(sealed.missed());
     Delivery<T> delivery = decoder.decode(opened);
     if (delivery instanceof Delivery.Unreadable<T> unreadable) {
-      throw new HandlerRunner.UnreadableException(String.valueOf(unreadable.why().getMessage()));
+      throw new HandlerRunner.PermanentException(String.valueOf(unreadable.why().getMessage()));
     }
     return new ReceivedMessage<>(
         (Event<T>) delivery,

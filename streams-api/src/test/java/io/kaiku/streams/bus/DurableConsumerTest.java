@@ -177,6 +177,29 @@ class DurableConsumerTest {
   }
 
   @Test
+  void onlyAPermanentFailureEndsUnlimitedAttempts() {
+    DurableTopic<Integer> orders = Orders.of(keeper);
+    Orders.publish(keeper, 1, 1);
+
+    orders
+        .consumer("billing")
+        .retry(Integer.MAX_VALUE, Duration.ZERO)
+        .giveUpOn(IllegalArgumentException.class::isInstance)
+        .start(
+            message -> {
+              throw message.attempt() < 3
+                  ? new IllegalStateException("down")
+                  : new IllegalArgumentException("invalid");
+            });
+
+    var letter = new CompletableFuture<DeadLetter>();
+    orders.deadLetters("billing").start(message -> letter.complete(message.value()));
+    assertThat(Poll.done(letter))
+        .returns(3, DeadLetter::attempts)
+        .returns("java.lang.IllegalArgumentException: invalid", DeadLetter::reason);
+  }
+
+  @Test
   void unreadableEventsAndHangingHandlersEndAsDeadLetters() {
     DurableTopic<String> texts = keeper.topic("orders", Codec.utf8()).durable();
     Stream.of("not a number", "1")

@@ -52,11 +52,11 @@ public final class HandlerRunner {
     void handle(MemberEvent.Call call) throws Exception;
   }
 
-  /** Thrown by a {@link Handler} for an event that no attempt can decode. */
-  public static final class UnreadableException extends RuntimeException {
+  /** Thrown by a {@link Handler} for an event that no further attempt can handle. */
+  public static final class PermanentException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
-    public UnreadableException(String reason) {
+    public PermanentException(String reason) {
       super(reason, null, false, false);
     }
   }
@@ -159,7 +159,7 @@ public final class HandlerRunner {
     try {
       work.run(succeeded);
       return null;
-    } catch (UnreadableException e) {
+    } catch (PermanentException e) {
       return new SubscriptionMember.Failure(String.valueOf(e.getMessage()), true);
     } catch (Exception | Error e) {
       tools.counters().count("handler.threw");
