@@ -5,6 +5,7 @@ import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.TopicAccess;
@@ -40,6 +41,7 @@ record ManifestSettings(
     Map<PeerId, List<Multiaddr>> addresses,
     int copies,
     int dataCentres,
+    long leaseDelayMs,
     Manifest.Retention retention,
     Manifest.Access access) {
   private static final long MIN_AGE_MS = 3_600_000;
@@ -74,6 +76,7 @@ record ManifestSettings(
             addresses,
             count(path, topic, "copies"),
             count(path, topic, "data-centres"),
+            topic.getBoolean("delay-leases") ? Leases.DURATION_MS : 0,
             new Manifest.Retention(
                 Math.min(maxAgeMs, Batch.MAX_NUMBER),
                 maxBytes == 0 ? Long.MAX_VALUE : maxBytes,
@@ -124,6 +127,7 @@ record ManifestSettings(
         self,
         DeadLetterRecord.originOf(topic).equals(topic) ? manifest : manifest.forDeadLetters(),
         keepers.isEmpty() ? Keeper.Succession.IMPLICIT : listed,
+        leaseDelayMs,
         isSigned,
         nowMs -> System.currentTimeMillis());
   }

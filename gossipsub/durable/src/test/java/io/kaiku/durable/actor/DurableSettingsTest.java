@@ -99,4 +99,15 @@ class DurableSettingsTest {
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining(message);
   }
+
+  @ParameterizedTest
+  @CsvSource({"keep = [orders], 10000", "topic.delay-leases = off, 0"})
+  void leasesAreDelayedUnlessThatIsTurnedOff(String hocon, long delayMs) {
+    assertThat(
+            parse(hocon)
+                .of("orders")
+                .keeperConfig("orders", A, "eu", TopicAccess.OPEN, message -> true)
+                .leaseDelayMs())
+        .isEqualTo(delayMs);
+  }
 }

@@ -46,7 +46,13 @@ final class SimKeeper extends SimProcess<Keeper.Start, Keeper.Timer, KeeperEvent
   Machine<Keeper.Start, DurableMessage, Keeper.Timer, KeeperEvent> create(RandomGenerator random) {
     var config =
         new Keeper.Config(
-            DurableWorld.TOPIC, id, manifest, succession, DurableWorld::isSigned, this::clockMs);
+            DurableWorld.TOPIC,
+            id,
+            manifest,
+            succession,
+            DurableMessage.Leases.DURATION_MS,
+            DurableWorld::isSigned,
+            this::clockMs);
     keeper = new Keeper(config, LogStore.open(disk, random, SMALL), random, world.net.nowMs());
     return (in, nowMs, out) -> {
       keeper.handle(in, nowMs, out);

@@ -106,6 +106,7 @@ public final class Keeper
   /**
    * The configuration of a keeper.
    *
+   * @param leaseDelayMs how long one of several keepers grants no new lease after its start
    * @param clock converts the monotonic time of a step into the time of day
    */
   public record Config(
@@ -113,6 +114,7 @@ public final class Keeper
       PeerId self,
       Manifest manifest,
       Succession succession,
+      long leaseDelayMs,
       Predicate<GossipMessage> isSigned,
       LongUnaryOperator clock) {}
 
@@ -133,7 +135,7 @@ public final class Keeper
     streams = new StreamIndex(context, saved.streams);
     appender = new Appender(context, streams);
     replicator = new Replicator(context, streams, appender, random.nextLong(1L << 40));
-    subscriptions = new SubscriptionTable(context, streams, saved);
+    subscriptions = new SubscriptionTable(context, streams, saved, config.leaseDelayMs);
     expiry = new Expiry(context, streams);
     reads =
         new ReadServer(context, streams, subscriptions, expiry, random.nextLong(1, Long.MAX_VALUE));

@@ -57,7 +57,7 @@ final class SubscriptionTable {
   private final KeeperContext context;
   private final StreamIndex streams;
   private final Map<String, Entry> entries = new TreeMap<>();
-  private final long startedMs;
+  private final long votesFromMs;
 
   private static final class Entry {
     final LeaseTable leases = new LeaseTable();
@@ -89,10 +89,11 @@ final class SubscriptionTable {
     }
   }
 
-  SubscriptionTable(KeeperContext context, StreamIndex streams, SavedState saved) {
+  SubscriptionTable(
+      KeeperContext context, StreamIndex streams, SavedState saved, long leaseDelayMs) {
     this.context = context;
     this.streams = streams;
-    this.startedMs = context.nowMs;
+    this.votesFromMs = context.nowMs + leaseDelayMs;
     for (Definition definition : saved.definitions) {
       entries.put(definition.name(), new Entry(definition));
       context.changes.touch(new KeeperContext.DefinitionChange(definition.name()));
@@ -257,8 +258,7 @@ final class SubscriptionTable {
     merge(new Progress(heartbeat.name(), heartbeat.generation(), usedMs, heartbeat.offsets()));
     // With several keepers, a store that was wiped or restored must not vote before the leases that
     // it has forgotten have ended.
-    boolean mayVote =
-        context.manifest.keepers().size() == 1 || context.nowMs - startedMs >= Leases.DURATION_MS;
+    boolean mayVote = context.manifest.keepers().size() == 1 || context.nowMs >= votesFromMs;
     Leases leases =
         entry.leases.vote(from, heartbeat, mayVote, isCurrent, context.nowMs, context.clockMs);
     entry.leases.save(state -> SavedState.putLeases(context.store, heartbeat.name(), state));
