@@ -72,6 +72,10 @@ abstract class ChildActor<C, M, T, E> {
     }
   }
 
+  final boolean isFinished() {
+    return finished;
+  }
+
   /** Stops the actor for good. */
   void finish() {
     finished = true;

@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  * The durable topics of one peer: its keeper, if it has one, and its clients. They are kept here,
  * so a restarted actor starts them again. Thread-safe.
  */
-public final class DurableModule implements ProtocolModule<DurableModule.Flush> {
+public final class DurableModule implements ProtocolModule<DurableModule.Command> {
   static final String PROTOCOL = "/kaiku/log/1.0.0";
 
   /** Runs callbacks and handlers, each on a thread of its own. */
@@ -77,8 +77,14 @@ public final class DurableModule implements ProtocolModule<DurableModule.Flush> 
     }
   }
 
-  /** Asks the actor to send what it has queued. */
-  public record Flush(Runnable flushed) {}
+  /** A message to the actor. */
+  public sealed interface Command {}
+
+  /** Sends what is queued. */
+  record Flush(Runnable flushed) implements Command {}
+
+  /** Reports that a child has ended, which it should do only if it has finished. */
+  record ChildEnded(ChildActor<?, ?, ?, ?> child, Runnable respawn) implements Command {}
 
   /** The services that other peers announce. */
   @FunctionalInterface
@@ -279,13 +285,13 @@ public final class DurableModule implements ProtocolModule<DurableModule.Flush> 
   }
 
   @Override
-  public Behavior<Flush> behavior(ProtocolContext context) {
-    return Incarnation.<Flush, Flush, Envelope, Void, Void>behavior(
-        Flush.class, context, incarnation -> new RoutingActor(this, incarnation));
+  public Behavior<Command> behavior(ProtocolContext context) {
+    return Incarnation.<Command, Command, Envelope, Void, Void>behavior(
+        Command.class, context, incarnation -> new RoutingActor(this, incarnation));
   }
 
   @Override
-  public Optional<Flush> farewell(Runnable flushed) {
+  public Optional<Command> farewell(Runnable flushed) {
     return Optional.of(new Flush(flushed));
   }
 }

@@ -22,8 +22,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.WeakHashMap;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.Props;
 import org.apache.pekko.actor.typed.SupervisorStrategy;
@@ -35,9 +35,10 @@ import org.jspecify.annotations.Nullable;
  * The root actor of durable topics. It owns the links to other peers, starts a child for the keeper
  * and for each client, and passes each message to the child that it is for.
  */
-final class RoutingActor extends StateMachineAdapter<DurableModule.Flush, Envelope, Void, Void> {
+final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Envelope, Void, Void> {
   private static final SupervisorStrategy RESTART =
       SupervisorStrategy.restartWithBackoff(Duration.ofMillis(100), Duration.ofSeconds(10), 0.2);
+  private static final long RESPAWN_MS = 100;
   private static final Runnable NO_CREDIT = () -> {};
 
   /** What may wait for the children from one peer. It also limits what one sync covers. */
@@ -55,7 +56,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Flush, Envelo
   private Runnable credit = NO_CREDIT;
   private long lastChild;
 
-  RoutingActor(DurableModule module, Incarnation<DurableModule.Flush, Envelope> incarnation) {
+  RoutingActor(DurableModule module, Incarnation<DurableModule.Command, Envelope> incarnation) {
     super(incarnation);
     this.module = module;
     this.actor = incarnation.actor();
@@ -77,7 +78,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Flush, Envelo
     module.root = this;
     KeeperActor keeper = module.keeper;
     if (keeper != null) {
-      spawn("keeper", keeper.behavior(context, this::send), DispatcherSelector.blocking());
+      spawn("keeper", keeper, this::send, DispatcherSelector.blocking());
     }
     module.clients.forEach(this::spawn);
   }
@@ -92,13 +93,22 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Flush, Envelo
       context.self().withhold(DurableModule.PROTOCOL, false);
       spawn(
           client.role + "-" + ++lastChild,
-          client.behavior(context, (to, message) -> send(to, new Envelope(client.topic, message))),
+          client,
+          (to, message) -> send(to, new Envelope(client.topic, message)),
           Props.empty());
     }
   }
 
-  private <X> void spawn(String name, Behavior<X> behavior, Props props) {
-    var unused = actor.spawn(Behaviors.supervise(behavior).onFailure(RESTART), name, props);
+  @SuppressWarnings("unchecked") // The actor accepts the module's commands.
+  private <M> void spawn(
+      String name, ChildActor<?, M, ?, ?> child, BiConsumer<PeerId, M> sender, Props props) {
+    ((ActorContext<DurableModule.Command>) actor)
+        .watchWith(
+            actor.spawn(
+                Behaviors.supervise(child.behavior(context, sender)).onFailure(RESTART),
+                name,
+                props),
+            new DurableModule.ChildEnded(child, () -> spawn(name, child, sender, props)));
   }
 
   /** Sends a message of a child. Thread-safe. */
@@ -138,7 +148,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Flush, Envelo
     return client != null && client.topic.equals(envelope.topic()) ? client : null;
   }
 
-  private void route(In<DurableModule.Flush, Envelope, Void> in) {
+  private void route(In<DurableModule.Command, Envelope, Void> in) {
     switch (in) {
       case In.Received(PeerId from, Envelope envelope) -> {
         if (envelope.message() instanceof Description
@@ -159,6 +169,11 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Flush, Envelo
         forEachChild(child -> child.offer(new In.PeerDown<>(peer), NO_CREDIT));
       }
       case In.Do(DurableModule.Flush(Runnable flushed)) -> carrier.flush(flushed);
+      case In.Do(DurableModule.ChildEnded(var child, Runnable respawn)) -> {
+        if (!child.isFinished()) {
+          schedule(RESPAWN_MS, respawn);
+        }
+      }
       default -> throw in.unexpected();
     }
   }
@@ -176,7 +191,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Flush, Envelo
   }
 
   @Override
-  public Machine<DurableModule.Flush, Envelope, Void, Void> machine() {
+  public Machine<DurableModule.Command, Envelope, Void, Void> machine() {
     return (in, nowMs, out) -> route(in);
   }
 

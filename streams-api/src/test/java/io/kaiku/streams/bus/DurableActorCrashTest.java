@@ -1,0 +1,86 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import org.apache.pekko.actor.ActorRef;
+import org.apache.pekko.actor.typed.javadsl.Adapter;
+import org.apache.pekko.pattern.Patterns;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Kills each actor of durable topics while events are published. */
+class DurableActorCrashTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+
+  @TempDir private Path directory;
+
+  @AfterAll
+  static void close() {
+    BUSES.close();
+  }
+
+  @Test
+  void everyAcknowledgedEventIsHandled() {
+    EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
+    EventBus shop = BUSES.start("eu", "", keeper);
+    Set<Integer> handled = ConcurrentHashMap.newKeySet();
+    Set<Integer> acknowledged = ConcurrentHashMap.newKeySet();
+    DurableTopic<Integer> orders = Orders.of(shop);
+    Poll.done(orders.consumer("billing").start(message -> handled.add(message.value())).ready());
+    var published = new AtomicInteger();
+    List<CompletionStage<Boolean>> results = new ArrayList<>();
+    Runnable publish =
+        () -> {
+          int number = published.incrementAndGet();
+          results.add(
+              orders
+                  .publish(number)
+                  .handle((stored, failure) -> failure == null && acknowledged.add(number)));
+        };
+
+    for (var victim :
+        List.of(
+            Map.entry(keeper, "/keeper"),
+            Map.entry(keeper, ""),
+            Map.entry(shop, "/publisher-*"),
+            Map.entry(shop, "/member-*"),
+            Map.entry(shop, ""))) {
+      Poll.until(
+          "an event is acknowledged",
+          () -> {
+            publish.run();
+            return Poll.done(results.getLast());
+          });
+      ActorRef actor =
+          Poll.done(
+              Adapter.toClassic(BUSES.system())
+                  .actorSelection(
+                      "/system/kaiku-"
+                          + victim.getKey().id()
+                          + "-*/durable_topics"
+                          + victim.getValue())
+                  .resolveOne(Duration.ofMinutes(1)));
+      IntStream.range(0, 100).forEach(i -> publish.run());
+      Poll.done(Patterns.gracefulStop(actor, Duration.ofMinutes(1)));
+    }
+    publish.run();
+
+    results.forEach(Poll::done);
+    Poll.until("all acknowledged events are handled", () -> handled.containsAll(acknowledged));
+    assertThat(acknowledged).contains(published.get());
+    assertThat(Orders.replay(keeper)).doesNotHaveDuplicates().containsAll(acknowledged);
+  }
+}
