@@ -35,6 +35,7 @@ final class SavedState {
   private static final byte DEFINITION = 4;
   private static final byte PROGRESS = 5;
   private static final byte LEASES = 6;
+  private static final byte INCOMPLETE = 7;
 
   final List<StreamState> streams = new ArrayList<>();
   final List<Definition> definitions = new ArrayList<>();
@@ -74,6 +75,9 @@ final class SavedState {
       case DEFINITION -> definitions.add(decoder.definition(Wire.Definition.parseFrom(encoded)));
       case PROGRESS -> progress.add(decoder.progress(Wire.Progress.parseFrom(encoded)));
       case LEASES -> leases.put(key.slice(1).utf8(), value);
+      case INCOMPLETE ->
+          throw new StoreException.Failed(
+              "the store is an incomplete backup; delete it, and make the backup again", null);
       default -> {} // A later release may add kinds.
     }
   }
@@ -86,6 +90,11 @@ final class SavedState {
                 .setManifest(ValueEncoder.manifest(manifest))
                 .addAllConfirmed(ValueEncoder.peers(confirmed))
                 .build()));
+  }
+
+  /** Sets or clears the flag that makes a topic unreadable while it is being copied. */
+  static void putIncomplete(TopicStore store, boolean incomplete) {
+    store.put(key(INCOMPLETE), incomplete ? Bytes.EMPTY : null);
   }
 
   static void putHorizon(TopicStore store, long horizonMs) {
