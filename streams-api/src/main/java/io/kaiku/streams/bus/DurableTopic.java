@@ -158,7 +158,8 @@ public final class DurableTopic<T> extends EventLog<T> {
     return result;
   }
 
-  private Batch.Entry entryOf(T event, Meta meta) {
+  /** Encodes an event, and checks that this peer can publish it. */
+  Batch.Entry entryOf(T event, Meta meta) {
     TopicConfig rules = runtime.pubSub().publishConfig(name());
     Batch.Entry given = live.encode(event, meta);
     String refusal =
