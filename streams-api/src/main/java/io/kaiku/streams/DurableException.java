@@ -44,4 +44,14 @@ public non-sealed class DurableException extends KaikuException.Unanswered {
               + " second");
     }
   }
+
+  /** The subscription to be reset or deleted does not exist. */
+  public static final class NoSubscription extends DurableException {
+    private static final long serialVersionUID = 1;
+
+    /** Creates the exception for a topic and the cause. */
+    public NoSubscription(String topic, String cause) {
+      super(cause + " in topic " + topic, "the topic's status lists its subscriptions");
+    }
+  }
 }

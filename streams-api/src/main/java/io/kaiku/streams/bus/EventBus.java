@@ -3,11 +3,16 @@ package io.kaiku.streams.bus;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.peer.PeerAccess;
 import io.kaiku.streams.rpc.RequestTopic;
 import io.kaiku.streams.rpc.RpcSystem;
 import io.kaiku.streams.rpc.ServiceRules;
+import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicRules;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 import org.apache.pekko.Done;
 
 /**
@@ -107,6 +112,37 @@ public final class EventBus implements AutoCloseable {
   /** Returns the entry point for RPC from Java interfaces, and for the address book. */
   public RpcSystem rpc() {
     return RpcSystem.of(peer);
+  }
+
+  /**
+   * Returns whether this service keeps a topic, lists it in {@code kaiku.durable.topics}, or has
+   * heard another service announce that it keeps it.
+   */
+  public boolean isDurable(String topic) {
+    return PeerAccess.durableOf(peer).isDurable(topic);
+  }
+
+  /**
+   * Returns the names of the {@linkplain #isDurable durable} topics that this service keeps, has
+   * settings for or uses, in their natural order. The network may have more, because keepers
+   * announce only a hash of each name.
+   */
+  public List<String> durableTopics() {
+    return Stream.concat(
+            PeerAccess.durableOf(peer).module().configuredTopics(),
+            peer.topics().stream().map(Topic::name).filter(this::isDurable))
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  /**
+   * Returns why the store of the topics that this service keeps has failed, if it has. The service
+   * then keeps nothing until it is restarted, so its liveness check should fail. A full disk is not
+   * a failure.
+   */
+  public Optional<String> storeFailure() {
+    return PeerAccess.durableOf(peer).module().storeFailure();
   }
 
   /** Returns the peer ID of this service, which subscribers see as {@link Event#from}. */

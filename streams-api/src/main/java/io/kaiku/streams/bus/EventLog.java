@@ -160,6 +160,7 @@ public class EventLog<T> {
         : DurableFailure.Kind.UNAVAILABLE) {
       case NOT_STORED -> new DurableException.NotStored(name, reason);
       case OUTCOME_UNKNOWN -> new DurableException.OutcomeUnknown(name, reason);
+      case NOT_FOUND -> new DurableException.NoSubscription(name, reason);
       case STOPPED -> new KaikuException.Stopped(operation + " of topic " + name);
       case UNAVAILABLE -> unavailable(operation, reason);
     };

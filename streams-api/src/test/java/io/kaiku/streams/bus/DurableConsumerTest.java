@@ -250,6 +250,7 @@ class DurableConsumerTest {
         .isInstanceOf(DurableException.class)
         .hasMessageContaining("has been deleted");
     assertThat(Orders.failureOf(orders.resetSubscription("billing", Start.now())))
+        .isInstanceOf(DurableException.NoSubscription.class)
         .hasMessageContaining("does not exist");
   }
 

@@ -12,6 +12,8 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.TopicRules;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -71,6 +73,32 @@ class DurableTopicTest {
               assertThat(keeper.oldest()).isPresent();
               assertThat(keeper.problem()).isEmpty();
             });
+  }
+
+  @Test
+  void aServiceListsTheDurableTopicsThatItKeepsConfiguresOrUses() {
+    EventBus keeper = keeper("");
+    EventBus shop = BUSES.start("eu", "durable.topics.audit {}", keeper);
+    Poll.until("the announcement has arrived", () -> shop.isDurable("orders"));
+    assertThat(shop.durableTopics()).containsExactly("audit");
+
+    var unused = shop.topic("orders", Codec.utf8());
+    unused = shop.topic("news", Codec.utf8());
+
+    assertThat(keeper.durableTopics()).containsExactly("orders");
+    assertThat(shop.durableTopics()).containsExactly("audit", "orders");
+    assertThat(shop.isDurable("orders.dead")).isFalse();
+  }
+
+  @Test
+  void aServiceReportsThatItsStoreHasFailed() throws IOException {
+    EventBus keeper = keeper("");
+    assertThat(keeper.storeFailure()).isEmpty();
+
+    Files.move(directory.resolve("events"), directory.resolve("unmounted"));
+    var unused = Orders.of(keeper).publish(1);
+
+    Poll.until("the store has failed", () -> keeper.storeFailure().isPresent());
   }
 
   @Test

@@ -159,6 +159,12 @@ public final class MetricNames {
   /** Histogram of the duration of DHT lookups, including those that refresh the routing table. */
   public static final String DHT_LOOKUP = "kaiku.dht.lookup";
 
+  /**
+   * Counter of this peer's durable publishes; tags {@code peer, topic} and {@code result}, which is
+   * {@code stored}, {@code not_stored} or {@code unknown}.
+   */
+  public static final String DURABLE_PUBLISHED = "kaiku.durable.published";
+
   private static final long FIRST_SPEC_CODE = 0x1000;
   private static final long LAST_SPEC_CODE = 0x1008;
 

@@ -36,6 +36,11 @@ public final class Metrics {
 
   private Metrics() {}
 
+  /** Returns whether Kamon is on the class path. Otherwise a costly measurement can be skipped. */
+  public static boolean isEnabled() {
+    return KAMON;
+  }
+
   /**
    * Returns the event counters of one module of one peer.
    *
@@ -122,6 +127,14 @@ public final class Metrics {
   public static Runnable gaugeOfBytes(String name, Map<String, String> tags, LongSupplier bytes) {
     return KAMON
         ? KamonMetrics.gauge(name, MeasurementUnit.information().bytes(), tags, bytes)
+        : () -> {};
+  }
+
+  /** Like {@link #gauge}, for a number of seconds. */
+  public static Runnable gaugeOfSeconds(
+      String name, Map<String, String> tags, LongSupplier seconds) {
+    return KAMON
+        ? KamonMetrics.gauge(name, MeasurementUnit.time().seconds(), tags, seconds)
         : () -> {};
   }
 

@@ -14,6 +14,8 @@ public final class DurableFailure extends RuntimeException {
     OUTCOME_UNKNOWN,
     /** The keepers refuse a reader or a request, or do not respond. */
     UNAVAILABLE,
+    /** The subscription does not exist. */
+    NOT_FOUND,
     /** The peer has stopped. */
     STOPPED
   }

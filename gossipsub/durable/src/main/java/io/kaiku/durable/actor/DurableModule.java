@@ -52,6 +52,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   final String dataCentre;
   final KeeperFinder finder;
+  final PublisherMetrics publisherMetrics;
   final Set<Client<?, ?, ?>> clients = ConcurrentHashMap.newKeySet();
   final Map<Destination, TopicPublisher> publishers = new ConcurrentHashMap<>();
 
@@ -98,6 +99,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
       DurableSettings settings, PeerId self, String dataCentre, Announcements announcements) {
     this.settings = settings;
     this.self = self;
+    this.publisherMetrics = new PublisherMetrics(self);
     this.dataCentre = dataCentre;
     this.kept = settings.keptBy(self);
     this.finder = new KeeperFinder(settings, announcements, kept);
@@ -112,6 +114,16 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   /** Returns the topics that this peer keeps, without those of their dead letters. */
   public List<String> keptTopics() {
     return kept;
+  }
+
+  /** Returns the topics that this peer keeps or has settings for. */
+  public Stream<String> configuredTopics() {
+    return Stream.concat(kept.stream(), settings.topicNames().stream());
+  }
+
+  /** Returns why the store has failed, if it has. */
+  public Optional<String> storeFailure() {
+    return Optional.ofNullable(keeper).flatMap(KeeperActor::failure);
   }
 
   /**
@@ -192,6 +204,10 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
             result ->
                 switch (result) {
                   case SubscriptionChange.Done(Definition definition) -> definition;
+                  case SubscriptionChange.NotFound() ->
+                      throw new DurableFailure(
+                          DurableFailure.Kind.NOT_FOUND,
+                          "the subscription " + request.name() + " does not exist");
                   case SubscriptionChange.Rejected(String cause) ->
                       throw new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause);
                 });
@@ -264,6 +280,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
       stopped = true;
     }
     clients.forEach(Client::abort);
+    publisherMetrics.close();
     Optional.ofNullable(keeper).ifPresent(KeeperActor::close);
   }
 

@@ -77,6 +77,11 @@ public final class DurableSettings {
     }
   }
 
+  /** Returns the topics that have settings of their own. */
+  Set<String> topicNames() {
+    return topics.keySet();
+  }
+
   /** Returns the settings of a topic, which its dead letters share. */
   ManifestSettings of(String topic) {
     return topics.getOrDefault(DeadLetterRecord.originOf(topic), defaults);

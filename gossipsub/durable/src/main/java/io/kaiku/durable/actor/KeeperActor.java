@@ -18,6 +18,7 @@ import java.security.SecureRandom;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -41,6 +42,7 @@ final class KeeperActor
   private @Nullable KeeperHost opened;
 
   private @Nullable ProtocolContext context;
+  private volatile @Nullable String failure;
 
   /**
    * Opens the topics on the calling thread, so that a store or a manifest that is unusable fails
@@ -138,6 +140,7 @@ final class KeeperActor
         }
       }
       case KeeperEvent.Failed(String cause) -> {
+        failure = cause;
         tools.counters().count("store.failed");
         LOG.error(
             "the keeper of topic {} has stopped until this peer is restarted: {}", topic, cause);
@@ -170,6 +173,11 @@ final class KeeperActor
       case KeeperEvent.Retired(long version) ->
           LOG.info("version {} of the manifest of topic {} retires this keeper", version, topic);
     }
+  }
+
+  /** Returns why the store has failed, if it has. Thread-safe. */
+  Optional<String> failure() {
+    return Optional.ofNullable(failure);
   }
 
   /** Closes the store. The actor must have ended. */

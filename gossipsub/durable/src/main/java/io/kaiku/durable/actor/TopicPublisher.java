@@ -60,6 +60,7 @@ public final class TopicPublisher
       PubSub pubSub) {
     super(module, destination.topic(), "publisher");
     this.pubSub = pubSub;
+    module.publisherMetrics.register(topic);
     this.window = window;
     this.mailbox = destination.mailbox();
     this.isLive = mailbox == null && DeadLetterRecord.originOf(topic).equals(topic);
@@ -74,6 +75,7 @@ public final class TopicPublisher
   public void publish(Batch.Entry entry, long maxBlockMs, Outcome outcome) {
     PublishException refusal = window.acquire(topic, entry.size(), maxBlockMs);
     if (refusal != null) {
+      module.publisherMetrics.onFailed(topic, DurableFailure.Kind.NOT_STORED, 1);
       outcome.onFailed(
           new DurableFailure(DurableFailure.Kind.NOT_STORED, String.valueOf(refusal.getMessage())));
       return;
@@ -137,6 +139,7 @@ public final class TopicPublisher
    * router's queue.
    */
   private void onStored(Batch batch, List<Pending> events) {
+    module.publisherMetrics.onStored(topic, events.size());
     CompletionStage<?> gossiped =
         isLive ? pubSub.batches().publishSealed(batch) : CompletableFuture.completedFuture(true);
     DurableModule.CALLBACKS.execute(
@@ -150,6 +153,7 @@ public final class TopicPublisher
 
   private void fail(List<Pending> events, DurableFailure.Kind kind, String cause) {
     if (!events.isEmpty()) {
+      module.publisherMetrics.onFailed(topic, kind, events.size());
       var failure = new DurableFailure(kind, cause);
       DurableModule.CALLBACKS.execute(
           () -> {

@@ -229,8 +229,7 @@ class SubscriptionSimTest {
     assertThat(world.change(Kind.DELETE, 0)).isInstanceOf(SubscriptionChange.Done.class);
     world.run(1_000);
     assertThat(member.failure).contains("has been deleted");
-    assertThat(world.change(Kind.DELETE, 0))
-        .isEqualTo(new SubscriptionChange.Rejected("the subscription billing does not exist"));
+    assertThat(world.change(Kind.DELETE, 0)).isEqualTo(new SubscriptionChange.NotFound());
 
     world.addMember();
     assertThat(world.settle().repeated()).isEqualTo(total);

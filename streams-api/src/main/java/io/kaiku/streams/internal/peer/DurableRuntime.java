@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.durable.actor.DurableSettings;
 import io.kaiku.durable.core.client.MailboxCipher;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
@@ -81,6 +82,15 @@ public final class DurableRuntime {
 
   public StreamsConfig config() {
     return config;
+  }
+
+  /**
+   * Returns whether a topic is in this peer's settings, or another peer announces that it keeps it.
+   */
+  public boolean isDurable(String topic) {
+    return module.configuredTopics().anyMatch(topic::equals)
+        || (DeadLetterRecord.originOf(topic).equals(topic)
+            && !offers.providersOf(DurableModule.serviceOf(topic)).isEmpty());
   }
 
   /**

@@ -112,6 +112,9 @@ public final class SubscriptionChange
   /** The change is not known to have been made at a majority. */
   public record Rejected(String cause) implements Result {}
 
+  /** The subscription to be reset or deleted does not exist. */
+  public record NotFound() implements Result {}
+
   /** Each phase needs the responses of a majority. */
   private enum Phase {
     LOCATE(0),
@@ -278,7 +281,7 @@ public final class SubscriptionChange
       return new Done(existing);
     }
     if (given.kind != Kind.OPEN && existing == null) {
-      return new Rejected("the subscription " + given.name + " does not exist");
+      return new NotFound();
     }
     if (phase == Phase.CHECK) {
       var generation =
