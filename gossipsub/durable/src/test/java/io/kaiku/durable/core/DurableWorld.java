@@ -187,8 +187,12 @@ final class DurableWorld {
       seen = client.events.size();
     }
     client.kill();
+    return eventsOf(client.events);
+  }
+
+  static List<Event> eventsOf(List<Replay.Event> replay) {
     List<Event> replayed = new ArrayList<>();
-    for (Replay.Event event : client.events) {
+    for (Replay.Event event : replay) {
       if (event instanceof Replay.Events(Batch batch, int from)) {
         IntStream.range(from, batch.count())
             .forEach(index -> replayed.add(SimPublisher.eventAt(batch, index)));

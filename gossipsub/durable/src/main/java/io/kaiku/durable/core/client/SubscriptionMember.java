@@ -3,6 +3,7 @@ package io.kaiku.durable.core.client;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
@@ -73,6 +74,9 @@ public final class SubscriptionMember
 
   /** Heartbeats are numbered after the requests of the opening. */
   private long lastRequest = 10;
+
+  /** When a keeper was last known to have this generation. */
+  private long confirmedMs;
 
   private long usedMs;
   private long horizonMs;
@@ -202,6 +206,7 @@ public final class SubscriptionMember
     } else if (result instanceof SubscriptionChange.Rejected(String cause)) {
       end(new MemberEvent.Failed(cause), out);
     } else if (result instanceof SubscriptionChange.Done(Definition opened)) {
+      confirmedMs = nowMs;
       adopt(opened, out);
       if (!ended) {
         out.emit(new MemberEvent.Ready());
@@ -280,8 +285,12 @@ public final class SubscriptionMember
     horizonMs = Math.max(horizonMs, grant.horizonMs());
     reader.onHorizon(horizonMs);
     if (isCurrent) {
+      confirmedMs = nowMs;
       usedMs = Math.max(usedMs, progress.usedMs());
       dispatcher.onProgress(progress.offsets());
+    } else if (nowMs - confirmedMs > RESPONSE_MS) {
+      // The keepers have lost this generation with their stores, and grant no lease without it.
+      out.send(from, new Define(view.client, lastRequest, definition));
     }
     long gained =
         leases.onGrant(from, grant.leases(), grant.request(), requestMs, lastRequest + 1, nowMs);
