@@ -219,6 +219,7 @@ public final class BatchPublisher {
     private @Nullable OpenBatch open;
     private SignaturePolicy policy = SignaturePolicy.STRICT_SIGN;
 
+    private boolean lingering;
     private boolean retired;
 
     Writer(String topic) {
@@ -242,11 +243,11 @@ public final class BatchPublisher {
       batch.bytes += event.size();
       batch.traceRequested |= trace;
       if (++batch.events == 1) {
-        long waitNanos = stream.lingerNanos(System.nanoTime());
-        if (waitNanos == 0) {
+        if (stream.lingerNanos(System.nanoTime()) == 0) {
           flush();
-        } else {
-          pubSub.executor.execute(() -> flushAfter(waitNanos, batch));
+        } else if (!lingering) {
+          lingering = true;
+          pubSub.executor.execute(this::linger);
         }
       }
       return batch.result;
@@ -268,13 +269,22 @@ public final class BatchPublisher {
       return batch;
     }
 
-    private void flushAfter(long waitNanos, OpenBatch batch) {
-      LockSupport.parkNanos(waitNanos);
-      synchronized (this) {
-        if (open == batch) {
-          flush();
-        }
+    /**
+     * Waits until the open batch is due, and sends it. A busy stream needs only one such thread.
+     */
+    private void linger() {
+      for (long waitNanos = flushIfDue(); waitNanos > 0; waitNanos = flushIfDue()) {
+        LockSupport.parkNanos(waitNanos);
       }
+    }
+
+    private synchronized long flushIfDue() {
+      long waitNanos = open == null ? 0 : stream.lingerNanos(System.nanoTime());
+      if (waitNanos == 0) {
+        lingering = false;
+        flush();
+      }
+      return waitNanos;
     }
 
     synchronized void flush() {
@@ -310,11 +320,9 @@ public final class BatchPublisher {
     private void finish(
         long key, OpenBatch batch, PublishResult result, @Nullable Throwable failure) {
       inFlight.remove(key);
-      synchronized (this) {
-        stream.onFinished();
-        if (stream.isIdle()) {
-          flush();
-        }
+      stream.onFinished();
+      if (stream.isIdle()) {
+        flush();
       }
       window.release(batch.events, batch.bytes);
       if (failure == null) {

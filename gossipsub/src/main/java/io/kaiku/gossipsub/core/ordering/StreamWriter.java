@@ -9,11 +9,13 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.random.RandomGenerator;
 
 /**
  * The publisher's end of one stream: collects events, and seals them into numbered batches. Events
- * are numbered when they are sealed. Not thread-safe.
+ * are numbered when they are sealed. Only {@link #onFinished} and {@link #isIdle} are thread-safe,
+ * so that a result need not wait while a batch is signed.
  */
 public final class StreamWriter {
   private static final long LINGER_NANOS = 1_000_000;
@@ -28,7 +30,7 @@ public final class StreamWriter {
   private long startTimeMs;
   private long previousTimeMs;
   private Bytes previousLink = Bytes.EMPTY;
-  private int unfinished;
+  private final AtomicInteger unfinished = new AtomicInteger();
   private long sentNanos;
 
   /** Starts a stream with a new epoch. */
@@ -79,23 +81,23 @@ public final class StreamWriter {
    * however long the round trips are.
    */
   public long lingerNanos(long nowNanos) {
-    return unfinished == 0 ? 0 : Math.max(0, sentNanos + LINGER_NANOS - nowNanos);
+    return isIdle() ? 0 : Math.max(0, sentNanos + LINGER_NANOS - nowNanos);
   }
 
   /** Records that a sealed batch has been passed to the router. */
   public void onSent(long nowNanos) {
-    unfinished++;
+    unfinished.incrementAndGet();
     sentNanos = nowNanos;
   }
 
   /** Records the result of a batch. */
   public void onFinished() {
-    unfinished--;
+    unfinished.decrementAndGet();
   }
 
   /** Returns whether every sent batch has its result. */
   public boolean isIdle() {
-    return unfinished == 0;
+    return unfinished.get() == 0;
   }
 
   /** Numbers and signs the open batch, which must not be empty, and opens the next. */
