@@ -9,7 +9,9 @@ import java.security.PublicKey;
 import java.security.Signature;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.security.spec.X509EncodedKeySpec;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /** Ed25519 on a JCA provider, for keys that {@link Ed25519Algorithm} has already validated. */
 final class NativeEd25519 {
@@ -43,7 +45,8 @@ final class NativeEd25519 {
       PrivateKey key =
           keyFactory(provider)
               .generatePrivate(new PKCS8EncodedKeySpec(PRIVATE_PREFIX.concat(seed).toArray()));
-      return message -> sign(provider, key, message);
+      var spare = new AtomicReference<@Nullable Signature>();
+      return message -> sign(provider, key, spare, message);
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException(
           "provider " + provider.getName() + " rejected an Ed25519 seed", e);
@@ -71,12 +74,25 @@ final class NativeEd25519 {
     }
   }
 
-  private static Bytes sign(Provider provider, PrivateKey key, Bytes message) {
+  /**
+   * Signs with the spare signer, or with a new one while another thread uses that. Each signer of
+   * Conscrypt holds native memory that only a finalizer frees.
+   */
+  private static Bytes sign(
+      Provider provider,
+      PrivateKey key,
+      AtomicReference<@Nullable Signature> spare,
+      Bytes message) {
     try {
-      Signature signer = Signature.getInstance(ED25519, provider);
-      signer.initSign(key);
+      Signature signer = spare.getAndSet(null);
+      if (signer == null) {
+        signer = Signature.getInstance(ED25519, provider);
+        signer.initSign(key);
+      }
       signer.update(message.array(), message.offset(), message.size());
-      return Bytes.wrap(signer.sign());
+      byte[] signature = signer.sign();
+      spare.set(signer);
+      return Bytes.wrap(signature);
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("provider " + provider.getName() + " failed to sign", e);
     }

@@ -8,7 +8,11 @@ import io.kaiku.kernel.bytes.Mutator;
 import io.kaiku.kernel.crypto.NativeCrypto;
 import java.security.Provider;
 import java.security.Security;
+import java.util.List;
 import java.util.Objects;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
+import org.bouncycastle.math.ec.rfc8032.Ed25519;
 import org.junit.jupiter.api.Test;
 
 /** JCA providers must sign and verify exactly as BouncyCastle does. */
@@ -53,8 +57,20 @@ class NativeEd25519Test {
     }
   }
 
+  private static Bytes signWithBouncyCastle(Bytes message) {
+    byte[] signed = new byte[Ed25519.SIGNATURE_SIZE];
+    Ed25519.sign(SEED.toArray(), 0, message.toArray(), 0, message.size(), signed, 0);
+    return Bytes.wrap(signed);
+  }
+
   private void check(Provider provider) {
-    assertThat(NativeEd25519.signer(provider, SEED).apply(MESSAGE)).isEqualTo(signature);
+    UnaryOperator<Bytes> signer = NativeEd25519.signer(provider, SEED);
+    assertThat(signer.apply(MESSAGE)).isEqualTo(signature);
+    List<Bytes> messages =
+        IntStream.range(0, 100).mapToObj(i -> Bytes.utf8("m".repeat(i))).toList();
+    assertThat(messages.parallelStream().map(signer))
+        .containsExactlyElementsOf(
+            messages.stream().map(NativeEd25519Test::signWithBouncyCastle).toList());
     SignatureAlgorithm.Verifier verifier =
         NativeEd25519.verifier(provider, identity.publicKey().data());
     assertThat(verifier.verify(MESSAGE, signature)).isTrue();
