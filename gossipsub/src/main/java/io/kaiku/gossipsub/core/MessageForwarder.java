@@ -96,8 +96,8 @@ final class MessageForwarder {
    * those that can read it.
    */
   List<Neighbour> publish(LocalTopic topic, Entry entry, List<Neighbour> firstHop) {
-    List<Neighbour> targets =
-        firstHop.stream().filter(peer -> peer.understands(entry.message)).toList();
+    List<Neighbour> targets = new ArrayList<>(firstHop);
+    targets.removeIf(peer -> !peer.understands(entry.message));
     entry.served = servedList(Served.EMPTY, targets);
     if (topic.delegates == null) {
       push(entry, entry.served, targets, Priority.PUBLISH);
@@ -357,7 +357,8 @@ final class MessageForwarder {
    * peers forward the message into it.
    */
   private Served servedList(Served before, List<Neighbour> pushed) {
-    List<Neighbour> targets = pushed.stream().filter(peer -> !peer.remote || !peer.slow).toList();
+    List<Neighbour> targets = new ArrayList<>(pushed);
+    targets.removeIf(peer -> peer.remote && peer.slow);
     Set<Integer> marks = new LinkedHashSet<>();
     marks.add(mark);
     if (!dataCentre.isEmpty()) {

@@ -127,7 +127,7 @@ final class EventDecoder<T> {
   private String awaitDataCentre(PeerId author) {
     String known = peer.dataCentre(author);
     return known.isEmpty()
-        ? Blocking.join(peer.dataCentres(List.of(author))).stream().findFirst().orElse("")
+        ? String.join("", Blocking.join(peer.dataCentres(List.of(author))))
         : known;
   }
 }

@@ -20,6 +20,7 @@ import io.kaiku.streams.topic.Subscription;
 import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicPeers;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -198,7 +199,9 @@ public final class EventTopic<T> {
   }
 
   private static List<String> toStrings(List<PeerId> peers) {
-    return peers.stream().map(PeerId::toString).toList();
+    var ids = new String[peers.size()];
+    Arrays.setAll(ids, i -> peers.get(i).toString());
+    return List.of(ids);
   }
 
   /**

@@ -27,6 +27,8 @@ public final class Bytes implements Comparable<Bytes> {
   /** The empty sequence. */
   public static final Bytes EMPTY = new Bytes(new byte[0], 0, 0);
 
+  private static final char REPLACEMENT_CHARACTER = 0xfffd;
+
   private static final VarHandle SHORT =
       MethodHandles.byteArrayViewVarHandle(short[].class, ByteOrder.BIG_ENDIAN);
   private static final VarHandle INT =
@@ -223,6 +225,11 @@ public final class Bytes implements Comparable<Bytes> {
    * @throws MalformedException if they are not valid UTF-8
    */
   public String strictUtf8() throws MalformedException {
+    // The lenient decoder is much cheaper, and leaves this character for each malformed sequence.
+    String lenient = utf8();
+    if (lenient.indexOf(REPLACEMENT_CHARACTER) < 0) {
+      return lenient;
+    }
     try {
       CharBuffer text = StandardCharsets.UTF_8.newDecoder().decode(asByteBuffer());
       return text.toString();

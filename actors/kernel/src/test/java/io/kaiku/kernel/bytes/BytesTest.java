@@ -126,6 +126,7 @@ class BytesTest {
     Bytes text = Bytes.utf8("kaïku");
     assertThat(text.utf8()).isEqualTo("kaïku");
     assertThat(text.strictUtf8()).isEqualTo("kaïku");
+    assertThat(Bytes.utf8("a\ufffdb").strictUtf8()).isEqualTo("a\ufffdb");
     Bytes broken = Bytes.fromHex("61ff62");
     assertThat(broken.utf8()).isEqualTo("a\ufffdb");
     assertThatThrownBy(broken::strictUtf8)

@@ -16,6 +16,7 @@ import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.CarrierEvent;
 import io.kaiku.node.protocol.CarrierEvent.Cause;
 import io.kaiku.node.protocol.Tools;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
@@ -381,7 +382,9 @@ final class MessageStreamSender {
     synchronized (tracker) {
       keys = tracker.onResponses(bytes.size(), nowMs());
     }
-    carrier.report(peer, keys.stream().map(CarrierEvent.Received::new).toList());
+    List<CarrierEvent> events = new ArrayList<>(keys.size());
+    keys.forEach(key -> events.add(new CarrierEvent.Received(key)));
+    carrier.report(peer, events);
     if (windowed) {
       wake();
     }

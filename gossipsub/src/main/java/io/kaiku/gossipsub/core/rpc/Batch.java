@@ -135,7 +135,7 @@ public final class Batch {
 
   /** Returns the fields of the payload of a batch message. */
   static Consumer<FieldWriter> fields(Header header, List<Entry> entries) {
-    int eventsBytes = entries.stream().mapToInt(Entry::encodedSize).sum();
+    int eventsBytes = encodedSize(entries);
     return writer -> {
       writer.bytes(EPOCH, header.epoch);
       writer.varint(FIRST, header.first);
@@ -155,6 +155,23 @@ public final class Batch {
             }
           });
     };
+  }
+
+  private static int encodedSize(List<Entry> entries) {
+    int bytes = 0;
+    for (Entry entry : entries) {
+      bytes += entry.encodedSize();
+    }
+    return bytes;
+  }
+
+  private static boolean areInRange(long[] numbers) {
+    for (long number : numbers) {
+      if (number < 0 || number > MAX_NUMBER) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /** Decodes the payload of a batch message. It does not verify the signature. */
@@ -177,7 +194,7 @@ public final class Batch {
         || epoch.size() != StreamId.EPOCH_BYTES
         || events == null
         || numbers[FIRST] == 0
-        || Arrays.stream(numbers).anyMatch(number -> number < 0 || number > MAX_NUMBER)) {
+        || !areInRange(numbers)) {
       throw new MalformedException("the header of a batch is incomplete or out of range");
     }
     // A subscriber retains the whole message for each of its events.

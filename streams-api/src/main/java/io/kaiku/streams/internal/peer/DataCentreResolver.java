@@ -118,8 +118,12 @@ public final class DataCentreResolver {
   }
 
   private boolean isResolved(Collection<PeerId> peers) {
-    return peers.stream()
-        .allMatch(id -> directory.metadata(id).isPresent() || !expectsMetadata(id));
+    for (PeerId id : peers) {
+      if (directory.metadata(id).isEmpty() && expectsMetadata(id)) {
+        return false;
+      }
+    }
+    return true;
   }
 
   private boolean expectsMetadata(PeerId remote) {
