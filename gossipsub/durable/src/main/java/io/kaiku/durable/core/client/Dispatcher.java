@@ -32,7 +32,7 @@ final class Dispatcher implements StreamReader.Destination {
   /** No more is read while this much is queued. */
   private static final int WINDOW_EVENTS = 1_024;
 
-  private static final long WINDOW_BYTES = 4 << 20;
+  private static final long WINDOW_BYTES = 8 << 20;
 
   /** The most calls in a task. A task for each event would cost two thread hops each. */
   private static final int MAX_CALLS = 512;
@@ -51,12 +51,20 @@ final class Dispatcher implements StreamReader.Destination {
 
   private final Set<StreamId> changed = new LinkedHashSet<>();
   private final Map<Long, List<Item>> running = new HashMap<>();
+
+  /** The number of queued events of each batch. One of them is enough to retain all its bytes. */
+  private final Map<Batch, int[]> retained = new HashMap<>();
+
   private Map<StreamId, Long> start = Collections.emptyMap();
 
   /** The buckets whose events are read and started. */
   private long active;
 
   private long busy;
+
+  /** The running tasks that store a dead letter, and so need no handler. */
+  private int storing;
+
   private long lastArrival;
   private long lastTicket;
   private int events;
@@ -98,11 +106,6 @@ final class Dispatcher implements StreamReader.Destination {
       this.batch = batch;
       this.bucket = bucket;
       this.arrival = arrival;
-    }
-
-    /** Returns its share of its batch. */
-    int bytes() {
-      return batch == null ? 0 : batch.totalEventBytes() / batch.count();
     }
 
     boolean isCall() {
@@ -242,25 +245,43 @@ final class Dispatcher implements StreamReader.Destination {
   private void add(Item item) {
     queues.get(item.bucket).add(item);
     events++;
-    bytes += item.bytes();
+    retain(item.batch, 1);
   }
 
   private Item remove(Deque<Item> queue) {
     Item item = queue.remove();
     events--;
-    bytes -= item.bytes();
+    retain(item.batch, -1);
     return item;
+  }
+
+  private void retain(@Nullable Batch batch, int change) {
+    if (batch != null) {
+      int[] count =
+          retained.computeIfAbsent(
+              batch,
+              same -> {
+                bytes += batch.message().encodedSize();
+                return new int[1];
+              });
+      count[0] += change;
+      if (count[0] == 0) {
+        retained.remove(batch);
+        bytes -= batch.message().encodedSize();
+      }
+    }
   }
 
   /** Starts the tasks that are due, those that arrived first before the others. */
   void start(LeaseHolder leases, long nowMs, Consumer<MemberEvent> tasks) {
-    while (events > 0 && running.size() < options.concurrency()) {
+    while (events > 0 && running.size() - storing < options.concurrency()) {
       List<Item> items = nextItems(nowMs);
       if (items.isEmpty()) {
         return;
       }
       items.forEach(item -> busy |= 1L << item.bucket);
       running.put(++lastTicket, items);
+      storing += items.getFirst().deadCause == null ? 0 : 1;
       tasks.accept(taskFor(items, leases));
     }
   }
@@ -329,6 +350,7 @@ final class Dispatcher implements StreamReader.Destination {
       return;
     }
     items.forEach(item -> busy &= ~(1L << item.bucket));
+    storing -= items.getFirst().deadCause == null ? 0 : 1;
     items.subList(0, result.succeeded()).forEach(this::onSucceeded);
     SubscriptionMember.Failure failure = result.failure();
     if (failure != null) {
