@@ -76,8 +76,8 @@ public final class DurableTopic<T> extends EventLog<T> {
    * <p>While too many events have no result, this method blocks for up to {@code
    * kaiku.streams.publish.max-block}. A failure is logged if the caller ignores the stage.
    *
-   * @return a stage that completes once enough keepers have synced the event, and all that this
-   *     service has published to the topic before. It fails within 30 s with {@link
+   * @return a stage that completes once enough keepers have synced the event. That implies nothing
+   *     for an earlier event whose stage has failed. It fails within 30 s with {@link
    *     DurableException.NotStored} or {@link DurableException.OutcomeUnknown}, or at once with
    *     {@link KaikuException.CodecFailed} or {@link KaikuException.PublishRefused}.
    */

@@ -33,8 +33,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The events of each publisher are in order, and those of different publishers are merged by
  * their timestamps as far as the keeper can. A replay needs only one keeper. It completes after the
  * events that were stored when it began, and possibly some later ones. It fails with a {@link
- * io.kaiku.streams.DurableException} if no keeper responds for ten seconds at its start, or for a
- * minute later on.
+ * io.kaiku.streams.DurableException} if no keeper responds for ten seconds at its start, or if its
+ * next event is unavailable for a minute.
  *
  * @param <T> the event type
  */

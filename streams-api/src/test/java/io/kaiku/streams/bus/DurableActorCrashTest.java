@@ -2,6 +2,7 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.streams.DurableException;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import java.nio.file.Path;
@@ -18,6 +19,7 @@ import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.pattern.Patterns;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -30,6 +32,11 @@ class DurableActorCrashTest {
   @AfterAll
   static void close() {
     BUSES.close();
+  }
+
+  @AfterEach
+  void stop() {
+    BUSES.stopAll();
   }
 
   @Test
@@ -82,5 +89,21 @@ class DurableActorCrashTest {
     Poll.until("all acknowledged events are handled", () -> handled.containsAll(acknowledged));
     assertThat(acknowledged).contains(published.get());
     assertThat(Orders.replay(keeper)).doesNotHaveDuplicates().containsAll(acknowledged);
+  }
+
+  @Test
+  void theEndOfTheActorSystemEndsAllClientsAndReleasesTheStore() {
+    try (var own = new MemoryBuses()) {
+      DurableTopic<Integer> orders = Orders.of(own.start("eu", Orders.keptIn(directory)));
+      DurableConsumer consumer = orders.consumer("billing").start(message -> {});
+      Poll.done(consumer.ready());
+
+      own.system().terminate();
+
+      Poll.done(consumer.ended());
+      assertThat(Orders.failureOf(orders.publish(1)))
+          .isInstanceOf(DurableException.NotStored.class);
+    }
+    Orders.publish(BUSES.start("eu", Orders.keptIn(directory)), 1, 1);
   }
 }

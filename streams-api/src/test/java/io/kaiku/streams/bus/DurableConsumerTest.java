@@ -2,6 +2,9 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.simkit.GroupHistoryChecker;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.codec.Codec;
@@ -9,6 +12,7 @@ import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -290,5 +294,23 @@ class DurableConsumerTest {
 
     assertThat(handled).containsExactly(1);
     assertThat(Poll.done(Orders.of(keeper).status()).subscriptions().getFirst().lag()).isZero();
+  }
+
+  @Test
+  void anEventWithAMalformedKeyBecomesADeadLetter() {
+    byte[] attributes = new EventAttributes("x".repeat(400), "", Map.of()).encode().toArray();
+    Arrays.fill(attributes, attributes.length - 400, attributes.length, (byte) 0xff);
+    DurableTopic<Integer> orders = Orders.of(keeper);
+    Poll.done(
+        orders.publish(
+            () -> new Batch.Entry(Bytes.wrap(attributes), Bytes.utf8("not a number")),
+            () -> orders.runtime.module().publisher("orders", orders.runtime.pubSub()),
+            -1));
+
+    bill(keeper);
+
+    var letter = new CompletableFuture<DeadLetter>();
+    orders.deadLetters("billing").start(message -> letter.complete(message.value()));
+    assertThat(Poll.done(letter).bytes().utf8()).isEqualTo("not a number");
   }
 }

@@ -158,7 +158,12 @@ class PostboxTest {
     assertThat(Poll.done(letters))
         .satisfiesExactlyInAnyOrder(
             copy -> assertThat(copy.reason()).startsWith("it cannot be decrypted"),
-            undecodable -> assertThat(undecodable.bytes().utf8()).isEqualTo("two"));
+            undecodable ->
+                assertThat(undecodable)
+                    .matches(
+                        letter ->
+                            letter.bytes().utf8().equals("two")
+                                && !letter.reason().contains("'two'")));
     assertThat(received).containsExactly(1);
   }
 

@@ -106,8 +106,13 @@ abstract class ChildActor<C, M, T, E> {
       current = this;
       if (finished) {
         execute(() -> {});
-      } else {
+        return;
+      }
+      try {
         ChildActor.this.onStart();
+      } catch (RuntimeException | Error e) {
+        end(); // The actor is not notified of a failure in its start.
+        throw e;
       }
     }
 

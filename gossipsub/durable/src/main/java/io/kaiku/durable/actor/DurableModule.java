@@ -176,6 +176,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   }
 
   private synchronized TopicPublisher addPublisher(Destination destination, PubSub pubSub) {
+    requireRoom(destination.topic);
     GossipsubSettings limits = pubSub.settings();
     PublishWindow window =
         windows.computeIfAbsent(
@@ -227,18 +228,25 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
                 });
   }
 
-  /** Starts a client, or throws {@link DurableFailure}. */
-  private synchronized <K extends Client<?, ?, ?>> K start(K client) {
+  /**
+   * Dead letters have room in reserve, because a consumer would stop without a publisher for them.
+   */
+  private void requireRoom(String topic) {
     if (stopped) {
       throw DurableFailure.stopped();
     }
-    if (clients.size() >= MAX_CLIENTS) {
+    if (clients.size() >= (DeadLetterRecord.isDeadLetters(topic) ? 2 : 1) * MAX_CLIENTS) {
       throw new DurableFailure(
           DurableFailure.Kind.UNAVAILABLE,
           "this peer already has "
               + MAX_CLIENTS
               + " publishers, consumers, replays and requests of durable topics");
     }
+  }
+
+  /** Starts a client, or throws {@link DurableFailure}. */
+  private synchronized <K extends Client<?, ?, ?>> K start(K client) {
+    requireRoom(client.topic);
     clients.add(client);
     RoutingActor current = root;
     if (current != null) {
@@ -274,7 +282,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
             .toArray(CompletableFuture[]::new));
   }
 
-  /** Ends all clients and closes the store. The actors must have ended. It blocks. */
+  /** Ends all clients and closes the store. The actors must have ended. It blocks. Idempotent. */
   public void close() {
     synchronized (this) {
       stopped = true;

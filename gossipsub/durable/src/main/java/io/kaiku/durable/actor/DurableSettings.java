@@ -51,7 +51,7 @@ public final class DurableSettings {
       throw new IllegalArgumentException(
           "the name of a durable topic must have 1 to " + MAX_NAME_BYTES + " bytes");
     }
-    if (!DeadLetterRecord.originOf(topic).equals(topic)) {
+    if (DeadLetterRecord.isDeadLetters(topic)) {
       throw new IllegalArgumentException(
           "the name "
               + topic

@@ -181,7 +181,7 @@ final class KeeperActor
   }
 
   /** Closes the store. The actor must have ended. */
-  void close() {
+  synchronized void close() {
     try {
       store.close();
     } catch (StoreException e) {

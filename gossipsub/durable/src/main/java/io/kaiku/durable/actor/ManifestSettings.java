@@ -125,7 +125,7 @@ record ManifestSettings(
     return new Keeper.Config(
         topic,
         self,
-        DeadLetterRecord.originOf(topic).equals(topic) ? manifest : manifest.forDeadLetters(),
+        DeadLetterRecord.isDeadLetters(topic) ? manifest.forDeadLetters() : manifest,
         keepers.isEmpty() ? Keeper.Succession.IMPLICIT : listed,
         leaseDelayMs,
         isSigned,

@@ -4,9 +4,11 @@ import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.MemberEvent;
 import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.metrics.LogThrottle;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -124,7 +126,7 @@ public final class TopicMember
 
   private void storeDeadLetter(
       MemberEvent.DeadLetter task, Consumer<SubscriptionMember.Finished> onFinished) {
-    if (!DeadLetterRecord.originOf(topic).equals(topic)) {
+    if (DeadLetterRecord.isDeadLetters(topic)) {
       warn(deadLetterLog, "skips an event that is not a dead letter");
       onFinished.accept(new SubscriptionMember.Finished(task.ticket(), 1, null));
       return;
@@ -162,16 +164,20 @@ public final class TopicMember
   private Batch.Entry deadLetterOf(MemberEvent.DeadLetter task) {
     Batch batch = task.batch();
     Batch.Entry event = batch.entry(task.index());
+    // The message of an exception can quote a decrypted event.
+    String reason = Mailbox.isPostbox(topic) ? task.cause().split(":", 2)[0] : task.cause();
     var letter =
         new DeadLetterRecord(
             options.name(),
-            task.cause(),
+            reason,
             task.attempts(),
             batch.stream(),
             batch.first() + task.index(),
             batch.header().timeMs(),
             event);
-    String key = EventAttributes.decode(event.attributes()).key();
+    // A key that is not UTF-8 grows when it is decoded.
+    String decoded = EventAttributes.decode(event.attributes()).key();
+    String key = Bytes.utf8(decoded).size() <= EventAttributes.MAX_KEY_BYTES ? decoded : "";
     return new Batch.Entry(
         new EventAttributes(key, options.name(), Map.of()).encode(), letter.encode());
   }

@@ -8,12 +8,37 @@ import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
 import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
+import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Out;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.SeedRunner;
+import io.kaiku.simkit.SimDisk;
+import io.kaiku.simkit.SimPeer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import java.util.function.BiFunction;
 import org.junit.jupiter.api.Test;
 
 /** Checks what clients do about missing, silent and conflicting keepers. */
@@ -175,5 +200,132 @@ class ClientSimTest {
                         DurableWorld.WEEK,
                         Manifest.Access.OPEN)))
         .hasStackTraceContaining("but none are configured now");
+  }
+
+  @Test
+  void clientsFollowALoneKeeperThatIsReplaced() {
+    var world = new DurableWorld(1, 1);
+    SimPublisher publisher = world.addPublisher();
+    SimMember member = world.addMember();
+    world.publishFor(1_000).settle();
+    world.keeper(0).kill();
+    var successor = new SimKeeper(world, "us");
+    successor.manifest =
+        new Manifest(
+            1,
+            DurableWorld.placesOf(List.of(successor)),
+            List.of(),
+            1,
+            1,
+            DurableWorld.WEEK,
+            Manifest.Access.OPEN);
+    world.keepers.add(successor);
+    successor.start();
+    long before = publisher.stored;
+
+    world.run(13_000).publishFor(1_000);
+
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+    assertThat(member.handled).hasSize((int) publisher.stored).hasSizeGreaterThan((int) before);
+  }
+
+  @Test
+  void aRunningStreamGoesOnAfterALoneKeeperHasLostItsStore() {
+    var world = new DurableWorld(1, 1);
+    SimPublisher publisher = world.addPublisher();
+    world.publishFor(1_000).settle();
+    long destroyed = publisher.stored;
+    world.keeper(0).wipe();
+    world.keeper(0).start();
+
+    world.publishFor(2_000).run(1_000);
+
+    assertThat(world.replay(SubscriptionChange.BEGINNING))
+        .isNotEmpty()
+        .hasSize((int) (publisher.stored - destroyed));
+  }
+
+  @Test
+  void aReplayOfUnavailableEventsFailsAfterAMinute() {
+    var world = new DurableWorld(1, 3);
+    world.addPublisher();
+    world.publishFor(1_000).settle();
+    world.keepers.forEach(SimKeeper::wipe);
+    world.keepers.forEach(SimKeeper::start);
+    world.publishFor(2_000);
+
+    var replay = replay(world);
+    world.run(61_000);
+
+    assertThat(replay.events)
+        .singleElement()
+        .asString()
+        .contains("its next events are unavailable");
+  }
+
+  @Test
+  void aMailboxServesItsOwnerAndTakesOnlyItsDeadLetters() {
+    PeerId owner = SimPeer.numbered(1);
+    PeerId stranger = SimPeer.numbered(2);
+    for (String topic : List.of("notes.postbox", "notes.postbox.dead")) {
+      var random = new SplittableRandom(1);
+      var manifest =
+          new Manifest(
+              1,
+              new TreeMap<>(Map.of(SimPeer.numbered(0), "")),
+              List.of(),
+              1,
+              1,
+              DurableWorld.WEEK,
+              Manifest.Access.OPEN);
+      var keeper =
+          new Keeper(
+              new Keeper.Config(
+                  topic,
+                  SimPeer.numbered(0),
+                  manifest,
+                  Keeper.Succession.CHECKED,
+                  0,
+                  message -> true,
+                  nowMs -> 1),
+              LogStore.open(new SimDisk(random), random, new LogStore.Options(8 << 10, 0, 0)),
+              random,
+              0);
+      BiFunction<PeerId, DurableMessage, DurableMessage> ask =
+          (from, request) -> {
+            var out = new Outbox<DurableMessage, Keeper.Timer, KeeperEvent>();
+            keeper.handle(new In.Received<>(from, request), 0, out);
+            keeper.handle(new In.Fired<>(Keeper.Timer.SYNC), 0, out);
+            List<DurableMessage> sent = new ArrayList<>();
+            out.drain(
+                effect -> {
+                  if (effect instanceof Out.Send<DurableMessage, ?, ?> send) {
+                    sent.add(send.message());
+                  }
+                });
+            return sent.getFirst();
+          };
+      var writer =
+          new StreamWriter(
+              topic,
+              new MessageAuthor(
+                  stranger.bytes(), Bytes.EMPTY, signed -> Bytes.utf8("signature"), 1),
+              Mailbox.of(owner).newEpoch(random));
+      writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.utf8("hello")));
+      Batch batch = writer.seal(SignaturePolicy.STRICT_SIGN, false, 1).validBatch();
+      var read = new Read(1, 1, 0, false, Cursor.START, List.of(new Want(batch.stream(), 1, 1)), 0);
+      boolean isDead = topic.endsWith(".dead");
+
+      var ack =
+          (Ack)
+              ask.apply(
+                  stranger,
+                  new Append(batch.stream().epoch(), 0, List.of(batch.message().encoded())));
+
+      assertThat(ack.refusal()).isEqualTo(isDead ? Refusal.DENIED : null);
+      assertThat(((Page) ask.apply(owner, read)).batches()).hasSize(isDead ? 0 : 1);
+      assertThat((Page) ask.apply(stranger, read))
+          .matches(page -> page.batches().isEmpty() && page.changes().streams().isEmpty());
+    }
   }
 }

@@ -174,6 +174,16 @@ public final class PeerRuntime {
         Map.of("peer", peerTag),
         () -> protocols.dhts().values().stream().mapToInt(KademliaModule::routingTableSize).sum());
     awaitPeersBeforePublishing(pubSub);
+    // The actors can also end without a stop, as when the application terminates their system.
+    var unused =
+        handle
+            .stopped()
+            .whenComplete(
+                (done, failure) -> {
+                  if (failure != null) {
+                    ApiFutures.runCallback(durable.module()::close);
+                  }
+                });
   }
 
   /**

@@ -47,6 +47,7 @@ final class KeeperView {
   private List<PeerId> seeds = List.of();
   private @Nullable Manifest manifest;
   private long probeDueMs = Long.MIN_VALUE;
+  private long replacedSinceMs = Long.MAX_VALUE;
 
   private record Contact(
       long heardMs,
@@ -95,6 +96,19 @@ final class KeeperView {
       targets.addAll(seeds);
       targets.forEach(keeper -> probe(keeper, nowMs, out));
       probeDueMs = targets.isEmpty() ? nowMs : nowMs + PROBE_MS;
+      followReplacement(nowMs);
+    }
+  }
+
+  /** Moves to another keeper of the topic if a lone one has gone, as a new client would. */
+  private void followReplacement(long nowMs) {
+    PeerId rival = rival(nowMs);
+    if (rival == null || keepers().size() > 1 || !reachable(nowMs).isEmpty()) {
+      replacedSinceMs = Long.MAX_VALUE;
+    } else if (replacedSinceMs > nowMs) {
+      replacedSinceMs = nowMs;
+    } else if (nowMs - replacedSinceMs >= PATIENCE_MS) {
+      manifest = contactOf(rival).manifest;
     }
   }
 

@@ -29,7 +29,7 @@ public final class Replay
   /** How long it waits for a majority to report the end, if one keeper has. */
   private static final long END_WAIT_MS = 2_000;
 
-  /** How long a replay that has an end survives without any keeper. */
+  /** How long a replay that has an end waits for its next event. */
   private static final long MAX_OUTAGE_MS = 60_000;
 
   private static final long START_REQUEST = 0;
@@ -48,7 +48,7 @@ public final class Replay
   private final Set<PeerId> denying = new HashSet<>();
   private final List<Event> events = new ArrayList<>();
   private long demand;
-  private long heardMs;
+  private long progressMs;
   private long endKnownMs = Long.MAX_VALUE;
   private boolean started;
   private boolean located;
@@ -125,6 +125,9 @@ public final class Replay
     if (located) {
       reader.request(nowMs, out);
     }
+    if (located && (!events.isEmpty() || demand <= 0)) {
+      progressMs = nowMs;
+    }
     events.forEach(out::emit);
     events.clear();
     Event last = conclusion(nowMs);
@@ -143,8 +146,8 @@ public final class Replay
           position.remove(stream);
           end.remove(stream);
         });
-    if (!started || (located && view.nearest(nowMs) != null)) {
-      heardMs = nowMs;
+    if (!started) {
+      progressMs = nowMs;
     }
     started = true;
   }
@@ -176,8 +179,11 @@ public final class Replay
     if (!denying.isEmpty() && view.blocksMajority(denying)) {
       return new Failed("the keepers refuse, because " + Refusal.DENIED.text());
     }
-    long silenceMs = started ? nowMs - heardMs : 0;
-    if (located ? !follows && silenceMs > MAX_OUTAGE_MS : silenceMs > KeeperView.PATIENCE_MS) {
+    long silenceMs = started ? nowMs - progressMs : 0;
+    if (located && !follows && silenceMs > MAX_OUTAGE_MS) {
+      return new Failed("its next events are unavailable: " + view.explain(nowMs));
+    }
+    if (!located && silenceMs > KeeperView.PATIENCE_MS) {
       return new Failed(
           denying.isEmpty()
               ? view.explain(nowMs)

@@ -84,9 +84,13 @@ final class Appender {
 
   void onAppend(PeerId from, Append request) {
     var id = new StreamId(context.topic, from, request.epoch());
+    if (DeadLetterRecord.isDeadLetters(context.topic) && !context.visibleTo(from).test(id)) {
+      refuse(id, Ranges.EMPTY, Refusal.DENIED);
+      return;
+    }
     StreamIndex.KeptStream known = streams.get(id);
     if (known != null && context.manifest.access().mayPublish(from)) {
-      streams.markStable(known, request.stable());
+      onStable(known, request.stable());
     }
     if (request.batches().isEmpty()) {
       return;
@@ -117,11 +121,25 @@ final class Appender {
     }
   }
 
+  /**
+   * A lone keeper lacks what it has acknowledged only if its store was replaced. Nobody else has
+   * those events, so its readers need not wait for them.
+   */
+  private void onStable(StreamIndex.KeptStream stream, long stable) {
+    if (stable > stream.stable
+        && context.manifest.keepers().size() == 1
+        && context.manifest.retired().isEmpty()) {
+      streams.markGone(
+          stream, Ranges.of(stream.stable + 1, stable).minus(context.store.held(stream.id)));
+    }
+    streams.markStable(stream, stable);
+  }
+
   /** Returns the size limit, which leaves room for the dead letter of each event. */
   private int maxEventBytes() {
-    boolean isDead = !DeadLetterRecord.originOf(context.topic).equals(context.topic);
+
     return (context.isPostbox ? Mailbox.MAX_EVENT_BYTES : Manifest.MAX_EVENT_BYTES)
-        + (isDead ? DeadLetterRecord.OVERHEAD_BYTES : 0);
+        + (DeadLetterRecord.isDeadLetters(context.topic) ? DeadLetterRecord.OVERHEAD_BYTES : 0);
   }
 
   private @Nullable Refusal accept(Batch batch, Ranges events) {

@@ -250,7 +250,10 @@ public final class Keeper
     boolean isOwner = context.isOwner(from, definition.name()) && access.mayRead(from);
     return definition.deleted()
         ? isOwner || context.isOverseer(from)
-        : isOwner && !definition.key().isEmpty();
+        : isOwner
+            && !definition.key().isEmpty()
+            && definition.start().keySet().stream()
+                .allMatch(subscriptions.mayHaveOffset(definition.name()));
   }
 
   private @Nullable Refusal refusalOf(PeerId from, DurableMessage message) {

@@ -139,6 +139,13 @@ final class SubscriptionTable {
             || live < MAX_SUBSCRIPTIONS);
   }
 
+  /**
+   * Returns a test for the streams in a position. Anybody may have a mailbox, so those must exist.
+   */
+  Predicate<StreamId> mayHaveOffset(String name) {
+    return context.readBy(name).and(stream -> !context.isPostbox || streams.get(stream) != null);
+  }
+
   /** Stores a generation, unless a greater one is known. */
   void define(Definition definition) {
     String name = definition.name();
@@ -255,7 +262,9 @@ final class SubscriptionTable {
                 && context.horizonMs + ageMs - entry.usedMs > ageMs / 64
             ? context.horizonMs + ageMs
             : 0;
-    merge(new Progress(heartbeat.name(), heartbeat.generation(), usedMs, heartbeat.offsets()));
+    Map<StreamId, BucketOffsets> offsets = new LinkedHashMap<>(heartbeat.offsets());
+    offsets.keySet().removeIf(Predicate.not(mayHaveOffset(heartbeat.name())));
+    merge(new Progress(heartbeat.name(), heartbeat.generation(), usedMs, offsets));
     // With several keepers, a store that was wiped or restored must not vote before the leases that
     // it has forgotten have ended.
     boolean mayVote = context.manifest.keepers().size() == 1 || context.nowMs >= votesFromMs;

@@ -38,6 +38,11 @@ public record DeadLetterRecord(
     return topic + SUFFIX;
   }
 
+  /** Returns whether a topic holds dead letters. */
+  public static boolean isDeadLetters(String topic) {
+    return topic.endsWith(SUFFIX);
+  }
+
   /** Returns the topic whose dead letters a topic holds, or else that topic itself. */
   public static String originOf(String topic) {
     return topic.endsWith(SUFFIX) ? topic.substring(0, topic.length() - SUFFIX.length()) : topic;
