@@ -20,6 +20,7 @@
     <netty.version>4.2.18.Final</netty.version>
     <pekko.version>1.7.0</pekko.version>
     <kamon.version>2.7.7</kamon.version>
+    <kafka.version>4.4.0</kafka.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
   </properties>
 
@@ -329,6 +330,17 @@
         <groupId>io.nats</groupId>
         <artifactId>jnats</artifactId>
         <version>2.26.4</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.kafka</groupId>
+        <artifactId>kafka-clients</artifactId>
+        <version>${kafka.version}</version>
+      </dependency>
+      <!-- The broker, for tests and benchmarks. -->
+      <dependency>
+        <groupId>org.apache.kafka</groupId>
+        <artifactId>kafka_2.13</artifactId>
+        <version>${kafka.version}</version>
       </dependency>
       <dependency>
         <groupId>org.postgresql</groupId>
