@@ -25,6 +25,7 @@
     <module>gossipsub/durable</module>
     <module>streams-api</module>
     <module>streams-api/testkit</module>
+    <module>streams-api/kafka</module>
     <module>streams-api/spring-boot-starter</module>
     <module>streams-api/spring-boot3-starter</module>
     <module>deploy</module>
@@ -375,6 +376,10 @@
                         <exclude>jakarta.*</exclude>
                         <exclude>io.kamon:kamon-bundle_2.13</exclude>
                       </excludes>
+                      <includes>
+                        <!-- A Kafka broker does not start without it. -->
+                        <include>org.apache.logging.log4j:log4j-api:*:jar:test</include>
+                      </includes>
                     </bannedDependencies>
                   </rules>
                 </configuration>

@@ -19,6 +19,10 @@
       <artifactId>kaiku-streams-api</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-kafka</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.h2database</groupId>
       <artifactId>h2-mvstore</artifactId>
       <scope>runtime</scope>

@@ -34,6 +34,7 @@ final class ArchitectureRules {
     "io.kaiku..actor..",
     "io.kaiku.streams..",
     "io.kaiku.testkit..",
+    "io.kaiku.kafka..",
     "io.kaiku.app..",
     "io.kaiku.lab..",
     "io.kaiku.examples..",
@@ -99,7 +100,9 @@ final class ArchitectureRules {
             "kernel"));
     allowed.put("testkit", List.of("streams", "services", "node", "swarm", "kernel"));
     allowed.put("spring", List.of("streams", "node.metrics", "kernel"));
+    allowed.put("kafka", List.of("streams", "node.metrics", "kernel"));
     allowed.put("app", List.of("streams", "node.config", "reach", "kernel"));
+    allowed.put("app.bridge", List.of("app", "kafka", "streams"));
     allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
     allowed.put(
         "lab",
@@ -113,7 +116,7 @@ final class ArchitectureRules {
             "wire",
             "simkit",
             "kernel"));
-    allowed.put("examples", List.of("streams", "kernel"));
+    allowed.put("examples", List.of("kafka", "streams", "kernel"));
     return allowed;
   }
 

@@ -1,0 +1,188 @@
+package io.kaiku.kafka;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Predicate;
+import kafka.server.KafkaConfig;
+import kafka.server.KafkaRaftServer;
+import kafka.tools.StorageTool;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.Producer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.kafka.common.utils.Time;
+import org.apache.kafka.common.utils.Utils;
+
+/** A real Kafka broker and its KRaft controller in one process, and the clients of the tests. */
+final class KafkaBroker implements AutoCloseable {
+
+  private static final String SETTINGS =
+      """
+      process.roles=broker,controller
+      node.id=1
+      listeners=PLAINTEXT://BROKER,CONTROLLER://QUORUM
+      controller.listener.names=CONTROLLER
+      controller.quorum.voters=1@QUORUM
+      auto.create.topics.enable=false
+      group.initial.rebalance.delay.ms=0
+      offsets.topic.num.partitions=1
+      offsets.topic.replication.factor=1
+      transaction.state.log.num.partitions=1
+      transaction.state.log.replication.factor=1
+      transaction.state.log.min.isr=1
+      log.cleaner.dedupe.buffer.size=2000000
+      """;
+
+  final String address;
+  final Admin admin;
+
+  private final int port;
+  private final Path settings;
+  private Process process;
+
+  KafkaBroker(Path directory) throws IOException {
+    port = freePort(20_000 + (int) (ProcessHandle.current().pid() % 10_000));
+    address = "127.0.0.1:" + port;
+    settings = directory.resolve("server.properties");
+    Files.writeString(
+        settings,
+        SETTINGS.replace("BROKER", address).replace("QUORUM", "127.0.0.1:" + freePort(port + 1))
+            + "log.dirs="
+            + directory.resolve("log"));
+    process = start();
+    admin =
+        Admin.create(
+            clientProperties(Map.of("default.api.timeout.ms", (int) Await.TIMEOUT.toMillis())));
+  }
+
+  /** Runs the broker with a file of settings, and formats its directory if that is new. */
+  public static void main(String[] arguments) throws IOException {
+    String[] format = {
+      "format", "--ignore-formatted", "-t", new Uuid(1, 1).toString(), "-c", arguments[0]
+    };
+    var unused = StorageTool.execute(format, System.out);
+    new KafkaRaftServer(KafkaConfig.fromProps(Utils.loadProps(arguments[0])), Time.SYSTEM)
+        .startup();
+    ChildProcess.exitWithParent();
+  }
+
+  private static int freePort(int first) {
+    for (int port = first; ; port++) {
+      try (var socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+        return socket.getLocalPort();
+      } catch (IOException inUse) {
+        // Try the next one.
+      }
+    }
+  }
+
+  void kill() {
+    ChildProcess.kill(process);
+  }
+
+  void restart() {
+    process = start();
+  }
+
+  private Process start() {
+    Process started = ChildProcess.start(KafkaBroker.class, settings.toString());
+    Await.until(
+        "the broker listens",
+        () -> {
+          assertThat(started.isAlive()).as("the broker runs").isTrue();
+          try (var socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
+            return socket.isConnected();
+          } catch (IOException refused) {
+            return false;
+          }
+        });
+    return started;
+  }
+
+  void create(String topic, int partitions, Map<String, String> config) {
+    Await.result(
+        admin
+            .createTopics(List.of(new NewTopic(topic, partitions, (short) 1).configs(config)))
+            .all());
+  }
+
+  Producer<byte[], byte[]> producer(Map<String, Object> properties) {
+    return new KafkaProducer<>(
+        clientProperties(properties), new ByteArraySerializer(), new ByteArraySerializer());
+  }
+
+  /** Sends records, and waits for their acknowledgements. */
+  void send(List<ProducerRecord<byte[], byte[]>> records) {
+    // One request at a time: a new partition can refuse the first and take the second.
+    try (var producer =
+        producer(Map.of("max.in.flight.requests.per.connection", 1, "max.request.size", 4 << 20))) {
+      records.stream().map(producer::send).toList().forEach(Await::result);
+    }
+  }
+
+  /** Reads a topic from its beginning, until the records so far meet a condition. */
+  List<ConsumerRecord<byte[], byte[]>> read(
+      String topic, Predicate<List<ConsumerRecord<byte[], byte[]>>> isComplete) {
+    List<ConsumerRecord<byte[], byte[]>> records = new ArrayList<>();
+    try (var consumer =
+        new KafkaConsumer<>(
+            clientProperties(Map.of("auto.offset.reset", "earliest", "fetch.max.wait.ms", 20)),
+            new ByteArrayDeserializer(),
+            new ByteArrayDeserializer())) {
+      Await.until(topic + " exists", () -> !consumer.partitionsFor(topic).isEmpty());
+      consumer.assign(
+          consumer.partitionsFor(topic).stream()
+              .map(info -> new TopicPartition(topic, info.partition()))
+              .toList());
+      Await.until(
+          "the records of " + topic + " have arrived",
+          () -> {
+            consumer.poll(Duration.ofMillis(100)).forEach(records::add);
+            return isComplete.test(records);
+          });
+    }
+    return records;
+  }
+
+  /** Returns the sum of the offsets that a group has committed. */
+  long committed(String group) {
+    return Await.result(admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata())
+        .values()
+        .stream()
+        .filter(Objects::nonNull)
+        .mapToLong(OffsetAndMetadata::offset)
+        .sum();
+  }
+
+  private Map<String, Object> clientProperties(Map<String, Object> added) {
+    Map<String, Object> all = new HashMap<>(added);
+    all.put("bootstrap.servers", address);
+    return all;
+  }
+
+  @Override
+  public void close() {
+    admin.close(Duration.ZERO);
+    kill();
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.kafka;
+
+import org.jspecify.annotations.NullMarked;
