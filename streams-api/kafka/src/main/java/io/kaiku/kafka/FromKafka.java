@@ -66,7 +66,7 @@ final class FromKafka implements KafkaBridge {
           "the bridge {} from Kafka has stopped early, so some records may be repeated",
           route.name());
     } catch (RuntimeException | Error e) {
-      LOG.error("the bridge {} from Kafka has ended", route.name(), e);
+      LOG.error("the bridge {} from Kafka has ended: {}", route.name(), e.toString());
       ended.completeExceptionally(e);
     }
     ended.complete(Done.getInstance());

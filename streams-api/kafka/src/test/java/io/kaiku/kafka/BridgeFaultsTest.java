@@ -110,7 +110,7 @@ class BridgeFaultsTest extends BridgeFixture {
         .containsExactlyInAnyOrderElementsOf(numbers(1, sent + 1_000));
   }
 
-  /** The first events then have an unknown outcome, and their repeats are not stored. */
+  /** The events fail with {@code NotStored}. */
   @Test
   void noOffsetIsCommittedWhileTheKeeperIsAway() {
     kafka.create(name, PARTITIONS, Map.of());
@@ -120,7 +120,7 @@ class BridgeFaultsTest extends BridgeFixture {
 
     network.kill("keeper");
     sendNumbers(101, 1_000, PARTITIONS);
-    Await.until("two rounds have failed", () -> count("from_kafka.failed") >= 2);
+    Await.until("the events have failed", () -> count("from_kafka.failed") >= 1);
     assertThat(kafka.committed(name)).isEqualTo(100);
     keeper = network.restart("keeper");
 
@@ -129,6 +129,7 @@ class BridgeFaultsTest extends BridgeFixture {
         firstCopies(events(), BridgeFixture::originOf, Message::value), 1_000, PARTITIONS);
   }
 
+  /** The events at the limit fail with {@code OutcomeUnknown}. */
   @Test
   void aFullTopicHoldsTheOffsetsUntilItHasRoom() {
     kafka.create(name, PARTITIONS, Map.of());

@@ -37,7 +37,6 @@ import org.junit.jupiter.api.io.TempDir;
 abstract class BridgeFixture {
   static final int KEYS = 100;
 
-  @SuppressWarnings("NullAway.Init") // JUnit calls startBroker.
   static KafkaBroker kafka;
 
   final TestNetwork network = new TestNetwork();
