@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.app.bridge;
+
+import org.jspecify.annotations.NullMarked;
