@@ -20,6 +20,10 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-kafka</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
       <artifactId>kaiku-dht-kademlia</artifactId>
     </dependency>
     <dependency>
