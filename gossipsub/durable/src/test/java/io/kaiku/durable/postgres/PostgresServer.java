@@ -3,9 +3,6 @@ package io.kaiku.durable.postgres;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.net.BindException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,19 +13,22 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.postgresql.ds.PGSimpleDataSource;
 
-/** A PostgreSQL server from Debian's package, on loopback and in a temporary directory. */
-final class PostgresServer {
+/**
+ * A PostgreSQL server from Debian's package, on loopback and in a temporary directory. Other
+ * modules get it from this module's test jar.
+ */
+public final class PostgresServer {
   private static final Path INSTALLATIONS = Path.of("/usr/lib/postgresql");
   private static final boolean ROOT = System.getProperty("user.name").equals("root");
 
   private final Path directory;
   private final Path binaries = newestInstallation().resolve("bin");
-  private final int port = freePort();
+  private int port = 25_432;
   private CompletableFuture<String> log = new CompletableFuture<>();
   private Process server;
 
   /** Creates a cluster in an empty directory, and starts it. */
-  PostgresServer(Path directory) throws Exception {
+  public PostgresServer(Path directory) throws Exception {
     this.directory = directory;
     if (ROOT) {
       var users = directory.getFileSystem().getUserPrincipalLookupService();
@@ -38,10 +38,15 @@ final class PostgresServer {
         command("initdb", "--auth=trust", "--username=kaiku", "--no-sync", "--locale=C");
     String output = new String(initdb.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     assertThat(initdb.waitFor()).as(output).isZero();
-    server = launch();
+    // The ports are below the ephemeral range, so that this one is still free after a restart.
+    while (!launch()) {
+      assertThat(log.get()).contains("Address already in use");
+      port++;
+    }
   }
 
-  PGSimpleDataSource dataSource(String schema) {
+  /** Returns a source of connections whose application name is their schema. */
+  public PGSimpleDataSource dataSource(String schema) {
     var source = new PGSimpleDataSource();
     source.setUrl("jdbc:postgresql://127.0.0.1:" + port + "/postgres?user=kaiku&sslmode=disable");
     source.setCurrentSchema(schema);
@@ -50,17 +55,29 @@ final class PostgresServer {
   }
 
   /** Kills all processes of the server with SIGKILL, and starts it again. */
-  void killAndRestart() throws Exception {
+  public void killAndRestart() throws Exception {
+    kill();
+    restart();
+  }
+
+  /** Kills all processes of the server with SIGKILL. */
+  public void kill() throws Exception {
     // A stopped postmaster cannot react to the death of a child, or start another.
     assertThat(new ProcessBuilder("sh", "-c", "kill -STOP " + server.pid()).start().waitFor())
         .isZero();
     server.descendants().forEach(ProcessHandle::destroyForcibly);
     server.toHandle().destroyForcibly();
     awaitExit();
-    server = launch();
   }
 
-  void stop() throws Exception {
+  /** Starts the server after {@link #kill}. */
+  public void restart() throws Exception {
+    if (!launch()) {
+      throw new AssertionError("PostgreSQL did not start: " + log.get());
+    }
+  }
+
+  public void stop() throws Exception {
     command("pg_ctl", "stop", "--mode=immediate", "--silent").waitFor();
     awaitExit();
   }
@@ -71,7 +88,8 @@ final class PostgresServer {
     log.get();
   }
 
-  private Process launch() throws Exception {
+  /** Returns whether the server has started. */
+  private boolean launch() throws Exception {
     // The defaults are hostile: commits are asynchronous, and their log is written late.
     Process process =
         command(
@@ -106,10 +124,8 @@ final class PostgresServer {
                 ready.complete(false);
               }
             });
-    if (!ready.get()) {
-      throw new AssertionError("PostgreSQL did not start: " + ended.get());
-    }
-    return process;
+    server = process;
+    return ready.get();
   }
 
   private Process command(String program, String... arguments) throws IOException {
@@ -131,17 +147,6 @@ final class PostgresServer {
     assertThat(INSTALLATIONS).as("PostgreSQL; install the package postgresql").isDirectory();
     try (var versions = Files.list(INSTALLATIONS)) {
       return versions.max(Comparator.naturalOrder()).orElseThrow();
-    }
-  }
-
-  /** Returns a port below the ephemeral range, so that it is still free after a restart. */
-  private static int freePort() throws IOException {
-    for (int port = 25_432; ; port++) {
-      try (var socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
-        return socket.getLocalPort();
-      } catch (BindException taken) {
-        // Try the next.
-      }
     }
   }
 }
