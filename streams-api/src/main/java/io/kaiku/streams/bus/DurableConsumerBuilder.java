@@ -2,9 +2,12 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.HandlerRunner;
+import io.kaiku.durable.core.client.MemberEvent;
 import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.jdbc.EffectLog;
+import io.kaiku.streams.internal.jdbc.EventIdentity;
 import io.kaiku.streams.internal.peer.DurableRuntime;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,7 +33,7 @@ import java.util.function.Predicate;
  * <p>A handler that returns has acknowledged its event. One that throws is called again, while
  * later events of the same key wait. After the last attempt, or at once if it cannot be decoded,
  * the event becomes a {@link DeadLetter}. A crash repeats the events of the last quarter second or
- * so, so handlers should be idempotent.
+ * so, so handlers should be idempotent or use {@link JdbcPositions}.
  *
  * <p>Consumers with the same name divide the keys among them. They work only while they reach a
  * majority of the keepers. When one crashes, the others take over its keys after ten seconds.
@@ -144,6 +147,37 @@ public final class DurableConsumerBuilder<T> {
    */
   public DurableConsumer start(MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
+    return join((message, call, expiredMs) -> handler.on(message));
+  }
+
+  /**
+   * Starts a consumer like {@link #start(MessageHandler)}, whose effects on a database happen
+   * exactly once. It uses up to one connection for each of its concurrent calls.
+   */
+  public DurableConsumer start(JdbcPositions positions, JdbcHandler<T> handler) {
+    Objects.requireNonNull(handler, "handler");
+    var effects =
+        new EffectLog(
+            positions.dataSource, log.name(), name, timeoutMs, log.runtime.tools().counters());
+    return join(
+        new Target<>() {
+          @Override
+          public void on(Message<T> message, MemberEvent.Call call, long expiredMs)
+              throws Exception {
+            effects.apply(
+                EventIdentity.of(call.batch(), call.index()),
+                expiredMs,
+                connection -> handler.on(message, connection));
+          }
+
+          @Override
+          public boolean giveUp(MemberEvent.DeadLetter task) {
+            return effects.giveUp(EventIdentity.of(task.batch(), task.index()));
+          }
+        });
+  }
+
+  private DurableConsumer join(Target<T> target) {
     List<String> stored = EventLog.checkSubjects(subjects);
     List<SubjectPattern> patterns = stored.stream().map(SubjectPattern::of).toList();
     boolean hasDeadLetters = log instanceof DurableTopic;
@@ -161,7 +195,7 @@ public final class DurableConsumerBuilder<T> {
         new HandlerRunner(
             "the subscription " + name + " of topic " + log.name(),
             new Application<>(
-                log, hasDeadLetters ? givingUp(handler, isPermanent) : handler, onMissed),
+                log, target, hasDeadLetters ? isPermanent : failure -> false, onMissed),
             timeoutMs,
             runtime.tools());
     String operation = "consuming the subscription " + name;
@@ -173,17 +207,6 @@ public final class DurableConsumerBuilder<T> {
     }
   }
 
-  private static <T> MessageHandler<T> givingUp(
-      MessageHandler<T> handler, Predicate<Exception> isPermanent) {
-    return message -> {
-      try {
-        handler.on(message);
-      } catch (Exception e) {
-        throw isPermanent.test(e) ? new HandlerRunner.PermanentException(e.toString()) : e;
-      }
-    };
-  }
-
   private static long toMillis(String setting, Duration duration, long minMs) {
     if (duration.compareTo(Duration.ofMillis(minMs)) < 0 || duration.compareTo(MAX_DURATION) > 0) {
       throw new KaikuException.Misconfigured(
@@ -192,30 +215,56 @@ public final class DurableConsumerBuilder<T> {
     return duration.toMillis();
   }
 
+  /** Takes the decoded events. See {@link HandlerRunner.Application}. */
+  private interface Target<T> {
+    void on(Message<T> message, MemberEvent.Call call, long expiredMs) throws Exception;
+
+    default boolean giveUp(MemberEvent.DeadLetter task) {
+      return true;
+    }
+  }
+
   /** Decodes the events for the application's handler. */
   private static final class Application<T> implements HandlerRunner.Application {
     private final EventLog<T> log;
-    private final MessageHandler<T> handler;
+    private final Target<T> target;
+    private final Predicate<Exception> isPermanent;
     private final LongConsumer onMissed;
     private final AtomicLong missed = new AtomicLong();
 
-    Application(EventLog<T> log, MessageHandler<T> handler, LongConsumer onMissed) {
+    Application(
+        EventLog<T> log,
+        Target<T> target,
+        Predicate<Exception> isPermanent,
+        LongConsumer onMissed) {
       this.log = log;
-      this.handler = handler;
+      this.target = target;
+      this.isPermanent = isPermanent;
       this.onMissed = onMissed;
     }
 
     @Override
-    public HandlerRunner.Handler newHandler() {
+    public HandlerRunner.Handler newHandler(long expiredMs) {
       StoredEventDecoder<T> decoder = log.newDecoder();
       decoder.onMissed(missed.getAndSet(0));
       return call -> {
         var turn = new ReceivedMessage.Turn(call.bucket(), call.attempt(), call.token());
-        handler.on(
-            Objects.requireNonNull(
-                decoder.decode(
-                    call.batch(), call.index(), call.attributes(), turn, Application::reject)));
+        Message<T> message =
+            decoder.decode(
+                call.batch(), call.index(), call.attributes(), turn, Application::reject);
+        try {
+          target.on(Objects.requireNonNull(message), call, expiredMs);
+        } catch (HandlerRunner.OutageException | HandlerRunner.PermanentException e) {
+          throw e;
+        } catch (Exception e) {
+          throw isPermanent.test(e) ? new HandlerRunner.PermanentException(e.toString()) : e;
+        }
       };
+    }
+
+    @Override
+    public boolean giveUp(MemberEvent.DeadLetter task) {
+      return target.giveUp(task);
     }
 
     private static void reject(Delivery.Unreadable<?> event) {

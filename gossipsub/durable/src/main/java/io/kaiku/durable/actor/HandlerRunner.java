@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -29,6 +30,11 @@ public final class HandlerRunner {
    */
   private static final long TASK_MS = 10;
 
+  /** The bounds of the pause after an outage, which doubles. */
+  private static final long MIN_PAUSE_MS = 10;
+
+  private static final long MAX_PAUSE_MS = 1_000;
+
   private final String description;
   private final Application application;
   private final long timeoutMs;
@@ -36,11 +42,23 @@ public final class HandlerRunner {
   private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
   private final LogThrottle failureLog = new LogThrottle();
   private final LogThrottle timeoutLog = new LogThrottle();
+  private final LogThrottle outageLog = new LogThrottle();
+  private final AtomicLong pauseMs = new AtomicLong(MIN_PAUSE_MS);
 
   /** The code of a consumer. */
   public interface Application {
-    /** Returns a handler for the calls of one task, which one thread makes. */
-    Handler newHandler();
+    /**
+     * Returns a handler for the calls of one task, which one thread makes.
+     *
+     * @param expiredMs see {@link SubscriptionMember#expiredMs}
+     */
+    Handler newHandler(long expiredMs);
+
+    /**
+     * Prepares for storing a dead letter. Returns false if the event needs none, because it has
+     * taken effect after all.
+     */
+    boolean giveUp(MemberEvent.DeadLetter task);
 
     /** Reports events that the subscription will never receive. */
     void onMissed(long count);
@@ -58,6 +76,18 @@ public final class HandlerRunner {
 
     public PermanentException(String reason) {
       super(reason, null, false, false);
+    }
+  }
+
+  /**
+   * Thrown by an {@link Application} whose database has failed. The event is handed out again after
+   * a pause, and the attempt does not count.
+   */
+  public static final class OutageException extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    public OutageException(Exception cause) {
+      super(cause.toString(), cause, false, false);
     }
   }
 
@@ -82,12 +112,13 @@ public final class HandlerRunner {
     return tools.counters();
   }
 
-  void run(MemberEvent.Handle task, Consumer<SubscriptionMember.Finished> onFinished) {
+  void run(
+      MemberEvent.Handle task, long expiredMs, Consumer<SubscriptionMember.Finished> onFinished) {
     start(
         task,
         onFinished,
         succeeded -> {
-          Handler handler = application.newHandler();
+          Handler handler = application.newHandler(expiredMs);
           long endMs = task.untilMs();
           for (MemberEvent.Call call : task.calls()) {
             long nowMs = tools.clock().nowMs();
@@ -120,6 +151,29 @@ public final class HandlerRunner {
         });
   }
 
+  /**
+   * Asks the application to give up an event, and passes the task on to {@code store} if it has.
+   */
+  void run(
+      MemberEvent.DeadLetter task,
+      Runnable store,
+      Consumer<SubscriptionMember.Finished> onFinished) {
+    var isGivenUp = new AtomicBoolean();
+    start(
+        task,
+        result -> {
+          if (isGivenUp.get()) {
+            store.run();
+          } else {
+            onFinished.accept(result);
+          }
+        },
+        succeeded -> {
+          isGivenUp.set(application.giveUp(task));
+          succeeded.incrementAndGet();
+        });
+  }
+
   private interface Work {
     void run(AtomicInteger succeeded) throws Exception;
   }
@@ -129,16 +183,41 @@ public final class HandlerRunner {
     Thread thread =
         Thread.ofVirtual()
             .name("kaiku-subscriber")
-            .unstarted(
-                () -> {
-                  var succeeded = new AtomicInteger();
-                  SubscriptionMember.Failure failure = attempt(work, succeeded);
-                  threads.remove(Thread.currentThread());
-                  onFinished.accept(
-                      new SubscriptionMember.Finished(task.ticket(), succeeded.get(), failure));
-                });
+            .unstarted(() -> runTask(task, onFinished, work));
     threads.add(thread);
     thread.start();
+  }
+
+  private void runTask(
+      MemberEvent.Task task, Consumer<SubscriptionMember.Finished> onFinished, Work work) {
+    var succeeded = new AtomicInteger();
+    SubscriptionMember.Failure failure;
+    try {
+      failure = attempt(work, succeeded);
+    } catch (OutageException e) {
+      // The task keeps its slot during the pause, which limits the load on the database.
+      var result = new SubscriptionMember.Finished(task.ticket(), succeeded.get(), null);
+      var unused = tools.alarms().in(onOutage(e), () -> onFinished.accept(result));
+      return;
+    } finally {
+      threads.remove(Thread.currentThread());
+    }
+    pauseMs.set(MIN_PAUSE_MS);
+    onFinished.accept(new SubscriptionMember.Finished(task.ticket(), succeeded.get(), failure));
+  }
+
+  /** Reports an outage, and returns the pause before the next attempt. */
+  private long onOutage(OutageException outage) {
+    tools.counters().count("subscription.outage");
+    long count = outageLog.record(1, tools.clock().nowMs());
+    if (count > 0) {
+      LOG.warn(
+          "{} waits for its database, which has failed {} times since the last warning",
+          description,
+          count,
+          outage.getCause());
+    }
+    return pauseMs.getAndUpdate(lastMs -> Math.min(MAX_PAUSE_MS, 2 * lastMs));
   }
 
   /**
@@ -159,6 +238,8 @@ public final class HandlerRunner {
     try {
       work.run(succeeded);
       return null;
+    } catch (OutageException e) {
+      throw e;
     } catch (PermanentException e) {
       return new SubscriptionMember.Failure(String.valueOf(e.getMessage()), true);
     } catch (Exception | Error e) {

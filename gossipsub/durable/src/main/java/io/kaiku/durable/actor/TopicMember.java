@@ -11,6 +11,7 @@ import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.metrics.LogThrottle;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -38,6 +39,9 @@ public final class TopicMember
   private final LogThrottle deadLetterLog = new LogThrottle();
   private final LogThrottle blockedLog = new LogThrottle();
   private volatile boolean stopping;
+
+  /** The machine of the current incarnation. It is used only in the actor. */
+  private @Nullable SubscriptionMember machine;
 
   TopicMember(
       DurableModule module,
@@ -90,7 +94,8 @@ public final class TopicMember
 
   @Override
   SubscriptionMember createMachine(ClientConfig config, RandomGenerator random) {
-    return new SubscriptionMember(config, options, random);
+    machine = new SubscriptionMember(config, options, random);
+    return machine;
   }
 
   @Override
@@ -110,9 +115,11 @@ public final class TopicMember
     Consumer<SubscriptionMember.Finished> onFinished =
         result -> actor.execute(() -> command(result));
     switch (event) {
-      case MemberEvent.Handle task -> runner.run(task, onFinished);
+      case MemberEvent.Handle task ->
+          runner.run(task, Objects.requireNonNull(machine).expiredMs(), onFinished);
       case MemberEvent.Missed task -> runner.run(task, onFinished);
-      case MemberEvent.DeadLetter task -> storeDeadLetter(task, onFinished);
+      case MemberEvent.DeadLetter task ->
+          runner.run(task, () -> storeDeadLetter(task, onFinished), onFinished);
       case MemberEvent.Ready() -> ready.complete(null);
       case MemberEvent.Waiting(String cause) ->
           warn(waitingLog, "waits for a majority of its keepers: " + cause);
@@ -127,7 +134,9 @@ public final class TopicMember
   private void storeDeadLetter(
       MemberEvent.DeadLetter task, Consumer<SubscriptionMember.Finished> onFinished) {
     if (DeadLetterRecord.isDeadLetters(topic)) {
-      warn(deadLetterLog, "skips an event that is not a dead letter");
+      warn(
+          deadLetterLog,
+          "skips an event that is not a dead letter, or that its database has given up");
       onFinished.accept(new SubscriptionMember.Finished(task.ticket(), 1, null));
       return;
     }

@@ -115,7 +115,7 @@ public final class SubscriptionMember
    * The result of a {@link MemberEvent.Task}.
    *
    * @param succeeded how many of its calls have succeeded; 1 for a success of any other task
-   * @param failure why the next one has failed, or null if it was not started
+   * @param failure why the next one has failed, or null if it is to be handed out again as it was
    */
   public record Finished(long ticket, int succeeded, @Nullable Failure failure)
       implements Command {}
@@ -188,6 +188,15 @@ public final class SubscriptionMember
     if (definition != null && !ended) {
       work(definition, isTick, nowMs, out);
     }
+  }
+
+  /**
+   * Returns a time before which the keepers hold no events. It is one retention before their
+   * horizon, because a store deletes a segment only when its newest event has expired.
+   */
+  public long expiredMs() {
+    Manifest manifest = view.manifest();
+    return manifest == null ? 0 : horizonMs - manifest.retention().maxAgeMs();
   }
 
   private void reportWaiting(long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {

@@ -1,0 +1,77 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.postgres.PostgresServer;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestDatabase;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A real PostgreSQL server, and for each test a schema and a lone keeper. */
+abstract class JdbcFixture {
+  static final JdbcHandler<Integer> BOOK =
+      (message, connection) -> TestDatabase.book(connection, message.value());
+
+  static PostgresServer server;
+  static MemoryBuses buses;
+
+  @TempDir Path directory;
+  TestDatabase database;
+  EventBus keeper;
+
+  @BeforeAll
+  static void startServer(@TempDir Path data) throws Exception {
+    server = new PostgresServer(data);
+    buses = new MemoryBuses();
+  }
+
+  @AfterAll
+  static void stopServer() throws Exception {
+    buses.close();
+    server.stop();
+  }
+
+  @BeforeEach
+  void startKeeper() {
+    database = new TestDatabase(server);
+    keeper = keeperIn("keeper");
+  }
+
+  @AfterEach
+  void stopBuses() throws SQLException {
+    buses.stopAll();
+    database.close();
+  }
+
+  EventBus keeperIn(String name) {
+    return buses.start("eu", Orders.keptIn(directory.resolve(name)));
+  }
+
+  /** Starts a consumer that gives up an event after one failure. */
+  DurableConsumer consume(EventBus bus, JdbcHandler<Integer> handler) {
+    return Orders.of(bus)
+        .consumer("ledger")
+        .retry(1, Duration.ZERO)
+        .start(JdbcPositions.in(database.pool()), handler);
+  }
+
+  /** Waits until the position of the only subscription has passed all events. */
+  static void awaitCaughtUp(EventBus bus) {
+    Poll.until(
+        "the subscription has caught up",
+        () ->
+            Poll.done(Orders.of(bus).status()).subscriptions().stream()
+                .anyMatch(subscription -> subscription.lag() == 0));
+  }
+
+  static List<DeadLetter> deadLetters(EventBus bus) {
+    return Orders.valuesOf(Orders.of(bus).deadLetters().replay(Start.beginning()));
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.streams.internal.jdbc;
+
+import org.jspecify.annotations.NullMarked;
