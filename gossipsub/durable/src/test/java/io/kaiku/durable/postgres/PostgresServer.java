@@ -11,6 +11,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.postgresql.ds.PGSimpleDataSource;
 
 /**
@@ -21,9 +22,16 @@ public final class PostgresServer {
   private static final Path INSTALLATIONS = Path.of("/usr/lib/postgresql");
   private static final boolean ROOT = System.getProperty("user.name").equals("root");
 
+  /**
+   * A port must still be free after a restart. They are therefore below the ephemeral range, and
+   * differ between servers and, as far as possible, between processes.
+   */
+  private static final AtomicInteger PORTS =
+      new AtomicInteger(25_432 + 16 * (int) (ProcessHandle.current().pid() % 64));
+
   private final Path directory;
   private final Path binaries = newestInstallation().resolve("bin");
-  private int port = 25_432;
+  private int port = PORTS.getAndIncrement();
   private CompletableFuture<String> log = new CompletableFuture<>();
   private Process server;
 
@@ -38,10 +46,9 @@ public final class PostgresServer {
         command("initdb", "--auth=trust", "--username=kaiku", "--no-sync", "--locale=C");
     String output = new String(initdb.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     assertThat(initdb.waitFor()).as(output).isZero();
-    // The ports are below the ephemeral range, so that this one is still free after a restart.
     while (!launch()) {
       assertThat(log.get()).contains("Address already in use");
-      port++;
+      port = PORTS.getAndIncrement();
     }
   }
 
