@@ -147,7 +147,7 @@ public final class DurableConsumerBuilder<T> {
    */
   public DurableConsumer start(MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
-    return join((message, call, expiredMs) -> handler.on(message));
+    return join((message, call, expiredMs) -> handler.on(message), task -> true);
   }
 
   /**
@@ -160,24 +160,15 @@ public final class DurableConsumerBuilder<T> {
         new EffectLog(
             positions.dataSource, log.name(), name, timeoutMs, log.runtime.tools().counters());
     return join(
-        new Target<>() {
-          @Override
-          public void on(Message<T> message, MemberEvent.Call call, long expiredMs)
-              throws Exception {
+        (message, call, expiredMs) ->
             effects.apply(
                 EventIdentity.of(call.batch(), call.index()),
                 expiredMs,
-                connection -> handler.on(message, connection));
-          }
-
-          @Override
-          public boolean giveUp(MemberEvent.DeadLetter task) {
-            return effects.giveUp(EventIdentity.of(task.batch(), task.index()));
-          }
-        });
+                connection -> handler.on(message, connection)),
+        task -> effects.giveUp(EventIdentity.of(task.batch(), task.index())));
   }
 
-  private DurableConsumer join(Target<T> target) {
+  private DurableConsumer join(Target<T> target, Predicate<MemberEvent.DeadLetter> giveUp) {
     List<String> stored = EventLog.checkSubjects(subjects);
     List<SubjectPattern> patterns = stored.stream().map(SubjectPattern::of).toList();
     boolean hasDeadLetters = log instanceof DurableTopic;
@@ -195,7 +186,7 @@ public final class DurableConsumerBuilder<T> {
         new HandlerRunner(
             "the subscription " + name + " of topic " + log.name(),
             new Application<>(
-                log, target, hasDeadLetters ? isPermanent : failure -> false, onMissed),
+                log, target, giveUp, hasDeadLetters ? isPermanent : failure -> false, onMissed),
             timeoutMs,
             runtime.tools());
     String operation = "consuming the subscription " + name;
@@ -218,16 +209,13 @@ public final class DurableConsumerBuilder<T> {
   /** Takes the decoded events. See {@link HandlerRunner.Application}. */
   private interface Target<T> {
     void on(Message<T> message, MemberEvent.Call call, long expiredMs) throws Exception;
-
-    default boolean giveUp(MemberEvent.DeadLetter task) {
-      return true;
-    }
   }
 
   /** Decodes the events for the application's handler. */
   private static final class Application<T> implements HandlerRunner.Application {
     private final EventLog<T> log;
     private final Target<T> target;
+    private final Predicate<MemberEvent.DeadLetter> giveUp;
     private final Predicate<Exception> isPermanent;
     private final LongConsumer onMissed;
     private final AtomicLong missed = new AtomicLong();
@@ -235,10 +223,12 @@ public final class DurableConsumerBuilder<T> {
     Application(
         EventLog<T> log,
         Target<T> target,
+        Predicate<MemberEvent.DeadLetter> giveUp,
         Predicate<Exception> isPermanent,
         LongConsumer onMissed) {
       this.log = log;
       this.target = target;
+      this.giveUp = giveUp;
       this.isPermanent = isPermanent;
       this.onMissed = onMissed;
     }
@@ -264,7 +254,7 @@ public final class DurableConsumerBuilder<T> {
 
     @Override
     public boolean giveUp(MemberEvent.DeadLetter task) {
-      return target.giveUp(task);
+      return giveUp.test(task);
     }
 
     private static void reject(Delivery.Unreadable<?> event) {

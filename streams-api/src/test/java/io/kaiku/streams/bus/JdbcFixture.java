@@ -12,28 +12,30 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A real PostgreSQL server, and for each test a schema and a lone keeper. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class JdbcFixture {
   static final JdbcHandler<Integer> BOOK =
       (message, connection) -> TestDatabase.book(connection, message.value());
 
-  static PostgresServer server;
-  static MemoryBuses buses;
+  PostgresServer server;
+  MemoryBuses buses;
 
   @TempDir Path directory;
   TestDatabase database;
   EventBus keeper;
 
   @BeforeAll
-  static void startServer(@TempDir Path data) throws Exception {
+  void startServer(@TempDir Path data) throws Exception {
     server = new PostgresServer(data);
     buses = new MemoryBuses();
   }
 
   @AfterAll
-  static void stopServer() throws Exception {
+  void stopServer() throws Exception {
     buses.close();
     server.stop();
   }

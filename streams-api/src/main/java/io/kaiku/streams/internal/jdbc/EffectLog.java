@@ -24,6 +24,7 @@ public final class EffectLog {
   private static final List<String> OUTAGES = List.of("08", "25006", "40", "53", "57P", "58");
 
   private static final int MAX_CAUSES = 32;
+  private static final int PROBE_SECONDS = 5;
 
   /** Rows are deleted up to four times as fast as they are added. */
   private static final int EVENTS_PER_PRUNING = PositionTable.PRUNED_ROWS / 4;
@@ -97,9 +98,10 @@ public final class EffectLog {
     } catch (Exception e) {
       // A timeout breaks the connection too, but a handler that is always too slow must end.
       boolean timedOut =
-          Thread.currentThread().isInterrupted()
+          Thread.interrupted()
               || System.nanoTime() - startNanos > TimeUnit.MILLISECONDS.toNanos(timeoutMs);
-      throw !called || (!timedOut && isOutage(e)) ? new HandlerRunner.OutageException(e) : e;
+      boolean isOutage = !called || (timedOut ? !isReachable() : showsOutage(e));
+      throw isOutage ? new HandlerRunner.OutageException(e) : e;
     }
     switch (state) {
       case NEW -> {}
@@ -167,8 +169,16 @@ public final class EffectLog {
     }
   }
 
+  private boolean isReachable() {
+    try (Connection connection = source.getConnection()) {
+      return connection.isValid(PROBE_SECONDS);
+    } catch (SQLException e) {
+      return false;
+    }
+  }
+
   /** A failed rollback is suppressed, and shows an outage that the handler has hidden. */
-  private static boolean isOutage(Exception failure) {
+  private static boolean showsOutage(Exception failure) {
     return Stream.of(failure.getSuppressed()).anyMatch(SQLException.class::isInstance)
         || Stream.<Throwable>iterate(failure, Objects::nonNull, Throwable::getCause)
             .limit(MAX_CAUSES)

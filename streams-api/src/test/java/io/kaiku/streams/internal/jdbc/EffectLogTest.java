@@ -235,6 +235,24 @@ class EffectLogTest {
   }
 
   @Test
+  void aTimeoutIsAnOutageOnlyIfTheDatabaseDoesNotRespond() {
+    EffectLog.Effects interrupted =
+        connection -> {
+          Thread.currentThread().interrupt();
+          execute(connection, "SELECT pg_terminate_backend(pg_backend_pid())");
+        };
+    EffectLog.Effects cutOff =
+        connection -> {
+          database.direct().setDatabaseName("missing");
+          interrupted.apply(connection);
+        };
+
+    assertThatThrownBy(() -> member.apply(event(1), 0, interrupted))
+        .isInstanceOf(SQLException.class);
+    assertThatThrownBy(() -> member.apply(event(1), 0, cutOff)).isInstanceOf(OutageException.class);
+  }
+
+  @Test
   void anEventThatWasGivenUpIsAppliedOnlyAsACopy() throws Exception {
     assertThat(member.giveUp(event(1))).isTrue();
     assertThat(member.giveUp(event(1))).isTrue();
