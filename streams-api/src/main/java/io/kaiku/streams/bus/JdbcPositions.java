@@ -22,12 +22,14 @@ import javax.sql.DataSource;
  *
  * <p>The tables are created when the first event arrives, unless they exist. They hold a row for
  * each event, for twice the topic's retention.
+ *
+ * @see JdbcOutbox
  */
 public final class JdbcPositions {
   /**
    * The header by which copies of an event are recognized. Of the events of a topic with the same
-   * value, a subscription applies one. An outbox sets it, and so can a publisher that repeats an
-   * event after {@link io.kaiku.streams.DurableException.OutcomeUnknown}.
+   * value, a subscription applies one. A {@link JdbcOutbox} sets it, and so can a publisher that
+   * repeats an event after {@link io.kaiku.streams.DurableException.OutcomeUnknown}.
    */
   public static final String ID_HEADER = EventIdentity.HEADER;
 

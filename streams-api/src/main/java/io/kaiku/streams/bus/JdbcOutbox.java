@@ -1,0 +1,98 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.jdbc.OutboxTable;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.UUID;
+import javax.sql.DataSource;
+
+/**
+ * A transactional outbox for a durable topic, in the application's PostgreSQL database. An event is
+ * published if and only if the transaction that has added it commits. Thread-safe.
+ *
+ * <pre>{@code
+ * JdbcOutbox<Order> outbox = JdbcOutbox.open(dataSource, orders);
+ * OutboxRelay relay = outbox.startRelay();
+ *
+ * insert(connection, order);
+ * outbox.add(connection, order, Meta.key(order.id()));
+ * connection.commit();
+ * }</pre>
+ *
+ * <p>Each event is published at least once. All its copies have the same {@link
+ * JdbcPositions#ID_HEADER}, so a consumer with {@link JdbcPositions} applies one of them.
+ *
+ * <p>The events of a key are published in the order in which they were added, if each transaction
+ * has committed before the next one adds its event. To ensure that, update or lock the row of the
+ * entity first.
+ *
+ * @param <T> the event type
+ */
+public final class JdbcOutbox<T> {
+  private final DataSource source;
+  private final DurableTopic<T> topic;
+  private final OutboxTable table;
+
+  private JdbcOutbox(DataSource source, DurableTopic<T> topic, OutboxTable table) {
+    this.source = source;
+    this.topic = topic;
+    this.table = table;
+  }
+
+  /**
+   * Returns the outbox of a topic, and creates its table unless that exists. It blocks.
+   *
+   * @throws SQLException if the database fails, or the table has another layout
+   */
+  public static <T> JdbcOutbox<T> open(DataSource dataSource, DurableTopic<T> topic)
+      throws SQLException {
+    return new JdbcOutbox<>(dataSource, topic, OutboxTable.open(dataSource, topic.name()));
+  }
+
+  /**
+   * Adds an event to a transaction, whose commit then waits for the disk even if {@code
+   * synchronous_commit} is off. It needs no keeper.
+   *
+   * @param connection a connection to the outbox's schema, with auto-commit off
+   * @param meta its {@link JdbcPositions#ID_HEADER} is replaced, so that the headers of a received
+   *     event can be passed on
+   * @return the ID of the event
+   * @throws KaikuException if the event cannot be published, or the connection has no transaction.
+   *     Nothing has been written then.
+   */
+  public String add(Connection connection, T event, Meta meta) throws SQLException {
+    if (connection.getAutoCommit()) {
+      throw new KaikuException.Misconfigured(
+          "connection",
+          "an event cannot be added to an outbox outside a transaction",
+          "pass the connection that makes the change, with auto-commit off");
+    }
+    String id = UUID.randomUUID().toString();
+    Batch.Entry entry = topic.entryOf(event, meta.header(JdbcPositions.ID_HEADER, id));
+    EventAttributes attributes = EventAttributes.decode(entry.attributes());
+    if ((attributes.key() + attributes.subject() + attributes.headers()).contains("\0")) {
+      throw new KaikuException.PublishRefused(
+          topic.name(), "PostgreSQL cannot store U+0000: remove it from the key and the headers");
+    }
+    table.add(connection, attributes, entry.payload());
+    return id;
+  }
+
+  /**
+   * Starts a relay, which keeps one connection of the data source. Every replica of a service can
+   * start one: one of them is active, and another takes over when it stops or fails.
+   *
+   * @throws KaikuException.PublishRefused if this peer may not publish to the topic
+   */
+  public OutboxRelay startRelay() {
+    DurableTopic<Bytes> encoded =
+        new EventTopic<>(topic.live().raw(), Codec.bytes(), topic.peer, topic.counters).durable();
+    var unused = encoded.entryOf(Bytes.EMPTY, Meta.none());
+    return new OutboxRelay(source, table, encoded);
+  }
+}

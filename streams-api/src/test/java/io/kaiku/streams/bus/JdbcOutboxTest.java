@@ -1,0 +1,276 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestDatabase;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Runs outboxes and their relays. {@code RelaySessionTest} covers the lock and the waiting. */
+@Tag("long")
+class JdbcOutboxTest extends JdbcFixture {
+  private static final String ACTIVE_RELAY =
+      "pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND granted)";
+
+  private JdbcOutbox<Integer> outbox;
+
+  @BeforeEach
+  void openOutbox() throws SQLException {
+    outbox = outboxOf(keeper);
+  }
+
+  private JdbcOutbox<Integer> outboxOf(EventBus bus) throws SQLException {
+    return JdbcOutbox.open(database.pool(), Orders.of(bus));
+  }
+
+  private Connection begin() throws SQLException {
+    Connection connection = database.direct().getConnection();
+    connection.setAutoCommit(false);
+    return connection;
+  }
+
+  private void commit(String key, int... numbers) throws SQLException {
+    try (Connection connection = begin()) {
+      for (int number : numbers) {
+        outbox.add(connection, number, Meta.key(key));
+      }
+      connection.commit();
+    }
+  }
+
+  private void awaitRows(int count) {
+    Poll.until(count + " rows are left", () -> database.count("kaiku_outbox") == count);
+  }
+
+  @Test
+  void anEventIsPublishedWithItsMetadataOnlyIfItsTransactionCommits() throws Exception {
+    outbox.startRelay();
+    String hostile = "'); DROP TABLE ledger; {\"ä\", \\ NULL}";
+    Meta meta = Meta.key(hostile).subject("eu.placed").header("note", hostile).header("empty", "");
+    String id;
+    try (Connection connection = begin()) {
+      outbox.add(connection, 1, meta);
+      connection.rollback();
+      id = outbox.add(connection, 2, meta.header(JdbcPositions.ID_HEADER, "passed on"));
+      connection.commit();
+    }
+
+    awaitRows(0);
+
+    List<Message<Integer>> stored = new ArrayList<>();
+    Poll.done(Orders.of(keeper).replay(Start.beginning()).forEach(stored::add));
+    assertThat(stored)
+        .singleElement()
+        .returns(2, Message::value)
+        .returns(hostile, Message::key)
+        .returns("eu.placed", Message::subject)
+        .returns(
+            meta.header(JdbcPositions.ID_HEADER, id)
+                .header("content-type", "application/json")
+                .headers(),
+            Message::headers);
+  }
+
+  /** The trap is https://event-driven.io/en/ordering_in_postgres_outbox/. */
+  @Test
+  void serialNumbersThatCommitOutOfOrderAreAllPublished() throws Exception {
+    outbox.startRelay();
+    try (Connection slow = begin()) {
+      outbox.add(slow, 1, Meta.key("slow"));
+      commit("fast", 2);
+      awaitRows(0);
+      slow.commit();
+    }
+
+    awaitRows(0);
+
+    assertThat(Orders.replay(keeper)).containsExactly(2, 1);
+  }
+
+  @Test
+  void aRelayThatFailsBeforeTheDeletionPublishesCopiesThatTakeEffectOnce() throws Exception {
+    commit("one", 1, 2);
+    try (Connection blocker = begin()) {
+      TestDatabase.execute(blocker, "SELECT FROM kaiku_outbox FOR UPDATE");
+      outbox.startRelay();
+      Poll.until("it deletes", () -> database.sessions("wait_event_type = 'Lock'") == 1);
+      killActiveRelay();
+    }
+
+    awaitRows(0);
+
+    assertThat(Orders.replay(keeper)).containsExactly(1, 1, 2);
+    consume(keeper, BOOK);
+    awaitCaughtUp(keeper);
+    assertThat(database.ledger()).containsExactly(1, 2);
+  }
+
+  private void killActiveRelay() {
+    database.execute(
+        "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity"
+            + " WHERE application_name = current_schema() AND "
+            + ACTIVE_RELAY);
+  }
+
+  @Test
+  void replicasKeepTheOrderOfEachKeyWhileTheyReplaceEachOther() throws Exception {
+    List<OutboxRelay> relays = new ArrayList<>();
+    for (int replica = 0; replica < 3; replica++) {
+      relays.add(outboxOf(buses.start("eu", "", keeper)).startRelay());
+    }
+    consume(keeper, BOOK);
+
+    try (var writers = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (int round = 0; round < 3; round++) {
+        List<Future<?>> written = new ArrayList<>();
+        for (int key = 0; key < 4; key++) {
+          int first = 1_000 * key + 25 * round;
+          written.add(writers.submit(() -> commitEach(first, first + 24)));
+        }
+        int before = 100 * round;
+        Poll.until("a relay is at work", () -> database.count("ledger") > before);
+        if (round == 1) {
+          relays.getFirst().close();
+        }
+        killActiveRelay();
+        for (Future<?> writer : written) {
+          writer.get();
+        }
+      }
+    }
+
+    awaitRows(0);
+    awaitCaughtUp(keeper);
+    List<Integer> ledger = database.ledger();
+    for (int key = 0; key < 4; key++) {
+      int first = 1_000 * key;
+      assertThat(ledger)
+          .filteredOn(entry -> entry >= first && entry < first + 1_000)
+          .isEqualTo(Orders.numbers(first, first + 74));
+    }
+  }
+
+  private boolean commitEach(int first, int last) throws SQLException {
+    try (Connection connection = begin()) {
+      for (int number = first; number <= last; number++) {
+        outbox.add(connection, number, Meta.key("k" + number / 1_000));
+        connection.commit();
+      }
+    }
+    return true;
+  }
+
+  /** The keeper stores its events in PostgreSQL, where a lock delays it beyond the timeout. */
+  @Test
+  void anEventWithAnUnknownOutcomeIsPublishedAgainAndTakesEffectOnce() throws Exception {
+    try (var store = new TestDatabase(server);
+        Connection blocker = store.direct().getConnection()) {
+      store.direct().setSocketTimeout(600);
+      String url = ConfigUtil.quoteString(store.direct().getUrl());
+      EventBus slow =
+          buses.start(
+              "eu",
+              Orders.keptIn(directory.resolve("slow"))
+                  + "durable.jdbc { user = kaiku, url = "
+                  + url
+                  + " }");
+      outbox = outboxOf(slow);
+      outbox.startRelay();
+      commit("one", 1);
+      awaitRows(0);
+      TestDatabase.execute(blocker, "BEGIN; LOCK kaiku_batches IN SHARE MODE");
+      commit("one", 2, 3);
+      Poll.until("the keeper waits", () -> store.sessions("wait_event_type = 'Lock'") == 1);
+      Poll.until("the relay has failed", () -> database.sessions(ACTIVE_RELAY) == 0);
+
+      TestDatabase.execute(blocker, "ROLLBACK");
+
+      awaitRows(0);
+      assertThat(Orders.replay(slow)).containsExactly(1, 2, 2, 3);
+      consume(slow, BOOK);
+      awaitCaughtUp(slow);
+      assertThat(database.ledger()).containsExactly(1, 2, 3);
+    }
+  }
+
+  @Test
+  void anEventThatCannotBePublishedHoldsBackOnlyItsKey() throws Exception {
+    commit("bad", 1, 2);
+    commit("", 3, 4);
+    commit("good", 5);
+    database.execute(
+        "UPDATE kaiku_outbox SET payload = repeat('1', 2000000)::bytea WHERE id = 1;"
+            + " UPDATE kaiku_outbox SET subject = '*' WHERE id = 3");
+    OutboxRelay relay = outbox.startRelay();
+    awaitRows(3);
+    commit("bad", 6);
+    commit("good", 7);
+    awaitRows(4);
+    assertThat(Orders.replay(keeper)).containsExactly(4, 5, 7);
+    assertThat(database.column("SELECT refusal FROM kaiku_outbox WHERE id = 1").getFirst())
+        .contains("split it");
+
+    database.execute("DELETE FROM kaiku_outbox WHERE id = 1");
+    awaitRows(1);
+    relay.close();
+    database.execute("UPDATE kaiku_outbox SET subject = ''");
+    outbox.startRelay();
+
+    awaitRows(0);
+    assertThat(Orders.replay(keeper)).containsExactly(4, 5, 7, 2, 6, 3);
+  }
+
+  @Test
+  void aCommittedEventSurvivesACrashOfAServerThatCommitsAsynchronously() throws Exception {
+    commit("one", 1);
+    server.killAndRestart();
+    outbox.startRelay();
+    awaitRows(0);
+
+    server.killAndRestart();
+    commit("one", 2);
+
+    awaitRows(0);
+    consume(keeper, BOOK);
+    awaitCaughtUp(keeper);
+    assertThat(database.ledger()).containsExactly(1, 2);
+  }
+
+  @Test
+  void aRelayStopsWithItsPeer() throws Exception {
+    outbox.startRelay();
+    Poll.until("the relay is active", () -> database.sessions(ACTIVE_RELAY) == 1);
+
+    Poll.done(keeper.stop());
+
+    Poll.until("it has released the lock", () -> database.sessions(ACTIVE_RELAY) == 0);
+  }
+
+  @Test
+  void badInputIsRefusedBeforeItReachesTheTransaction() throws Exception {
+    var texts = JdbcOutbox.open(database.pool(), keeper.topic("texts", Codec.utf8()).durable());
+    try (Connection connection = begin()) {
+      assertThatThrownBy(() -> texts.add(connection, "x".repeat(2 << 20), Meta.none()))
+          .isInstanceOf(KaikuException.PublishRefused.class);
+      assertThatThrownBy(() -> texts.add(connection, "x", Meta.none().header("note", "\0")))
+          .hasMessageContaining("U+0000");
+      texts.add(connection, "x", Meta.none());
+      connection.setAutoCommit(true);
+      assertThatThrownBy(() -> texts.add(connection, "x", Meta.none()))
+          .hasMessageContaining("outside a transaction");
+    }
+    assertThat(database.count("kaiku_outbox")).isOne();
+  }
+}
