@@ -1,6 +1,7 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
@@ -8,6 +9,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
 import io.kaiku.streams.internal.ContentTypes;
+import io.kaiku.streams.internal.jdbc.EventIdentity;
 import java.time.Instant;
 import java.util.function.Function;
 
@@ -77,10 +79,19 @@ public final class DeadLetter {
 
   /**
    * Returns the key, the subject and the headers of the event, with which it can be published
-   * again.
+   * again. If the event has no {@link JdbcPositions#ID_HEADER}, that is added unless the limits
+   * leave no room, so that the subscriptions that have applied the event recognize the copy.
    */
   public Meta meta() {
-    return Meta.of(EventAttributes.decode(event.attributes()));
+    Meta given = Meta.of(EventAttributes.decode(event.attributes()));
+    String id = EventIdentity.positionOf(letter.stream(), letter.number());
+    int added = Meta.none().header(EventIdentity.HEADER, id).encoded().size();
+    boolean fits =
+        given.headers().size() < Meta.MAX_HEADERS
+            && given.encoded().size() + added <= EventAttributes.MAX_BYTES
+            && event.size() + added <= Manifest.MAX_EVENT_BYTES;
+    boolean hasId = !given.headers().getOrDefault(EventIdentity.HEADER, "").isEmpty();
+    return hasId || !fits ? given : given.header(EventIdentity.HEADER, id);
   }
 
   /** Returns the peer ID of the event's publisher. */

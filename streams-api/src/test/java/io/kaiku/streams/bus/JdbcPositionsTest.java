@@ -138,6 +138,24 @@ class JdbcPositionsTest extends JdbcFixture {
   }
 
   @Test
+  void aDeadLetterThatIsPublishedAgainIsDroppedByTheSubscriptionsThatHaveAppliedIt() {
+    publishWithOneKey(1);
+    Orders.of(keeper)
+        .consumer("audit")
+        .retry(1, Duration.ZERO)
+        .start(message -> assertThat(message.value()).isEven());
+    awaitCaughtUp(keeper);
+    Poll.done(Orders.of(keeper).deleteSubscription("audit"));
+    consume(keeper, BOOK);
+
+    Poll.done(Orders.of(keeper).publish(1, deadLetters(keeper).getFirst().meta()));
+    publishWithOneKey(2);
+
+    Poll.until("the last event is applied", () -> database.ledger().contains(2));
+    assertThat(database.ledger()).containsExactly(1, 2);
+  }
+
+  @Test
   void anAppliedEventDoesNotBecomeADeadLetterOfAConsumerThatCannotDecodeIt() throws IOException {
     publishWithOneKey(1);
     backUp("backup");
