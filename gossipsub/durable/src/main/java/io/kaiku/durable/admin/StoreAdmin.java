@@ -1,0 +1,177 @@
+package io.kaiku.durable.admin;
+
+import io.kaiku.durable.core.keeper.TopicAudit;
+import io.kaiku.durable.core.log.FileAudit;
+import io.kaiku.durable.core.log.LogStore;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.durable.core.store.TopicStore;
+import io.kaiku.durable.file.FileSnapshot;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.DoubleConsumer;
+
+/**
+ * Lists, verifies and copies stores. A store is named by its directory, by the data directory that
+ * contains it, or by a JDBC URL. A log store is read from a {@link FileSnapshot}, and so is never
+ * changed. All methods block, and throw {@link StoreException}.
+ */
+public final class StoreAdmin {
+  /**
+   * What a store holds.
+   *
+   * @param damagedFiles the damaged files other than segments, relative to the store
+   */
+  public record Report(List<TopicAudit.Result> topics, List<String> damagedFiles) {}
+
+  private final DoubleConsumer progress;
+  private long totalBytes;
+  private long doneBytes;
+
+  /**
+   * Creates a tool for one operation.
+   *
+   * @param progress receives the fraction of the work that is done, after each batch
+   */
+  public StoreAdmin(DoubleConsumer progress) {
+    this.progress = progress;
+  }
+
+  /** Describes a log store without reading its batches. Its keeper may be running. */
+  public Report list(String store) {
+    return auditSnapshot(new StoreLocation(store), source -> {});
+  }
+
+  /** Reads everything in a log store whose keeper is stopped. */
+  public Report verify(String store) {
+    var location = new StoreLocation(store);
+    try {
+      if (FileSnapshot.isInUse(location.existingDirectory())) {
+        throw location.failure(
+            "is in use; stop its keeper, or make a backup, which also verifies the store");
+      }
+    } catch (IOException e) {
+      throw location.unreadable(e);
+    }
+    return auditSnapshot(
+        location,
+        source -> {
+          totalBytes = bytesOf(source);
+          for (String topic : source.topics()) {
+            var unused = TopicAudit.readAll(source.topic(topic), this::advance);
+          }
+        });
+  }
+
+  /**
+   * Copies all that is intact in a store to a new one, and verifies the copy. Until then, keepers
+   * refuse the copy. The keeper of a log store may be running; that of a database must be stopped.
+   *
+   * @return the report on the source
+   */
+  public Report copy(String from, String to) {
+    var location = new StoreLocation(from);
+    Consumer<EventStore> copying = source -> copy(source, location, new StoreLocation(to));
+    if (!location.isDatabase()) {
+      return auditSnapshot(location, copying);
+    }
+    try (EventStore source = location.open()) {
+      return new Report(
+          audit(source, copying).stream().map(audit -> audit.result(false)).toList(), List.of());
+    }
+  }
+
+  private static Report auditSnapshot(StoreLocation location, Consumer<EventStore> reader) {
+    try (var snapshot = FileSnapshot.take(location.existingDirectory())) {
+      List<FileAudit.Damage> files = FileAudit.run(snapshot);
+      try (var source = LogStore.open(snapshot, new SecureRandom(), StoreLocation.OPTIONS)) {
+        List<TopicAudit> audits = audit(source, reader);
+        boolean beingWritten = snapshot.hasGrown();
+        return new Report(
+            audits.stream().map(audit -> audit.result(beingWritten)).toList(),
+            files.stream()
+                .filter(damage -> !(beingWritten && damage.onlyAtEnd()))
+                .map(FileAudit.Damage::file)
+                .toList());
+      }
+    } catch (IOException e) {
+      throw location.unreadable(e);
+    }
+  }
+
+  private static List<TopicAudit> audit(EventStore source, Consumer<EventStore> reader) {
+    List<TopicAudit> audits =
+        source.topics().stream().map(name -> new TopicAudit(name, source.topic(name))).toList();
+    reader.accept(source);
+    return audits;
+  }
+
+  private void copy(EventStore source, StoreLocation from, StoreLocation to) {
+    if (source.topics().isEmpty()) {
+      throw from.failure("holds no topics, so there is nothing to copy");
+    }
+    if (!to.isDatabase() && FileSnapshot.isStore(to.directory())) {
+      throw occupied(to); // Opening it would run its recovery.
+    }
+    totalBytes = 2 * bytesOf(source);
+    Map<String, Content> written = new TreeMap<>();
+    try (EventStore target = to.open()) {
+      if (!target.topics().isEmpty()) {
+        throw occupied(to);
+      }
+      source.topics().forEach(name -> TopicAudit.markIncomplete(target.topic(name), true));
+      source
+          .topics()
+          .forEach(name -> written.put(name, copy(source.topic(name), target.topic(name))));
+    }
+    try (EventStore target = to.open()) {
+      written.forEach(
+          (name, content) -> {
+            TopicStore topic = target.topic(name);
+            if (!content.equals(
+                new Content(TopicAudit.readAll(topic, this::advance), topic.state()))) {
+              throw to.failure(
+                  "does not return what was written to topic " + name + "; check its disk");
+            }
+          });
+      written.keySet().forEach(name -> TopicAudit.markIncomplete(target.topic(name), false));
+    }
+  }
+
+  private record Content(SortedMap<StreamId, Ranges> events, SortedMap<Bytes, Bytes> state) {}
+
+  private Content copy(TopicStore source, TopicStore target) {
+    source.state().forEach(target::put);
+    SortedMap<StreamId, Ranges> events =
+        TopicAudit.readAll(
+            source,
+            batch -> {
+              target.append(batch);
+              advance(batch);
+            });
+    target.sync();
+    return new Content(events, target.state());
+  }
+
+  private static StoreException occupied(StoreLocation target) {
+    return target.failure("already holds a store; choose a new place for the copy");
+  }
+
+  private static long bytesOf(EventStore store) {
+    return store.topics().stream().mapToLong(name -> store.topic(name).bytes()).sum();
+  }
+
+  private void advance(StoredBatch batch) {
+    doneBytes += batch.body().size();
+    progress.accept(Math.min(1, (double) doneBytes / totalBytes));
+  }
+}

@@ -1,0 +1,9 @@
+/**
+ * The access of the command line to event stores.
+ *
+ * <p><b>Internal.</b> Any release may change or remove these types.
+ */
+@NullMarked
+package io.kaiku.streams.internal.store;
+
+import org.jspecify.annotations.NullMarked;
