@@ -30,6 +30,11 @@ import io.kaiku.app.command.StreamCommand;
 import io.kaiku.app.command.SubscribeCommand;
 import io.kaiku.app.demo.DemoCommand;
 import io.kaiku.app.demo.DemoPeerCommand;
+import io.kaiku.app.durable.DeadLettersCommand;
+import io.kaiku.app.durable.ReplayCommand;
+import io.kaiku.app.durable.StoreCommand;
+import io.kaiku.app.durable.SubscriptionCommand;
+import io.kaiku.app.durable.TopicCommand;
 import io.kaiku.app.perf.PerfCommand;
 import io.kaiku.app.perf.TrainCommand;
 import java.util.LinkedHashMap;
@@ -59,6 +64,8 @@ import picocli.CommandLine.ScopeType;
       "2:invalid command line",
       "3:the peer could not start",
       "4:the remote peer is unreachable",
+      "5:a durable event was not stored, and may be published again",
+      "6:a durable event may or may not be stored",
       "69:no JDK or no Maven was found, or the build failed",
       "130:shut down gracefully on SIGINT",
       "143:shut down gracefully on SIGTERM"
@@ -78,6 +85,11 @@ public final class Kaiku {
     BUILT_IN.put("support-bundle", SupportBundleCommand.class);
     BUILT_IN.put("pub", PublishCommand.class);
     BUILT_IN.put("sub", SubscribeCommand.class);
+    BUILT_IN.put("replay", ReplayCommand.class);
+    BUILT_IN.put("topic", TopicCommand.class);
+    BUILT_IN.put("subscription", SubscriptionCommand.class);
+    BUILT_IN.put("dead-letters", DeadLettersCommand.class);
+    BUILT_IN.put("store", StoreCommand.class);
     BUILT_IN.put("request", RequestCommand.class);
     BUILT_IN.put("reply", ReplyCommand.class);
     BUILT_IN.put("ping", PingCommand.class);

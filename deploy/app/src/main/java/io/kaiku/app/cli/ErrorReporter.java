@@ -1,6 +1,7 @@
 package io.kaiku.app.cli;
 
 import io.kaiku.kernel.error.Spelling;
+import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -181,6 +182,8 @@ public final class ErrorReporter {
         case KaikuException.ListenFailed address -> ExitCode.START_FAILED;
         case KaikuException.Unreachable peer -> ExitCode.UNREACHABLE;
         case KaikuException.SubstreamFailed protocol -> ExitCode.FAILED;
+        case DurableException.NotStored event -> ExitCode.NOT_STORED;
+        case DurableException.OutcomeUnknown event -> ExitCode.OUTCOME_UNKNOWN;
         case KaikuException.Unanswered request -> ExitCode.FAILED;
         case KaikuException.DatagramTooLarge datagram -> ExitCode.FAILED;
         case KaikuException.BacklogFull event -> ExitCode.FAILED;
@@ -213,6 +216,7 @@ public final class ErrorReporter {
         case "protocols" -> "PROTOCOL";
         case "topic" -> "TOPIC";
         case "connect" -> "ADDR";
+        case "kaiku.durable" -> ""; // No option is at fault.
         default -> setting;
       };
     }

@@ -19,5 +19,11 @@ public final class ExitCode {
   /** The remote peer is unreachable. */
   public static final int UNREACHABLE = 4;
 
+  /** A durable event was certainly not stored, so publishing it again is safe. */
+  public static final int NOT_STORED = 5;
+
+  /** A durable event may or may not be stored, so publishing it again can duplicate it. */
+  public static final int OUTCOME_UNKNOWN = 6;
+
   private ExitCode() {}
 }

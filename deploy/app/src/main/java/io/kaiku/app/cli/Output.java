@@ -53,6 +53,16 @@ public final class Output {
                     String.format(Locale.ROOT, "\\u%04x", (int) control.group().charAt(0))));
   }
 
+  /** Escapes control characters and line ends, so that the text cannot start a line of its own. */
+  public static String escapeLine(String text) {
+    return escapeControls(text).replace("\r", "\\u000d").replace("\n", "\\u000a");
+  }
+
+  /** Returns a number with its noun, such as "1 event" or "2 events". */
+  public static String count(long number, String noun) {
+    return number + " " + noun + (number == 1 ? "" : "s");
+  }
+
   public boolean isJson() {
     return json;
   }

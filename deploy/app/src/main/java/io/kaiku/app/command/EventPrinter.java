@@ -154,9 +154,7 @@ final class EventPrinter {
       return;
     }
     printed++;
-    output.event(
-        output.isJson() ? EventFormat.message(message) : JsonFields.document(),
-        () -> options.metadata() ? withMetadata(message) : EventFormat.payload(message.value()));
+    EventFormat.print(message, options.metadata(), output);
     if (hasReachedLimit() || output.isBroken()) {
       done.complete(null);
     }
@@ -164,31 +162,5 @@ final class EventPrinter {
 
   private boolean hasReachedLimit() {
     return options.limit() > 0 && printed == options.limit();
-  }
-
-  /** Returns the lines of metadata, and a payload in which no line can pass for one of them. */
-  private static String withMetadata(Message<Bytes> message) {
-    var lines = new StringBuilder();
-    appendLine(
-        lines,
-        message.topic()
-            + (message.from().isEmpty() ? "" : " from " + message.from())
-            + (message.ordered()
-                ? ", epoch " + message.epoch() + ", sequence " + message.sequence()
-                : ", not ordered"));
-    if (!message.key().isEmpty()) {
-      appendLine(lines, "key " + message.key());
-    }
-    if (!message.subject().isEmpty()) {
-      appendLine(lines, "subject " + message.subject());
-    }
-    message.headers().forEach((name, value) -> appendLine(lines, "header " + name + "=" + value));
-    return lines + EventFormat.payload(message.value()).replaceAll("(?m)^#", "\\\\u0023");
-  }
-
-  /** Appends remote text, which must not be able to start a line of its own. */
-  private static void appendLine(StringBuilder lines, String text) {
-    var escaped = Output.escapeControls(text).replace("\r", "\\u000d").replace("\n", "\\u000a");
-    lines.append("# ").append(escaped).append(System.lineSeparator());
   }
 }

@@ -4,6 +4,7 @@ import io.kaiku.app.admin.AdminService;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.durable.KeeperOptions;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
@@ -59,6 +60,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
   private List<String> logLevels = new ArrayList<>();
 
   @Spec private CommandSpec spec = CommandSpec.create();
+  @Mixin private final KeeperOptions keeper = new KeeperOptions();
   @Mixin private final AdminService admin = new AdminService();
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
@@ -74,7 +76,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
     boolean newKey = options.createKeyIfMissing();
     admin.prepare();
     try (admin;
-        var live = CommandPeer.start(peer(options))) {
+        var live = CommandPeer.start(keeper.configure(peer(options), options))) {
       if (echo) {
         var unused =
             live.peer()
@@ -95,6 +97,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
             JsonFields.event("key").put("peerId", peer.id().toString()),
             () -> "the key file did not exist, so a new key was generated");
       }
+      keeper.announce(options, output);
       admin.announce(output);
       return EventPrinter.print(
           live, topicOptions, new EventPrinter.Options(topics, List.of(), 0, false, ""), output);

@@ -6,6 +6,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.durable.DurablePublication;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.app.peer.PeerOptions;
@@ -48,7 +49,8 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "pub",
     description =
-        "Publish lines of text as events. Succeeds if every event was sent to at least one peer.",
+        "Publish lines of text as events. Succeeds if every event was sent to at least one peer, or"
+            + " with --durable, was stored.",
     footer = {"", "Example: kaiku pub news \"hello world\" --seed eu-1.example.org:4001"})
 public final class PublishCommand implements Callable<Integer> {
   private static final long PING_TIMEOUT_S = 5;
@@ -66,10 +68,19 @@ public final class PublishCommand implements Callable<Integer> {
   private List<Bytes> events = new ArrayList<>();
 
   @Option(
+      names = "--durable",
+      description =
+          "Store the events at the topic's keepers, and wait until they are synced. Without it,"
+              + " only running subscribers receive them.")
+  private boolean durable;
+
+  @Option(
       names = "--wait",
       paramLabel = "SECONDS",
       defaultValue = "20",
-      description = "Maximum time to wait for a subscriber (default: ${DEFAULT-VALUE}).")
+      description =
+          "Maximum time to wait for a subscriber, unless --durable is set (default:"
+              + " ${DEFAULT-VALUE}).")
   private int waitSeconds;
 
   @Option(
@@ -105,7 +116,7 @@ public final class PublishCommand implements Callable<Integer> {
   private volatile boolean noRecipients;
 
   @Override
-  public Integer call() throws IOException {
+  public Integer call() throws IOException, InterruptedException {
     topicOptions.validate();
     var meta = meta();
     if (waitSeconds < 1) {
@@ -125,6 +136,11 @@ public final class PublishCommand implements Callable<Integer> {
         EventPrinter.printPeers(peer, output);
       }
       var joined = topicOptions.topic(live, topic);
+      if (durable) {
+        new DurablePublication(joined.durable(), meta)
+            .run(input(), output, () -> throwIfSeedsAreDown(peer));
+        return ExitCode.OK;
+      }
       var notReady = awaitSubscriber(peer, joined);
       publishAll(joined, meta);
       awaitArrival(peer);

@@ -3,12 +3,17 @@ package io.kaiku.app.command;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.durable.KeeperClientCommand;
+import io.kaiku.app.durable.StartConverter;
+import io.kaiku.app.durable.SubscriptionPrinter;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
+import io.kaiku.streams.bus.Start;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -50,6 +55,22 @@ public final class SubscribeCommand implements Callable<Integer> {
       description = "Join a queue group, in which one member prints each event.")
   private String group = "";
 
+  @Option(
+      names = "--subscription",
+      paramLabel = "NAME",
+      description =
+          "Consume this named subscription of a durable topic, and create it if needed. It resumes"
+              + " after the last event that was printed.")
+  private @Nullable String subscription;
+
+  @Option(
+      names = "--from",
+      paramLabel = StartConverter.LABEL,
+      converter = StartConverter.class,
+      description =
+          "Where a new --subscription starts (default: beginning). " + StartConverter.HELP)
+  private @Nullable Start from;
+
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
@@ -68,14 +89,43 @@ public final class SubscribeCommand implements Callable<Integer> {
     if (count < 0) {
       throw new CommandException(ExitCode.USAGE, "--count must be positive, or 0 for no limit");
     }
+    checkSubscription();
     var output = outputOptions.output();
     try (var live = CommandPeer.start(options.builder(CommandPeer.ALL_INTERFACES))) {
       live.announce(output, output.isJson());
+      if (subscription != null) {
+        return new SubscriptionPrinter(live, output, count, metadata)
+            .run(
+                topicOptions.topic(live, topics.getFirst()).durable(),
+                subscription,
+                subjects,
+                from);
+      }
       return EventPrinter.print(
           live,
           topicOptions,
           new EventPrinter.Options(topics, subjects, count, metadata, group),
           output);
+    }
+  }
+
+  private void checkSubscription() {
+    if (subscription == null) {
+      if (from != null) {
+        throw new CommandException(
+            ExitCode.USAGE,
+            "--from needs --subscription NAME; to read stored events without one, use `kaiku"
+                + " replay`");
+      }
+    } else if (!group.isEmpty()) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "the consumers of a --subscription already share its events; omit --group");
+    } else if (topics.size() > 1) {
+      throw new CommandException(
+          ExitCode.USAGE, "a --subscription belongs to one topic; name only one");
+    } else {
+      KeeperClientCommand.requireSeed(options);
     }
   }
 }

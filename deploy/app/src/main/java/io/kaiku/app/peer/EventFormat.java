@@ -1,6 +1,7 @@
 package io.kaiku.app.peer;
 
 import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Output;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.streams.CallException;
@@ -8,8 +9,10 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.rpc.CallOptions;
+import java.time.Instant;
 import java.util.Base64;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** The external form of events and their metadata, which the CLI and the HTTP API share. */
@@ -90,6 +93,45 @@ public final class EventFormat {
     return text == null ? base64(data) : text;
   }
 
+  /**
+   * Prints an event as JSON or as text.
+   *
+   * @param metadata whether text includes the metadata, as JSON always does
+   */
+  public static void print(Message<Bytes> message, boolean metadata, Output output) {
+    if (output.isJson()) {
+      output.event(message(message).put("publishedMs", millis(message.publishedAt())), () -> "");
+    } else {
+      output.event(
+          JsonFields.document(), () -> metadata ? withMetadata(message) : payload(message.value()));
+    }
+  }
+
+  /** Returns the lines of metadata, and a payload in which no line can pass for one of them. */
+  private static String withMetadata(Message<Bytes> message) {
+    var lines = new StringBuilder();
+    appendLine(
+        lines,
+        message.topic()
+            + (message.from().isEmpty() ? "" : " from " + message.from())
+            + (message.ordered()
+                ? ", epoch " + message.epoch() + ", sequence " + message.sequence()
+                : ", not ordered"));
+    if (!message.key().isEmpty()) {
+      appendLine(lines, "key " + message.key());
+    }
+    if (!message.subject().isEmpty()) {
+      appendLine(lines, "subject " + message.subject());
+    }
+    message.headers().forEach((name, value) -> appendLine(lines, "header " + name + "=" + value));
+    return lines + payload(message.value()).replaceAll("(?m)^#", "\\\\u0023");
+  }
+
+  /** Appends remote text, which must not be able to start a line of its own. */
+  private static void appendLine(StringBuilder lines, String text) {
+    lines.append("# ").append(Output.escapeLine(text)).append(System.lineSeparator());
+  }
+
   private static @Nullable String text(Bytes data) {
     try {
       return data.strictUtf8();
@@ -102,7 +144,13 @@ public final class EventFormat {
     return Base64.getEncoder().encodeToString(data.toArray());
   }
 
-  private static @Nullable String emptyToNull(String text) {
+  /** Returns the JSON value of a time. */
+  public static @Nullable Long millis(Optional<Instant> time) {
+    return time.map(Instant::toEpochMilli).orElse(null);
+  }
+
+  /** Returns the JSON value of a text that is empty if absent. */
+  public static @Nullable String emptyToNull(String text) {
     return text.isEmpty() ? null : text;
   }
 }

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -48,8 +49,8 @@ public final class PeerOptions {
       names = "--data-dir",
       paramLabel = "DIR",
       description =
-          "Store the key and the known peers in this directory, so that the peer can rejoin its"
-              + " network after a restart even if no seed is left.")
+          "Store the key, the known peers and kept events in this directory, so that the peer can"
+              + " rejoin its network after a restart even if no seed is left.")
   private @Nullable Path dataDirectory;
 
   @Option(
@@ -278,6 +279,19 @@ public final class PeerOptions {
       return builder;
     }
     return createsKey ? password.keyFile(builder, key) : builder.identity(password.load(key));
+  }
+
+  /** Returns the directory given by {@code --data-dir}. */
+  public Optional<Path> dataDirectory() {
+    return Optional.ofNullable(dataDirectory);
+  }
+
+  public boolean hasKey() {
+    return key != null;
+  }
+
+  public boolean hasListenAddresses() {
+    return !listen.isEmpty();
   }
 
   /** Returns the addresses given by {@code --seed}. */

@@ -1,0 +1,166 @@
+package io.kaiku.app.durable;
+
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ErrorReporter;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Output;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.text.TextReader;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.Meta;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Publishes lines to a durable topic, with many in flight. It stops at the first failure, and
+ * reports the line from which the user must go on.
+ */
+public final class DurablePublication {
+  private static final int MAX_EVENTS_IN_FLIGHT = 8_192;
+  private static final int MAX_BYTES_IN_FLIGHT = 8 << 20;
+  private static final int MAX_LINE_BYTES = 4 << 20;
+
+  private final DurableTopic<Bytes> topic;
+  private final Meta meta;
+
+  private long submitted;
+  private long stored;
+  private long notStored;
+  private long unknown;
+  private long bytesInFlight;
+  private boolean inputEnded;
+
+  /** The first line that is not known to be stored, and the reason. */
+  private long firstFailed = Long.MAX_VALUE;
+
+  private @Nullable Throwable failure;
+
+  /** The last line that is stored, or may be. */
+  private long lastSent;
+
+  /** Creates a publication that gives each event the same metadata. */
+  public DurablePublication(DurableTopic<Bytes> topic, Meta meta) {
+    this.topic = topic;
+    this.meta = meta;
+  }
+
+  /**
+   * Publishes each line, prints a summary, and throws unless all are stored.
+   *
+   * @param explain may throw a better explanation if nothing was sent
+   */
+  public synchronized void run(InputStream input, Output output, Runnable explain)
+      throws InterruptedException {
+    // A failure must end the command also while the input is silent.
+    Thread.ofPlatform().daemon().name("kaiku-stdin").start(() -> read(input));
+    while (inFlight() > 0 || (!inputEnded && failure == null)) {
+      wait();
+    }
+    output.event(
+        JsonFields.event("stored")
+            .put("topic", topic.name())
+            .put("events", submitted)
+            .put("stored", stored)
+            .put("notStored", notStored)
+            .put("unknown", unknown)
+            .put("resumeAt", failure == null ? null : firstFailed),
+        () -> "stored " + Output.count(stored, "event") + " in " + topic.name());
+    if (failure != null) {
+      if (lastSent == 0) {
+        explain.run();
+      }
+      throw error(failure);
+    }
+  }
+
+  private void read(InputStream input) {
+    try {
+      var lines = TextReader.ofPayloads(input, MAX_LINE_BYTES);
+      var line = lines.nextLine();
+      while (line != null && submit(line.bytes())) {
+        line = lines.nextLine();
+      }
+      onInputEnded(null);
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      onInputEnded(e);
+    }
+  }
+
+  /** Publishes an event once there is room, and returns false if an earlier one has failed. */
+  private synchronized boolean submit(Bytes event) throws InterruptedException {
+    while (inFlight() >= MAX_EVENTS_IN_FLIGHT || bytesInFlight >= MAX_BYTES_IN_FLIGHT) {
+      wait();
+    }
+    if (failure != null) {
+      return false;
+    }
+    var result = topic.publishInTurn(event, meta);
+    long line = ++submitted;
+    bytesInFlight += event.size();
+    var unused = result.whenComplete((position, cause) -> onResult(line, event.size(), cause));
+    return true;
+  }
+
+  private synchronized void onResult(long line, int bytes, @Nullable Throwable wrapped) {
+    Throwable cause = wrapped == null ? null : ErrorReporter.unwrap(wrapped);
+    bytesInFlight -= bytes;
+    if (cause == null) {
+      stored++;
+      lastSent = Math.max(lastSent, line);
+    } else if (cause instanceof DurableException.OutcomeUnknown) {
+      unknown++;
+      lastSent = Math.max(lastSent, line);
+    } else {
+      notStored++;
+    }
+    recordFailure(line, cause);
+  }
+
+  private synchronized void onInputEnded(@Nullable Throwable cause) {
+    inputEnded = true;
+    recordFailure(submitted + 1, cause);
+  }
+
+  private void recordFailure(long line, @Nullable Throwable cause) {
+    if (cause != null && line < firstFailed) {
+      firstFailed = line;
+      failure = cause;
+    }
+    notifyAll();
+  }
+
+  private long inFlight() {
+    return submitted - stored - notStored - unknown;
+  }
+
+  private CommandException error(Throwable cause) {
+    String events = firstFailed == 1 ? "the events" : "the events from line " + firstFailed + " on";
+    String reason = reasonOf(cause);
+    return lastSent < firstFailed
+        ? new CommandException(
+            ExitCode.NOT_STORED,
+            events + " were not stored, so it is safe to publish them again: " + reason,
+            cause)
+        : new CommandException(
+            ExitCode.OUTCOME_UNKNOWN,
+            events
+                + " may or may not be stored, so publishing them again can duplicate them: "
+                + reason,
+            cause);
+  }
+
+  /** Returns the cause without what the API states about the outcome of a single event. */
+  private static String reasonOf(Throwable cause) {
+    String message = String.valueOf(cause.getMessage());
+    if (cause instanceof DurableException known) {
+      return message.replaceFirst(
+          "(?s).*? stored: (.*); " + Pattern.quote(known.remedy()) + ".*", "$1");
+    }
+    return cause instanceof KaikuException known ? known.remedy() : message;
+  }
+}

@@ -1,0 +1,74 @@
+package io.kaiku.app.durable;
+
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.app.peer.PeerOptions;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventLog;
+import io.kaiku.streams.codec.Codec;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** A command that starts a peer to send requests to the keepers of one topic. */
+public abstract class KeeperClientCommand implements Callable<Integer> {
+  private static final String DEAD = ".dead";
+  private static final long SEED_TIMEOUT_S = 30;
+
+  @Parameters(index = "0", paramLabel = "TOPIC", description = "The durable topic.")
+  private String name = "";
+
+  @Mixin private final PeerOptions options = new PeerOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
+
+  /** Throws a usage error if the options lead to no other peer. */
+  public static void requireSeed(PeerOptions options) {
+    if (!options.canFindPeers()) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "specify a keeper, or another peer of its network, with --seed, such as --seed"
+              + " 127.0.0.1:4001");
+    }
+  }
+
+  @Override
+  public final Integer call() {
+    validate();
+    requireSeed(options);
+    var output = outputOptions.output();
+    try (var live = CommandPeer.start(options.builder())) {
+      if (output.isJson()) {
+        live.announce(output, true);
+      }
+      String topic = isDeadLetters() ? name.substring(0, name.length() - DEAD.length()) : name;
+      var durable = EventBus.of(live.peer()).topic(topic, Codec.bytes()).durable();
+      if (options.hasSeeds()) {
+        var unused =
+            CommandFutures.await(live.peer().seeded(), "dialing the seeds", SEED_TIMEOUT_S);
+      }
+      return run(durable, output);
+    }
+  }
+
+  /** Throws a usage error before the peer starts. */
+  void validate() {}
+
+  /** Sends the requests, and returns the exit code. */
+  abstract int run(DurableTopic<Bytes> topic, Output output);
+
+  /** Returns whether the user has named the dead letters of a topic, as {@code TOPIC.dead}. */
+  final boolean isDeadLetters() {
+    return name.endsWith(DEAD);
+  }
+
+  /** Returns the log that the user has named: the topic, or its dead letters. */
+  final EventLog<?> log(DurableTopic<Bytes> topic) {
+    return isDeadLetters() ? topic.deadLetters() : topic;
+  }
+}

@@ -1,0 +1,125 @@
+package io.kaiku.app.durable;
+
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Output;
+import io.kaiku.app.peer.EventFormat;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventReplay;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.internal.flow.Blocking;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CancellationException;
+import java.util.function.Predicate;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Prints the stored events of a topic. */
+@Command(
+    name = "replay",
+    description = "Print the stored events of a durable topic, without moving any subscription.",
+    footer = {"", "Example: kaiku replay orders --from 2h --follow --seed 127.0.0.1:4001"})
+public final class ReplayCommand extends KeeperClientCommand {
+  @Option(
+      names = "--from",
+      paramLabel = StartConverter.LABEL,
+      converter = StartConverter.class,
+      description = "Where to start (default: beginning). " + StartConverter.HELP)
+  private Start from = Start.beginning();
+
+  @Option(names = "--follow", description = "Go on with new events instead of exiting at the end.")
+  private boolean follow;
+
+  @Option(
+      names = "--count",
+      paramLabel = "N",
+      description = "Exit after this many events (default: no limit).")
+  private long count;
+
+  @Option(
+      names = "--subject",
+      paramLabel = "PATTERN",
+      description =
+          "Print only events with a matching subject: * matches one token, and a final > the rest."
+              + " Repeat it for alternatives.")
+  private List<String> subjects = new ArrayList<>();
+
+  @Option(
+      names = "--metadata",
+      description =
+          "Print the publisher, epoch, sequence number, key, subject and headers before each event."
+              + " JSON always has them.")
+  private boolean metadata;
+
+  private long printed;
+  private boolean missed;
+
+  @Override
+  void validate() {
+    if (count < 0) {
+      throw new CommandException(ExitCode.USAGE, "--count must be positive, or 0 for no limit");
+    }
+    if (isDeadLetters()) {
+      throw new CommandException(
+          ExitCode.USAGE, "use `kaiku dead-letters list` to read dead letters");
+    }
+  }
+
+  @Override
+  int run(DurableTopic<Bytes> topic, Output output) {
+    EventReplay<Bytes> replay =
+        topic
+            .replay(from)
+            .onMissed(
+                events -> {
+                  missed = true;
+                  printGap(topic.name(), events, output);
+                });
+    for (String pattern : subjects) {
+      replay = replay.subject(pattern);
+    }
+    forEachWhile(
+        follow ? replay.following() : replay,
+        message -> {
+          EventFormat.print(message, metadata, output);
+          return ++printed != count && !output.isBroken();
+        });
+    if (printed == 0) {
+      output.notice(
+          JsonFields.event("empty").put("topic", topic.name()),
+          () -> "no stored event of " + topic.name() + " matches");
+    }
+    return missed ? ExitCode.FAILED : ExitCode.OK;
+  }
+
+  /** Runs a replay until it ends or the handler returns false. */
+  static <T> void forEachWhile(EventReplay<T> replay, Predicate<Message<T>> handler) {
+    try {
+      var unused =
+          Blocking.join(
+              replay.forEach(
+                  message -> {
+                    if (!handler.test(message)) {
+                      throw new CancellationException();
+                    }
+                  }));
+    } catch (CancellationException e) {
+      // The handler has ended the replay.
+    }
+  }
+
+  static void printGap(String topic, long count, Output output) {
+    output.notice(
+        EventFormat.missed(topic, count),
+        () ->
+            "missed "
+                + Output.count(count, "event")
+                + " of "
+                + topic
+                + ", which have expired or were given up");
+  }
+}

@@ -1,0 +1,156 @@
+package io.kaiku.app.durable;
+
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Output;
+import io.kaiku.app.peer.EventFormat;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventLog;
+import io.kaiku.streams.bus.LogStatus;
+import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.internal.flow.Blocking;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code kaiku subscription} commands, which manage named subscriptions. */
+@Command(
+    name = "subscription",
+    description = "List, create, reset and delete the named subscriptions of a durable topic.",
+    subcommands = {
+      SubscriptionCommand.ListSubscriptions.class,
+      SubscriptionCommand.Create.class,
+      SubscriptionCommand.Reset.class,
+      SubscriptionCommand.Delete.class
+    },
+    footer = {
+      "",
+      "Example: kaiku subscription reset orders billing --from 2h --seed 127.0.0.1:4001"
+    })
+public final class SubscriptionCommand extends CommandGroup {
+  /** Prints the subscriptions of a topic. */
+  static void print(LogStatus status, Output output) {
+    var table = new Table("subscription", "consumers", "lag", "oldest unhandled");
+    for (var subscription : subscriptionsOf(status)) {
+      table.add(
+          JsonFields.event("subscription")
+              .put("topic", status.topic())
+              .put("name", subscription.name())
+              .put("consumers", subscription.consumers())
+              .put("lag", subscription.lag())
+              .put("oldestMs", EventFormat.millis(subscription.oldest())),
+          subscription.name(),
+          subscription.consumers(),
+          subscription.lag(),
+          Table.time(subscription.oldest()));
+    }
+    table.print(output, status.topic() + " has no subscriptions");
+  }
+
+  /** Returns the subscriptions, and throws if no keeper has reported them. */
+  private static List<LogStatus.Subscription> subscriptionsOf(LogStatus status) {
+    if (status.keepers().stream().noneMatch(LogStatus.Keeper::reported)) {
+      throw new CommandException(
+          ExitCode.FAILED, "no keeper has reported the subscriptions: " + status.keepers());
+    }
+    return status.subscriptions();
+  }
+
+  @Command(name = "list", description = "List the subscriptions with their consumers and lag.")
+  static final class ListSubscriptions extends KeeperClientCommand {
+    @Override
+    int run(DurableTopic<Bytes> topic, Output output) {
+      print(Blocking.join(log(topic).status()), output);
+      return ExitCode.OK;
+    }
+  }
+
+  /** A command that changes one subscription. */
+  abstract static class Change extends KeeperClientCommand {
+    @Parameters(index = "1", paramLabel = "NAME", description = "The subscription.")
+    String subscription = "";
+
+    /** Makes the change, and returns its result as one word. */
+    abstract String apply(EventLog<?> log);
+
+    @Override
+    final int run(DurableTopic<Bytes> topic, Output output) {
+      EventLog<?> log = log(topic);
+      String result = apply(log);
+      output.event(
+          JsonFields.event("subscriptionChange")
+              .put("topic", log.name())
+              .put("name", subscription)
+              .put("result", result),
+          () ->
+              "the subscription "
+                  + subscription
+                  + " of "
+                  + log.name()
+                  + (result.equals("unchanged")
+                      ? " already exists, and is unchanged"
+                      : " was " + result));
+      return ExitCode.OK;
+    }
+  }
+
+  @Command(name = "create", description = "Create a subscription, unless it exists.")
+  static final class Create extends Change {
+    @Option(
+        names = "--from",
+        paramLabel = StartConverter.LABEL,
+        converter = StartConverter.class,
+        description = "Where it starts (default: beginning). " + StartConverter.HELP)
+    private Start from = Start.beginning();
+
+    @Option(
+        names = "--subject",
+        paramLabel = "PATTERN",
+        description =
+            "Restrict it to matching subjects. Its consumers must give the same patterns.")
+    private List<String> subjects = new ArrayList<>();
+
+    @Override
+    String apply(EventLog<?> log) {
+      boolean existed =
+          Blocking.join(log.status()).subscriptions().stream()
+              .anyMatch(known -> known.name().equals(subscription));
+      var unused =
+          Blocking.join(
+              log.createSubscription(subscription, from, subjects.toArray(String[]::new)));
+      return existed ? "unchanged" : "created";
+    }
+  }
+
+  @Command(
+      name = "reset",
+      description = "Move a subscription backwards or forwards. Its running consumers follow.")
+  static final class Reset extends Change {
+    @Option(
+        names = "--from",
+        required = true,
+        paramLabel = StartConverter.LABEL,
+        converter = StartConverter.class,
+        description = "Where it goes on. " + StartConverter.HELP)
+    private Start from = Start.beginning();
+
+    @Override
+    String apply(EventLog<?> log) {
+      var unused = Blocking.join(log.resetSubscription(subscription, from));
+      return "reset";
+    }
+  }
+
+  @Command(name = "delete", description = "Delete a subscription. Its running consumers fail.")
+  static final class Delete extends Change {
+    @Override
+    String apply(EventLog<?> log) {
+      var unused = Blocking.join(log.deleteSubscription(subscription));
+      return "deleted";
+    }
+  }
+}

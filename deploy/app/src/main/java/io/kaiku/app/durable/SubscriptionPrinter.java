@@ -1,0 +1,122 @@
+package io.kaiku.app.durable;
+
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Logging;
+import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.StdoutPipe;
+import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.app.peer.EventFormat;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.internal.flow.Blocking;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** Prints the events of a named subscription, and acknowledges only those that have left stdout. */
+public final class SubscriptionPrinter {
+  /** The longest timeout and back-off. A slow reader must not make an event fail. */
+  private static final Duration FOREVER = Duration.ofDays(1);
+
+  private final CommandPeer live;
+  private final Output output;
+  private final long limit;
+  private final boolean metadata;
+  private final StdoutPipe pipe = new StdoutPipe();
+
+  /** Completes when no more may be printed. */
+  private final CompletableFuture<Void> done = new CompletableFuture<>();
+
+  private long printed;
+  private volatile boolean missed;
+
+  /**
+   * Creates a printer.
+   *
+   * @param limit the number of events to print, or 0 for no limit
+   * @param metadata whether text output includes the metadata
+   */
+  public SubscriptionPrinter(CommandPeer live, Output output, long limit, boolean metadata) {
+    this.live = live;
+    this.output = output;
+    this.limit = limit;
+    this.metadata = metadata;
+  }
+
+  /**
+   * Prints events until the limit is reached or stdout is closed.
+   *
+   * @param from where the subscription starts if it is new, or null for the beginning
+   * @return the exit code, which indicates failure if any event was missed
+   */
+  public int run(
+      DurableTopic<Bytes> topic, String name, List<String> subjects, @Nullable Start from) {
+    var builder =
+        topic
+            .consumer(name)
+            .from(from == null ? Start.beginning() : from)
+            .retry(Integer.MAX_VALUE, FOREVER)
+            .timeout(FOREVER)
+            .onMissed(count -> printGap(topic.name(), count));
+    subjects.forEach(builder::subject);
+    var announced = new CompletableFuture<Void>();
+    try (var consumer =
+        builder.start(
+            message -> {
+              announced.join();
+              print(message);
+            })) {
+      var unused = Blocking.join(consumer.ready());
+      output.notice(
+          JsonFields.event("consuming").put("topic", topic.name()).put("subscription", name),
+          () ->
+              "consuming the subscription "
+                  + name
+                  + " of "
+                  + topic.name()
+                  + (from == null
+                      ? ""
+                      : "; --from has no effect if it existed, but `kaiku subscription reset` moves"
+                            + " it"));
+      announced.complete(null);
+      Blocking.join(CompletableFuture.anyOf(done, consumer.ended().toCompletableFuture()));
+    }
+    return missed ? ExitCode.FAILED : ExitCode.OK;
+  }
+
+  private void print(Message<Bytes> message) {
+    requireRunning();
+    EventFormat.print(message, metadata, output);
+    if (output.isBroken() || !pipe.awaitRead(live::isStopping)) {
+      finish();
+    }
+    requireRunning();
+    if (++printed == limit) {
+      finish();
+    }
+  }
+
+  private void printGap(String topic, long count) {
+    requireRunning();
+    missed = true;
+    ReplayCommand.printGap(topic, count, output);
+  }
+
+  private void finish() {
+    // The failures that follow are intended.
+    Logging.setLevel("io.kaiku.durable.actor.HandlerRunner", "ERROR");
+    done.complete(null);
+  }
+
+  /** Throws after the end, which is the only way to leave an event to the next consumer. */
+  private void requireRunning() {
+    if (done.isDone()) {
+      throw new CancellationException("the command is ending");
+    }
+  }
+}

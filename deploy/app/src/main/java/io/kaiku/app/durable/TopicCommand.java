@@ -1,0 +1,146 @@
+package io.kaiku.app.durable;
+
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.peer.EventFormat;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.LogStatus;
+import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.store.EventStores;
+import java.util.Locale;
+import java.util.StringJoiner;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** The {@code kaiku topic} commands, which describe durable topics. */
+@Command(
+    name = "topic",
+    description =
+        "Show the keepers and subscriptions of a durable topic, or the topics of a store.",
+    subcommands = {TopicCommand.Status.class, TopicCommand.ListTopics.class},
+    footer = {
+      "",
+      "Examples: kaiku topic status orders --seed 127.0.0.1:4001",
+      "          kaiku topic list kaiku-data"
+    })
+public final class TopicCommand extends CommandGroup {
+  @Command(
+      name = "status",
+      description =
+          "Show the keepers and the subscriptions. Fails if a keeper has a problem, or if events"
+              + " are unavailable.")
+  static final class Status extends KeeperClientCommand {
+    @Override
+    int run(DurableTopic<Bytes> topic, Output output) {
+      LogStatus status = Blocking.join(log(topic).status());
+      printManifest(status, output);
+      var keepers =
+          new Table("keeper", "data centre", "events", "size", "oldest", "behind", "state");
+      status.keepers().forEach(keeper -> add(keeper, keepers));
+      keepers.print(output, "");
+      if (!output.isJson()) {
+        output.stream().println();
+      }
+      SubscriptionCommand.print(status, output);
+      boolean isHealthy =
+          status.keepers().stream()
+              .allMatch(
+                  keeper ->
+                      keeper.retired()
+                          || (keeper.problem().isEmpty() && keeper.unavailable() == 0));
+      return isHealthy ? ExitCode.OK : ExitCode.FAILED;
+    }
+
+    private static void printManifest(LogStatus status, Output output) {
+      var maxBytes = status.maxBytes();
+      long hours = status.maxAge().toHours();
+      output.event(
+          JsonFields.event("topic")
+              .put("topic", status.topic())
+              .put("version", status.version())
+              .put("copies", status.copies())
+              .put("dataCentres", status.dataCentres())
+              .put("maxAgeMs", status.maxAge().toMillis())
+              .put("maxBytes", maxBytes.isPresent() ? maxBytes.getAsLong() : null),
+          () ->
+              String.format(
+                  Locale.ROOT,
+                  "%s, version %d: an event is acknowledged by %s in %s, and kept for %s%s%n",
+                  status.topic(),
+                  status.version(),
+                  Output.count(status.copies(), "keeper"),
+                  Output.count(status.dataCentres(), "data centre"),
+                  hours % 24 == 0 ? Output.count(hours / 24, "day") : Output.count(hours, "hour"),
+                  maxBytes.isPresent() ? ", up to " + Table.size(maxBytes.getAsLong()) : ""));
+    }
+
+    private static void add(LogStatus.Keeper keeper, Table table) {
+      boolean reported = keeper.reported();
+      table.add(
+          JsonFields.event("keeper")
+              .put("peerId", keeper.id())
+              .put("dataCentre", keeper.dataCentre())
+              .put("retired", keeper.retired())
+              .put("reported", reported)
+              .put("problem", keeper.problem().orElse(null))
+              .put("version", keeper.version())
+              .put("upToDate", keeper.upToDate())
+              .put("events", keeper.events())
+              .put("bytes", keeper.bytes())
+              .put("streams", keeper.streams())
+              .put("oldestMs", EventFormat.millis(keeper.oldest()))
+              .put("behind", keeper.behind())
+              .put("unavailable", keeper.unavailable())
+              .put("underReplicated", keeper.underReplicated()),
+          keeper.id(),
+          keeper.dataCentre().isEmpty() ? "-" : keeper.dataCentre(),
+          reported ? keeper.events() : "-",
+          reported ? Table.size(keeper.bytes()) : "-",
+          Table.time(keeper.oldest()),
+          reported ? keeper.behind() : "-",
+          stateOf(keeper));
+    }
+
+    private static String stateOf(LogStatus.Keeper keeper) {
+      var notes = new StringJoiner("; ").setEmptyValue("ok");
+      if (keeper.retired()) {
+        notes.add("retired");
+      }
+      keeper.problem().ifPresent(notes::add);
+      if (keeper.reported() && !keeper.upToDate()) {
+        notes.add("not in contact with all keepers");
+      }
+      if (keeper.underReplicated() > 0) {
+        notes.add("too few copies of " + Output.count(keeper.underReplicated(), "event"));
+      }
+      if (keeper.unavailable() > 0) {
+        notes.add(
+            "no known copy of "
+                + Output.count(keeper.unavailable(), "event")
+                + ", see `kaiku store give-up`");
+      }
+      return notes.toString();
+    }
+  }
+
+  @Command(
+      name = "list",
+      description = "List the topics of a store on this machine. Its keeper may be running.")
+  static final class ListTopics implements Callable<Integer> {
+    @Parameters(paramLabel = "DIR", arity = "0..1", description = StoreCommand.DIRECTORY_HELP)
+    private String directory = KeeperOptions.DEFAULT_DIRECTORY;
+
+    @Mixin private final OutputOptions outputOptions = new OutputOptions();
+
+    @Override
+    public Integer call() {
+      StoreCommand.printTopics(EventStores.list(directory), outputOptions.output());
+      return ExitCode.OK;
+    }
+  }
+}

@@ -1,0 +1,262 @@
+package io.kaiku.app.durable;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.codec.Codec;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the commands against a keeper in a child process. */
+@Tag("system")
+class DurableCommandsTest {
+  private final Path directory;
+  private KaikuProcess keeper;
+  private String seed;
+
+  DurableCommandsTest(@TempDir Path directory) {
+    this.directory = directory;
+    keeper = startKeeper("data");
+    seed = keeper.address();
+  }
+
+  @AfterEach
+  void stopKeeper() {
+    keeper.handle().destroyForcibly();
+    var unused = keeper.exitCode();
+  }
+
+  @Test
+  void aSubscriptionResumesAfterTheLastEventThatWasRead() throws IOException {
+    assertThat(publish(lines(1, 500)).lines()).containsExactly("stored 500 events in orders");
+
+    List<String> read = new ArrayList<>();
+    try (var head =
+        KaikuProcess.startRaw("sub", "orders", "--subscription", "audit", "--seed", seed)) {
+      try (var pipe = head.bytes()) {
+        var buffer = new byte[8 << 10];
+        read.addAll(
+            new String(buffer, 0, pipe.read(buffer), StandardCharsets.UTF_8).lines().toList());
+      }
+      assertThat(head.exitCode()).isZero();
+      assertThat(head.stderr()).doesNotContain("Exception");
+    }
+    read.addAll(
+        client("sub", "orders", "--subscription", "audit", "--count", "" + (500 - read.size()))
+            .lines());
+
+    assertThat(read).containsExactlyInAnyOrderElementsOf(lines(1, 500));
+  }
+
+  @Test
+  @Tag("long")
+  void managesSubscriptions() {
+    assertThat(publish(lines(1, 20)).exitCode()).isZero();
+
+    assertThat(client("subscription", "create", "orders", "audit", "--from", "now").lines())
+        .containsExactly("the subscription audit of orders was created");
+    assertThat(
+            client("subscription", "create", "orders", "audit", "--json")
+                .event("subscriptionChange")
+                .path("result")
+                .asText())
+        .isEqualTo("unchanged");
+    assertThat(client("subscription", "reset", "orders", "audit", "--from", "1h").exitCode())
+        .isZero();
+    var read =
+        new ArrayList<>(client("sub", "orders", "--subscription", "audit", "--count", "5").lines());
+    read.addAll(client("sub", "orders", "--subscription", "audit", "--count", "15").lines());
+    assertThat(read).containsExactlyInAnyOrderElementsOf(lines(1, 20));
+
+    var status = client("topic", "status", "orders", "--json");
+    assertThat(status.event("keeper").path("events").asLong()).isEqualTo(20);
+    assertThat(status.event("subscription").path("lag").asLong(-1)).isZero();
+    assertThat(client("subscription", "delete", "orders", "audit").exitCode()).isZero();
+    assertThat(client("subscription", "list", "orders").lines())
+        .containsExactly("orders has no subscriptions");
+  }
+
+  @Test
+  @Tag("long")
+  void reportsTheLineThatWasNotStored() {
+    var pub = publish(List.of("first", "x".repeat((1 << 20) + 1), "third"), "--json");
+
+    assertThat(pub.exitCode()).isEqualTo(ExitCode.NOT_STORED);
+    assertThat(pub.event("stored").path("resumeAt").asLong()).isEqualTo(2);
+    assertThat(client("replay", "orders").lines()).containsExactly("first");
+
+    var unkept = client("pub", "invoices", "x", "--durable");
+    assertThat(unkept.exitCode()).isEqualTo(ExitCode.NOT_STORED);
+    assertThat(unkept.stderr())
+        .contains("safe to publish them again: no peer of the network is known to keep");
+  }
+
+  @Test
+  @Tag("long")
+  void reportsAnUnknownOutcomeWhileItsInputIsOpen() throws Exception {
+    try (var replay = KaikuProcess.start("replay", "orders", "--follow", "--seed", seed);
+        var pub = KaikuProcess.start("pub", "orders", "--durable", "--seed", seed)) {
+      pub.write("first\n".getBytes(StandardCharsets.UTF_8));
+      replay.awaitLine("first"::equals);
+      assertThat(
+              new ProcessBuilder("sh", "-c", "kill -STOP " + keeper.handle().pid())
+                  .start()
+                  .waitFor())
+          .isZero();
+      pub.write("second\n".getBytes(StandardCharsets.UTF_8));
+
+      // On a busy machine, the publisher can notice the silence before it sends the event.
+      assertThat(pub.exitCode()).isIn(ExitCode.OUTCOME_UNKNOWN, ExitCode.NOT_STORED);
+      assertThat(pub.stderr())
+          .contains(pub.exitCode() == ExitCode.NOT_STORED ? "were not" : "may or may not be");
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void listsAndRepublishesDeadLetters() throws InterruptedException {
+    try (var bus = EventBus.builder().listen(KaikuProcess.LOOPBACK).seeds(seed).startBlocking()) {
+      var orders = bus.topic("orders", Codec.json(Integer.class)).durable();
+      var letters = new CountDownLatch(2);
+      var unused = orders.deadLetters("billing").start(letter -> letters.countDown());
+      var unusedToo =
+          orders
+              .consumer("billing")
+              .retry(1, Duration.ZERO)
+              .start(
+                  message -> {
+                    throw new IllegalStateException("declined\n\033[2J");
+                  });
+      orders.publish(1, Meta.key("k").subject("eu.placed")).toCompletableFuture().join();
+      orders.publish(2, Meta.key("k")).toCompletableFuture().join();
+      letters.await();
+    }
+
+    List<String> listed = client("dead-letters", "list", "orders").lines();
+    assertThat(listed).hasSize(7).containsSubsequence("  event 1", "  event 2", "2 dead letters");
+    assertThat(listed.getFirst())
+        .endsWith(
+            "billing, after 1 attempt: java.lang.IllegalStateException: declined\\u000a\\u001b[2J");
+
+    assertThat(
+            client(
+                    "dead-letters",
+                    "republish",
+                    "orders",
+                    "billing",
+                    "--id",
+                    listed.get(2).replaceFirst(".* ", ""))
+                .exitCode())
+        .isZero();
+    assertThat(
+            client("sub", "orders", "--subscription", "eu", "--subject", "eu.*", "--count", "2")
+                .lines())
+        .containsExactly("1", "1");
+  }
+
+  @Test
+  @Tag("long")
+  void aKeeperStartsOnTheBackupOfARunningOne() {
+    assertThat(publish(lines(1, 300)).exitCode()).isZero();
+    assertThat(client("subscription", "create", "orders", "audit").exitCode()).isZero();
+    assertThat(KaikuProcess.run("store", "verify", path("data")).stderr()).contains("is in use");
+
+    var backup = KaikuProcess.run("store", "backup", path("data"), path("backup"), "--json");
+    assertThat(backup.event("backup").path("events").asLong()).isEqualTo(300);
+    assertThat(KaikuProcess.run("store", "verify", path("backup")).exitCode()).isZero();
+    restartKeeper("backup");
+
+    assertThat(
+            client("subscription", "list", "orders", "--json")
+                .event("subscription")
+                .path("lag")
+                .asLong())
+        .isEqualTo(300);
+    assertThat(publish(lines(301, 310)).exitCode()).isZero();
+    assertThat(client("replay", "orders").lines()).isEqualTo(lines(1, 310));
+  }
+
+  @Test
+  @Tag("long")
+  void findsDamageAndGivesItUp() throws IOException {
+    String peerId = keeper.await("ready").path("peerId").asText();
+    assertThat(publish(List.of("doomed")).exitCode()).isZero();
+    assertThat(publish(List.of("intact")).exitCode()).isZero();
+    assertThat(client("replay", "orders").lines()).hasSize(2);
+    keeper.handle().destroy();
+    assertThat(keeper.exitCode()).isEqualTo(143);
+    try (var files = Files.walk(directory)) {
+      Path segment =
+          files.filter(file -> file.toString().endsWith(".segment")).findFirst().orElseThrow();
+      Files.writeString(
+          segment,
+          Files.readString(segment, StandardCharsets.ISO_8859_1).replace("doomed", "zoomed"),
+          StandardCharsets.ISO_8859_1);
+    }
+
+    var verify = KaikuProcess.run("store", "verify", path("data"), "--json");
+    assertThat(verify.exitCode()).isEqualTo(ExitCode.FAILED);
+    assertThat(verify.event("damagedStream").path("events").asLong()).isOne();
+
+    restartKeeper("data");
+    assertThat(keeper.await("ready").path("peerId").asText()).isEqualTo(peerId);
+    keeper.awaitStderrLine(line -> line.contains("are damaged"));
+    assertThat(client("store", "give-up", "orders").stderr())
+        .contains("1 event of orders", "--yes");
+    assertThat(client("store", "give-up", "orders", "--yes").lines())
+        .containsExactly("gave up 1 event of orders");
+    assertThat(client("replay", "orders").lines()).containsExactly("intact");
+  }
+
+  private KaikuProcess startKeeper(String data) {
+    return KaikuProcess.start(
+        "node",
+        "--keep",
+        "orders",
+        "--data-dir",
+        path(data),
+        "--listen",
+        KaikuProcess.LOOPBACK,
+        "--json");
+  }
+
+  private void restartKeeper(String data) {
+    stopKeeper();
+    keeper = startKeeper(data);
+    seed = keeper.address();
+  }
+
+  private String path(String name) {
+    return directory.resolve(name).toString();
+  }
+
+  private KaikuProcess publish(List<String> lines, String... options) {
+    var command =
+        Stream.concat(Stream.of("pub", "orders", "--durable", "--seed", seed), Stream.of(options));
+    return KaikuProcess.runWith(String.join("\n", lines), command.toArray(String[]::new));
+  }
+
+  private KaikuProcess client(String... arguments) {
+    return KaikuProcess.run(
+        Stream.concat(Stream.of(arguments), Stream.of("--seed", seed)).toArray(String[]::new));
+  }
+
+  private static List<String> lines(int first, int last) {
+    return IntStream.rangeClosed(first, last).mapToObj(String::valueOf).toList();
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.app.durable;
+
+import org.jspecify.annotations.NullMarked;
