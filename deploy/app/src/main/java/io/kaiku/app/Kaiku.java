@@ -29,6 +29,7 @@ import io.kaiku.app.command.RequestCommand;
 import io.kaiku.app.command.StreamCommand;
 import io.kaiku.app.command.SubscribeCommand;
 import io.kaiku.app.demo.DemoCommand;
+import io.kaiku.app.demo.DemoConsumerCommand;
 import io.kaiku.app.demo.DemoPeerCommand;
 import io.kaiku.app.durable.DeadLettersCommand;
 import io.kaiku.app.durable.ReplayCommand;
@@ -103,6 +104,7 @@ public final class Kaiku {
     BUILT_IN.put("key", KeyCommand.class);
     BUILT_IN.put("completion", CompletionCommand.class);
     BUILT_IN.put("demo-member", DemoPeerCommand.class);
+    BUILT_IN.put("demo-consumer", DemoConsumerCommand.class);
     BUILT_IN.put("train", TrainCommand.class);
   }
 

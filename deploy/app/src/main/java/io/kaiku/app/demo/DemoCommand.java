@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -30,12 +31,16 @@ import picocli.CommandLine.Option;
  * Runs six peers in three data centres as child processes, which form one mesh from a single seed.
  * Each event must reach every peer that had joined when it was published, once and in its
  * publisher's order, also if the user injects faults. Only a killed peer is excused. The child
- * processes exit with this process, however it ends.
+ * processes exit with this process, however it ends. A run that is long enough includes the {@link
+ * CatchUpDemo}.
  */
 @Command(
     name = "demo",
     description =
-        "Run six peers in three data centres on this machine, and exchange events among them.",
+        "Run six peers in three data centres on this machine, and exchange events among them. Runs"
+            + " of at least "
+            + CatchUpDemo.SECONDS
+            + " s also kill and restart a consumer of a durable topic.",
     footer = {"", "Example: kaiku demo --seconds 30 --rate 200"})
 public final class DemoCommand implements Callable<Integer> {
   private static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
@@ -82,6 +87,8 @@ public final class DemoCommand implements Callable<Integer> {
   private final FaultInjector faults = new FaultInjector(members, () -> published);
   private final CountDownLatch shuttingDown = new CountDownLatch(1);
 
+  private volatile Optional<CatchUpDemo> catchUp = Optional.empty();
+
   @Override
   public Integer call() throws IOException {
     if ((seconds != null && seconds < 1) || !(rate > 0)) {
@@ -97,14 +104,47 @@ public final class DemoCommand implements Callable<Integer> {
     try {
       startMembers(output, directory);
       printText(output, "the data centres have formed one mesh; a second peer is joining in each");
-      var table = new DemoTable(output.stream(), OutputOptions.isTerminal(), members);
-      publish(source, output.isJson() ? () -> {} : table::refresh);
+      startCatchUp(output, directory);
+      var table =
+          new DemoTable(
+              output.stream(),
+              OutputOptions.isTerminal(),
+              members,
+              () -> catchUp.map(CatchUpDemo::status));
+      Runnable refresh = output.isJson() ? () -> {} : table::refresh;
+      publish(source, refresh);
+      while (!catchUp.map(CatchUpDemo::isFinished).orElse(true)) {
+        tick(refresh);
+      }
       if (!output.isJson()) {
         table.draw();
       }
       return summary(output);
     } finally {
       stopPeers(hook, directory);
+    }
+  }
+
+  /** Returns how long to publish, or 0 for until the input ends. */
+  private long plannedSeconds() {
+    return seconds != null ? seconds : input == null ? DEFAULT_SECONDS : 0;
+  }
+
+  /**
+   * Starts the durable consumer, unless it would prolong the run. It excludes {@link #stopPeers}.
+   */
+  private synchronized void startCatchUp(Output output, Path directory) {
+    if (plannedSeconds() < CatchUpDemo.SECONDS) {
+      printText(
+          output,
+          "use --seconds " + CatchUpDemo.SECONDS + " or more to see a killed consumer catch up");
+    } else if (shuttingDown.getCount() > 0) {
+      catchUp = Optional.of(new CatchUpDemo(directory.resolve("events")));
+      printText(
+          output,
+          "the consumer "
+              + CatchUpDemo.SUBSCRIPTION
+              + " of a durable topic will be killed and restarted");
     }
   }
 
@@ -175,8 +215,7 @@ public final class DemoCommand implements Callable<Integer> {
    * @param refresh called repeatedly to update the display
    */
   private void publish(DemoInput source, Runnable refresh) throws IOException {
-    long forSeconds = seconds != null ? seconds : input == null ? DEFAULT_SECONDS : 0;
-    long nanos = TimeUnit.SECONDS.toNanos(forSeconds); // 0 means until the input ends
+    long nanos = TimeUnit.SECONDS.toNanos(plannedSeconds());
     long start = System.nanoTime();
     while (!source.isExhausted() && (nanos == 0 || System.nanoTime() - start < nanos)) {
       throwIfPeerExited();
@@ -277,17 +316,17 @@ public final class DemoCommand implements Callable<Integer> {
     stopPeers(directory);
   }
 
-  private void stopPeers(Path directory) {
+  private synchronized void stopPeers(Path directory) {
     shuttingDown.countDown();
     members.forEach(member -> member.process.closeStdin());
+    catchUp.ifPresent(CatchUpDemo::close);
     members.forEach(member -> member.process.awaitExit());
-    try (var files = Files.list(directory)) {
-      for (var file : files.toList()) {
+    try (var files = Files.walk(directory)) {
+      for (var file : files.toList().reversed()) {
         Files.delete(file);
       }
-      Files.delete(directory);
     } catch (IOException e) {
-      // The directory contains only keys that are no longer in use.
+      // The directory contains only keys and events that are no longer in use.
     }
   }
 
@@ -300,7 +339,7 @@ public final class DemoCommand implements Callable<Integer> {
     if (total.failed() > 0) {
       System.err.println("kaiku: " + total.failed() + " events were not sent to any peer");
     }
-    output.event(
+    var document =
         JsonFields.document()
             .put("dataCentres", DATA_CENTRES.size())
             .put("peers", PEERS)
@@ -312,7 +351,10 @@ public final class DemoCommand implements Callable<Integer> {
             .put("p99Millis", p99)
             .put("lost", lost)
             .put("duplicated", total.duplicated())
-            .put("reordered", total.reordered()),
+            .put("reordered", total.reordered());
+    catchUp.ifPresent(demo -> document.put("durable", demo.json()));
+    output.event(
+        document,
         () ->
             String.format(
                 Locale.ROOT,
@@ -326,6 +368,7 @@ public final class DemoCommand implements Callable<Integer> {
                 total.reordered(),
                 p50,
                 p99));
+    catchUp.ifPresent(demo -> printText(output, demo.summary()));
     if (!faults.injected.isEmpty()) {
       printText(
           output,
@@ -333,7 +376,10 @@ public final class DemoCommand implements Callable<Integer> {
               + String.join(", ", faults.injected)
               + "; a peer is not expected to receive events while it is down");
     }
-    return lost + total.duplicated() + total.reordered() == 0 ? ExitCode.OK : ExitCode.FAILED;
+    long missed = catchUp.map(CatchUpDemo::missed).orElse(0);
+    return lost + missed + total.duplicated() + total.reordered() == 0
+        ? ExitCode.OK
+        : ExitCode.FAILED;
   }
 
   private static void printText(Output output, String text) {

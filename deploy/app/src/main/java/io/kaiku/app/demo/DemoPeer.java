@@ -20,7 +20,7 @@ final class DemoPeer {
    * The JVM options of a peer's process. They suppress the warnings about lost connections when all
    * peers exit together, and favour the start-up time of six JVMs over their peak speed.
    */
-  private static final List<String> JVM_OPTIONS =
+  static final List<String> JVM_OPTIONS =
       List.of("-Dkaiku.log=ERROR", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC");
 
   /** The name of the file that contains the admin token. */

@@ -3,7 +3,9 @@ package io.kaiku.app.demo;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /**
  * The demo's live statistics table. It is redrawn in place on a terminal, and printed anew every
@@ -29,13 +31,19 @@ final class DemoTable {
   private final PrintStream out;
   private final boolean terminal;
   private final List<DemoPeer> members;
+  private final Supplier<Optional<String>> footer;
   private long drawnAt = System.nanoTime();
   private int drawnLines;
 
-  DemoTable(PrintStream out, boolean terminal, List<DemoPeer> members) {
+  DemoTable(
+      PrintStream out,
+      boolean terminal,
+      List<DemoPeer> members,
+      Supplier<Optional<String>> footer) {
     this.out = out;
     this.terminal = terminal;
     this.members = members;
+    this.footer = footer;
   }
 
   /** Draws the table if the refresh interval has passed. */
@@ -60,6 +68,7 @@ final class DemoTable {
       line(row(member.isActive() ? member.name : member.name + " (down)", report));
     }
     line(row("all", total));
+    footer.get().ifPresent(this::line);
     out.flush();
   }
 

@@ -37,6 +37,19 @@ class DemoCommandTest {
   }
 
   @Test
+  @Tag("long")
+  void aKilledConsumerCatchesUp() {
+    var demo = KaikuProcess.run("demo", "--seconds", "15", "--rate", "10", "--json");
+
+    var durable = demo.events().getFirst().path("durable");
+    assertThat(durable.path("missed").asLong(-1)).isZero();
+    assertThat(durable.path("receivedAfterRestart").asLong())
+        .isBetween((long) CatchUpDemo.EVENTS_WHILE_DOWN, durable.path("stored").asLong() - 1);
+    assertThat(demo.exitCode()).isZero();
+    assertThat(demo.stderr()).isEmpty();
+  }
+
+  @Test
   void stopsItsChildrenOnSigterm() {
     try (var demo = KaikuProcess.start("demo", "--input", "-")) {
       demo.awaitLine(line -> line.startsWith("the data centres have formed one mesh"));
@@ -69,7 +82,7 @@ class DemoCommandTest {
       assertThat(new CountDownLatch(1).await(5, TimeUnit.MILLISECONDS)).isFalse();
       children = demo.handle().children().toList();
     }
-    assertThat(children).hasSize(CHILDREN);
+    assertThat(children).hasSizeGreaterThanOrEqualTo(CHILDREN); // the durable consumer follows
     return children;
   }
 }

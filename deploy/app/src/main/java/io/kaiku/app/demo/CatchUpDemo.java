@@ -1,0 +1,214 @@
+package io.kaiku.app.demo;
+
+import com.typesafe.config.ConfigFactory;
+import io.kaiku.app.cli.ChildJvm;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Logging;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.flow.Blocking;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Kills the consumer of a named subscription while events are published, restarts it, and checks
+ * that it receives them all. This process keeps the topic and publishes the numbers from 0 on. It
+ * is a network of its own, so that the faults of the mesh and this one do not affect each other.
+ */
+final class CatchUpDemo implements AutoCloseable {
+  static final String TOPIC = "payments";
+  static final String SUBSCRIPTION = "audit";
+
+  /** About how long it takes. The leases of the killed consumer account for 10 s of that. */
+  static final long SECONDS = 15;
+
+  private static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+  private static final int EVENTS_BEFORE_KILL = 100;
+  static final int EVENTS_WHILE_DOWN = 150;
+
+  /** How long each step may take before the demo fails. */
+  private static final long STEP_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(90);
+
+  private final Peer keeper;
+  private final DurableTopic<Bytes> topic;
+  private final BitSet received = new BitSet();
+  private final CompletableFuture<Void> finished = new CompletableFuture<>();
+  private @Nullable Process consumer;
+  private String phase = "is starting";
+  private boolean closed;
+  private int stored;
+  private int deliveries;
+
+  /** The events that the consumer had received when it was last started. */
+  private int receivedAtStart;
+
+  /** Starts the keeper, and runs the demo in the background. */
+  CatchUpDemo(Path store) {
+    Logging.initialize();
+    Logging.setLevel("io.kaiku", "ERROR"); // Losing the consumer is intended.
+    keeper =
+        Peer.builder()
+            .listen(CommandPeer.LOOPBACK)
+            .keep(TOPIC)
+            .config(ConfigFactory.parseMap(Map.of("kaiku.durable.directory", store.toString())))
+            .startBlocking();
+    topic = EventBus.of(keeper).topic(TOPIC, Codec.bytes()).durable();
+    Thread.ofPlatform().daemon().name("demo-catch-up").start(this::run);
+  }
+
+  private void run() {
+    try {
+      Thread reader = startConsumer();
+      repeatUntil(this::publish, () -> deliveries > 0);
+      setPhase("is running");
+      repeatUntil(this::publish, () -> deliveries >= EVENTS_BEFORE_KILL);
+      killConsumer();
+      reader.join();
+      int before = deliveries;
+      int restartAt = stored + EVENTS_WHILE_DOWN;
+      repeatUntil(this::publish, () -> stored >= restartAt);
+      var unused = startConsumer();
+      setPhase("was restarted, and waits for the killed one's leases to end");
+      repeatUntil(this::publish, () -> deliveries > before);
+      setPhase("is catching up");
+      repeatUntil(() -> {}, () -> missed() == 0);
+      setPhase("was killed and restarted, and has caught up");
+      finished.complete(null);
+    } catch (TimeoutException e) {
+      setPhase("has stalled");
+      finished.complete(null); // The summary counts what it lacks as missed.
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      finished.completeExceptionally(e);
+    }
+  }
+
+  private void repeatUntil(Runnable step, BooleanSupplier condition) throws TimeoutException {
+    long startNanos = System.nanoTime();
+    while (!holds(condition)) {
+      if (System.nanoTime() - startNanos > STEP_TIMEOUT_NANOS) {
+        throw new TimeoutException();
+      }
+      step.run();
+      LockSupport.parkNanos(INTERVAL_NANOS);
+    }
+  }
+
+  private synchronized boolean holds(BooleanSupplier condition) {
+    return condition.getAsBoolean();
+  }
+
+  private void publish() {
+    var unused = Blocking.join(topic.publish(Bytes.utf8(String.valueOf(stored))));
+    synchronized (this) {
+      stored++;
+    }
+  }
+
+  /** Starts a consumer, and returns the thread that reads its output. */
+  private synchronized Thread startConsumer() throws IOException {
+    if (closed) {
+      throw new IOException("the demo has ended");
+    }
+    var arguments = List.of("demo-consumer", "--seed", keeper.addresses().getFirst().toString());
+    Process process =
+        new ProcessBuilder(ChildJvm.command(DemoPeer.JVM_OPTIONS, arguments))
+            .redirectError(ProcessBuilder.Redirect.INHERIT)
+            .start();
+    consumer = process;
+    receivedAtStart = received.cardinality();
+    return Thread.ofPlatform()
+        .daemon()
+        .name("demo-consumer")
+        .start(() -> process.inputReader(StandardCharsets.UTF_8).lines().forEach(this::onPrinted));
+  }
+
+  /** Sends SIGKILL. Unlike the method of {@link Process}, this lets the reader empty the pipe. */
+  private synchronized void killConsumer() {
+    if (consumer != null) {
+      consumer.toHandle().destroyForcibly();
+      consumer.onExit().join();
+    }
+    phase = "was killed with SIGKILL";
+  }
+
+  private synchronized void onPrinted(String line) {
+    if (line.matches("\\d{1,9}")) { // A JVM may print warnings too.
+      received.set(Integer.parseInt(line));
+      deliveries++;
+    }
+  }
+
+  private synchronized void setPhase(String next) {
+    phase = next;
+  }
+
+  /** Returns whether the demo has ended, and throws if it has failed to run. */
+  boolean isFinished() {
+    if (finished.isDone()) {
+      CommandFutures.await(finished, "running the durable consumer", 0);
+    }
+    return finished.isDone();
+  }
+
+  /** Returns the number of stored events that the consumer has not received. */
+  synchronized int missed() {
+    return stored - received.get(0, stored).cardinality();
+  }
+
+  /** Returns a line for the live table. */
+  synchronized String status() {
+    return String.format(Locale.ROOT, "  %s %s: %d behind", SUBSCRIPTION, phase, missed());
+  }
+
+  synchronized String summary() {
+    return String.format(
+        Locale.ROOT,
+        "durable topic: %d events stored; the consumer was killed, and received %d after its"
+            + " restart; %d missed, %d repeated",
+        stored,
+        receivedAfterRestart(),
+        missed(),
+        repeated());
+  }
+
+  synchronized JsonFields json() {
+    return JsonFields.document()
+        .put("stored", stored)
+        .put("receivedAfterRestart", receivedAfterRestart())
+        .put("missed", missed())
+        .put("repeated", repeated());
+  }
+
+  private int receivedAfterRestart() {
+    return received.cardinality() - receivedAtStart;
+  }
+
+  private int repeated() {
+    return deliveries - received.cardinality();
+  }
+
+  @Override
+  public void close() {
+    synchronized (this) {
+      closed = true;
+      killConsumer();
+    }
+    keeper.close();
+  }
+}
