@@ -10,9 +10,24 @@ package io.kaiku.streams;
 public non-sealed class DurableException extends KaikuException.Unanswered {
   private static final long serialVersionUID = 1;
 
+  private final String reason;
+
   /** Creates the exception from a description of the problem and its remedy. */
   public DurableException(String problem, String remedy) {
-    super("kaiku.durable", problem, remedy);
+    this("", problem, remedy);
+  }
+
+  private DurableException(String outcome, String reason, String remedy) {
+    super("kaiku.durable", outcome + reason, remedy);
+    this.reason = reason;
+  }
+
+  /**
+   * Returns the cause of the failure, such as the state of each keeper, without the outcome and the
+   * remedy.
+   */
+  public final String reason() {
+    return reason;
   }
 
   /**
@@ -24,7 +39,8 @@ public non-sealed class DurableException extends KaikuException.Unanswered {
     /** Creates the exception for a topic and the cause. */
     public NotStored(String topic, String cause) {
       super(
-          "an event of topic " + topic + " was not stored: " + cause,
+          "an event of topic " + topic + " was not stored: ",
+          cause,
           "check that enough keepers of the topic run, and publish it again");
     }
   }
@@ -39,7 +55,8 @@ public non-sealed class DurableException extends KaikuException.Unanswered {
     /** Creates the exception for a topic and the cause. */
     public OutcomeUnknown(String topic, String cause) {
       super(
-          "an event of topic " + topic + " may or may not be stored: " + cause,
+          "an event of topic " + topic + " may or may not be stored: ",
+          cause,
           "if you publish it again, give both copies one ID by which consumers can recognize the"
               + " second");
     }

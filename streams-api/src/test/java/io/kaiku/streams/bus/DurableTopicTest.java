@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -269,8 +270,12 @@ class DurableTopicTest {
     EventBus writer = BUSES.start("eu", "");
     EventBus reader = BUSES.start("eu", "");
     keeper(
-        "streams.topics.orders.publishers = [\"%1$s\"], durable.topic { readers = [\"%2$s\"], managers = [\"%1$s\"] }"
-            .formatted(writer.id(), reader.id()),
+        String.format(
+            Locale.ROOT,
+            "streams.topics.orders.publishers = [\"%1$s\"], durable.topic { readers = [\"%2$s\"],"
+                + " managers = [\"%1$s\"] }",
+            writer.id(),
+            reader.id()),
         writer,
         reader);
     Orders.publish(writer, 1, 1);

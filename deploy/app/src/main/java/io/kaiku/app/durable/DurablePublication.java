@@ -13,7 +13,6 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.Meta;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -156,11 +155,11 @@ public final class DurablePublication {
 
   /** Returns the cause without what the API states about the outcome of a single event. */
   private static String reasonOf(Throwable cause) {
-    String message = String.valueOf(cause.getMessage());
     if (cause instanceof DurableException known) {
-      return message.replaceFirst(
-          "(?s).*? stored: (.*); " + Pattern.quote(known.remedy()) + ".*", "$1");
+      return known.reason();
     }
-    return cause instanceof KaikuException known ? known.remedy() : message;
+    return cause instanceof KaikuException known
+        ? known.remedy()
+        : String.valueOf(cause.getMessage());
   }
 }

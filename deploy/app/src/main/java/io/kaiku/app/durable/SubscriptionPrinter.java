@@ -82,7 +82,7 @@ public final class SubscriptionPrinter {
                   + (from == null
                       ? ""
                       : "; --from has no effect if it existed, but `kaiku subscription reset` moves"
-                            + " it"));
+                          + " it"));
       announced.complete(null);
       Blocking.join(CompletableFuture.anyOf(done, consumer.ended().toCompletableFuture()));
     }
