@@ -165,6 +165,61 @@ public final class MetricNames {
    */
   public static final String DURABLE_PUBLISHED = "kaiku.durable.published";
 
+  /**
+   * Counter of the events that a keeper has acknowledged to publishers; tags {@code peer, topic}.
+   */
+  public static final String KEEPER_ACKNOWLEDGED = "kaiku.keeper.acknowledged";
+
+  /** Gauge of the events that a keeper holds; tags {@code peer, topic}. */
+  public static final String KEEPER_EVENTS = "kaiku.keeper.events";
+
+  /** Gauge of the bytes that a keeper holds; tags {@code peer, topic}. */
+  public static final String KEEPER_SIZE = "kaiku.keeper.size";
+
+  /** Gauge of the age of a keeper's oldest event, or 0; tags {@code peer, topic}. */
+  public static final String KEEPER_OLDEST_AGE = "kaiku.keeper.oldest.age";
+
+  /** Gauge of the age at which a keeper deletes events; tags {@code peer, topic}. */
+  public static final String KEEPER_RETENTION = "kaiku.keeper.retention";
+
+  /** Gauge of the acknowledged events that a keeper lacks; tags {@code peer, topic}. */
+  public static final String KEEPER_BEHIND = "kaiku.keeper.behind";
+
+  /** Gauge of the acknowledged events that no keeper is known to have; tags {@code peer, topic}. */
+  public static final String KEEPER_UNAVAILABLE = "kaiku.keeper.unavailable";
+
+  /**
+   * Gauge of a keeper's events that are not known to have enough copies; tags {@code peer, topic}.
+   */
+  public static final String KEEPER_UNDER_REPLICATED = "kaiku.keeper.under.replicated";
+
+  /** Gauge that is 1 if a keeper has recently heard from all others; tags {@code peer, topic}. */
+  public static final String KEEPER_UP_TO_DATE = "kaiku.keeper.up.to.date";
+
+  /**
+   * Gauge that is 1 while a keeper refuses new events; tags {@code peer, topic} and {@code reason},
+   * which is {@code store_failed}, {@code disk_full}, {@code size_limit} or {@code retired}.
+   */
+  public static final String KEEPER_REFUSING = "kaiku.keeper.refusing";
+
+  /** Histogram of the duration of the syncs with which keepers acknowledge events. */
+  public static final String KEEPER_SYNC = "kaiku.keeper.sync";
+
+  /**
+   * Gauge of the events from a subscription's oldest unhandled one onwards; tags {@code peer,
+   * topic, subscription}.
+   */
+  public static final String SUBSCRIPTION_LAG = "kaiku.subscription.lag";
+
+  /**
+   * Gauge of the age of a subscription's oldest unhandled event, or 0; tags {@code peer, topic,
+   * subscription}.
+   */
+  public static final String SUBSCRIPTION_OLDEST_AGE = "kaiku.subscription.oldest.age";
+
+  /** Gauge of the running consumers of a subscription; tags {@code peer, topic, subscription}. */
+  public static final String SUBSCRIPTION_CONSUMERS = "kaiku.subscription.consumers";
+
   private static final long FIRST_SPEC_CODE = 0x1000;
   private static final long LAST_SPEC_CODE = 0x1008;
 

@@ -32,6 +32,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
@@ -44,6 +45,7 @@ final class AdminApi {
 
   private final CommandPeer live;
   private final Peer peer;
+  private final EventBus bus;
   private final CompletableFuture<?> stopped;
   private final ReadinessCheck readiness;
   private final OverlayCache overlay;
@@ -61,17 +63,22 @@ final class AdminApi {
       Supplier<List<String>> settings) {
     this.live = live;
     this.peer = live.peer();
+    this.bus = EventBus.of(peer);
     this.stopped = peer.stopped().toCompletableFuture();
     this.readiness = new ReadinessCheck(peer, hasSeeds, System::nanoTime);
     this.overlay = new OverlayCache(peer.overlay());
     this.stream = new SseEndpoint("overlay", overlay::get);
-    this.subscriptions = new SubscribeEndpoint(EventBus.of(peer));
+    this.subscriptions = new SubscribeEndpoint(bus);
     this.metrics = metrics;
     this.reload = reload;
     this.settings = settings;
   }
 
   List<HttpRoute> routes() {
+    return Stream.concat(nodeRoutes().stream(), new DurableApi(bus).routes().stream()).toList();
+  }
+
+  private List<HttpRoute> nodeRoutes() {
     return List.of(
         new HttpRoute("GET", "/livez", Scope.PUBLIC, this::checkLiveness),
         new HttpRoute("GET", "/readyz", Scope.PUBLIC, this::checkReadiness),
@@ -88,8 +95,7 @@ final class AdminApi {
         new HttpRoute("GET", "/api/topics", call -> call.json(200, topics())),
         new HttpRoute("POST", "/api/topics/{topic}/events", new PublishEndpoint(peer)::serve),
         new HttpRoute("GET", "/api/topics/{topic}/events", Scope.ADMIN, subscriptions::serve),
-        new HttpRoute(
-            "POST", "/api/requests/{subject}", new RequestEndpoint(EventBus.of(peer))::serve),
+        new HttpRoute("POST", "/api/requests/{subject}", new RequestEndpoint(bus)::serve),
         new HttpRoute("GET", "/api/dht", this::dht),
         new HttpRoute(
             "POST",
@@ -142,9 +148,16 @@ final class AdminApi {
     }
   }
 
+  /**
+   * Fails for the faults that only a restart repairs. The route is public, so it gives no details.
+   */
   private void checkLiveness(HttpCall call) {
-    boolean ended = stopped.isCompletedExceptionally();
-    health(call, ended ? "the peer has stopped unexpectedly; see its log" : null);
+    if (stopped.isCompletedExceptionally()) {
+      health(call, "the peer has stopped unexpectedly; see its log");
+    } else {
+      health(
+          call, bus.storeFailure().isPresent() ? "the event store has failed; see the log" : null);
+    }
   }
 
   private void checkReadiness(HttpCall call) {

@@ -130,7 +130,7 @@ final class AdminServer implements AutoCloseable {
   private static boolean sendError(
       Request request, Response response, Callback callback, String notFoundHint) {
     var message = request.getAttribute(ErrorHandler.ERROR_MESSAGE);
-    new HttpCall(request, response, callback, "")
+    new HttpCall(request, response, callback, List.of())
         .reject(
             response.getStatus(),
             response.getStatus() == 404 ? "not found; " + notFoundHint : String.valueOf(message));
@@ -182,7 +182,7 @@ final class AdminServer implements AutoCloseable {
           .put("X-Content-Type-Options", "nosniff");
       var host = Request.getServerName(request);
       if (!policy.acceptsHost(host, boundHost)) {
-        new HttpCall(request, response, callback, "")
+        new HttpCall(request, response, callback, List.of())
             .reject(
                 421,
                 "the host name "
@@ -198,9 +198,9 @@ final class AdminServer implements AutoCloseable {
       var method = request.getMethod().equals("HEAD") ? "GET" : request.getMethod();
       var allowed = new TreeSet<String>();
       for (var route : routes) {
-        var variable = route.match(request.getHttpURI().getPath());
-        if (variable.isPresent()) {
-          var call = new HttpCall(request, response, callback, variable.get());
+        var variables = route.match(request.getHttpURI().getPath());
+        if (variables.isPresent()) {
+          var call = new HttpCall(request, response, callback, variables.get());
           response.getHeaders().put(HttpHeader.CACHE_CONTROL, "no-store");
           if (!route.method().equals(method)) {
             allowed.add(route.method());
@@ -216,7 +216,7 @@ final class AdminServer implements AutoCloseable {
         return false;
       }
       response.getHeaders().put(HttpHeader.ALLOW, String.join(", ", allowed));
-      new HttpCall(request, response, callback, "")
+      new HttpCall(request, response, callback, List.of())
           .reject(405, "method not allowed; use " + String.join(" or ", allowed) + "");
       return true;
     }

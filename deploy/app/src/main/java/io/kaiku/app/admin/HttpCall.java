@@ -3,10 +3,12 @@ package io.kaiku.app.admin;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
+import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.eclipse.jetty.http.HttpHeader;
@@ -20,10 +22,47 @@ import org.eclipse.jetty.util.Promise;
  * One HTTP request with its response. Reading and writing are asynchronous, so no thread blocks on
  * the client.
  *
- * @param variable the value of the route's path parameter, or an empty string
+ * @param variables the values of the route's path parameters
  */
-record HttpCall(Request request, Response response, Callback callback, String variable) {
+record HttpCall(Request request, Response response, Callback callback, List<String> variables) {
   private static final int MAX_BODY_BYTES = 1 << 20;
+
+  /** Returns the first path parameter. */
+  String variable() {
+    return variable(0);
+  }
+
+  String variable(int index) {
+    return variables.get(index);
+  }
+
+  /** Returns whether the query has a parameter, with or without a value. */
+  boolean has(String name) {
+    return Request.extractQueryParameters(request).get(name) != null;
+  }
+
+  /** Returns the value of a query parameter that may be given once, or an empty string. */
+  String single(String name) {
+    var values = query(name);
+    if (values.size() > 1) {
+      throw new IllegalArgumentException(
+          "a request has only one " + name + "; give that parameter once");
+    }
+    return values.isEmpty() ? "" : values.getFirst();
+  }
+
+  /** Returns the value of a query parameter that is a number within a range, if it is given. */
+  OptionalLong number(String name, long min, long max) {
+    if (!has(name)) {
+      return OptionalLong.empty();
+    }
+    String text = single(name);
+    long value = text.matches("[0-9]{1,18}") ? Long.parseLong(text) : -1;
+    if (value < min || value > max) {
+      throw new IllegalArgumentException(name + " must be " + min + " to " + max);
+    }
+    return OptionalLong.of(value);
+  }
 
   /** Returns all values of a query parameter. */
   List<String> query(String name) {
@@ -51,6 +90,15 @@ record HttpCall(Request request, Response response, Callback callback, String va
     }
   }
 
+  /** Signals that the path names something that does not exist. */
+  static final class NotFound extends IllegalArgumentException {
+    private static final long serialVersionUID = 1;
+
+    NotFound(String message) {
+      super(message);
+    }
+  }
+
   /**
    * Responds when the result completes: with its JSON on success, or with an error status on
    * failure.
@@ -70,12 +118,24 @@ record HttpCall(Request request, Response response, Callback callback, String va
   /** Responds with the status and message of a failure. */
   void fail(Throwable failure) {
     var cause = ErrorReporter.unwrap(failure);
-    reject(status(cause), String.valueOf(cause.getMessage()));
+    var error = JsonFields.document().put("error", String.valueOf(cause.getMessage()));
+    // A proxy may also respond with 503 or 504, so the body states what became of an event.
+    json(
+        status(cause),
+        switch (cause) {
+          case DurableException.NotStored known -> error.put("outcome", "notStored");
+          case DurableException.OutcomeUnknown unknown -> error.put("outcome", "unknown");
+          default -> error;
+        });
   }
 
   private static int status(Throwable cause) {
     return switch (cause) {
       case TooLarge large -> 413;
+      case NotFound missing -> 404;
+      case DurableException.NoSubscription missing -> 404;
+      case DurableException.OutcomeUnknown unknown -> 504;
+      case DurableException unavailable -> 503;
       case KaikuException.BacklogFull full -> 503;
       case KaikuException.Stopped stopped -> 503;
       case KaikuException known -> 400;

@@ -3,13 +3,15 @@ package io.kaiku.app.admin;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.net.URLDecoder;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
  * Maps an HTTP method and a path to an endpoint.
  *
- * @param path the path; one segment may be a parameter in braces, such as {@code {topic}}
+ * @param path the path; a segment may be a parameter in braces, such as {@code {topic}}
  */
 record HttpRoute(String method, String path, Scope scope, Consumer<HttpCall> endpoint) {
 
@@ -31,23 +33,23 @@ record HttpRoute(String method, String path, Scope scope, Consumer<HttpCall> end
   }
 
   /**
-   * Matches a request path. Returns the decoded path parameter (an empty string if the route has
-   * none), or empty if the path does not match.
+   * Matches a request path. Returns the decoded path parameters, or empty if the path does not
+   * match.
    */
-  Optional<String> match(String requestPath) {
+  Optional<List<String>> match(String requestPath) {
     var expected = path.split("/", -1);
     var actual = requestPath.split("/", -1);
     if (expected.length != actual.length) {
       return Optional.empty();
     }
-    var variable = "";
+    var variables = new ArrayList<String>();
     for (int i = 0; i < expected.length; i++) {
       if (expected[i].startsWith("{") && !actual[i].isEmpty()) {
-        variable = URLDecoder.decode(actual[i].replace("+", "%2B"), UTF_8);
+        variables.add(URLDecoder.decode(actual[i].replace("+", "%2B"), UTF_8));
       } else if (!expected[i].equals(actual[i])) {
         return Optional.empty();
       }
     }
-    return Optional.of(variable);
+    return Optional.of(variables);
   }
 }

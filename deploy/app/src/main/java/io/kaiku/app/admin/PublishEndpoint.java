@@ -12,8 +12,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
 import java.util.regex.Pattern;
-import org.eclipse.jetty.server.Request;
 
 /** Publishes the body of a request as an event, and responds with its position and recipients. */
 final class PublishEndpoint {
@@ -30,38 +30,49 @@ final class PublishEndpoint {
 
   void serve(HttpCall call) {
     // A malformed query throws here, where the server responds with 400.
-    boolean traced = Request.extractQueryParameters(call.request()).get("traced") != null;
+    boolean traced = call.has("traced");
     call.respondWith(
-        call.body()
-            .thenCompose(body -> publish(call, Bytes.wrap(body), traced))
+        publish(
+                call,
+                (payload, meta) ->
+                    SingleEventPublisher.publish(
+                        peer.topic(call.variable()),
+                        meta.key(),
+                        meta.subject(),
+                        meta.headers(),
+                        payload,
+                        traced))
             .thenCompose(this::response));
   }
 
   /**
-   * Publishes with the request's trace context if the topic can carry it. Clients and proxies add
-   * that context unasked, so it must not make a publish fail, as it would on an unsigned topic.
+   * Publishes the event in a request, with its trace context if the topic can carry it. Clients and
+   * proxies add that context unasked, so it must not make a publish fail, as it would on an
+   * unsigned topic.
    */
-  private CompletionStage<SingleEventPublisher.Result> publish(
-      HttpCall call, Bytes payload, boolean traced) {
+  static <T> CompletionStage<T> publish(
+      HttpCall call, BiFunction<Bytes, Meta, CompletionStage<T>> publisher) {
     var headers = call.query("header");
     var context = traceContext(call, headers);
     var all = new ArrayList<>(headers);
     all.addAll(context);
-    return publish(call, payload, all, traced)
-        .exceptionallyCompose(
-            failure ->
-                !context.isEmpty()
-                        && ErrorReporter.unwrap(failure) instanceof KaikuException.PublishRefused
-                    ? publish(call, payload, headers, traced)
-                    : CompletableFuture.failedFuture(failure));
+    return call.body()
+        .thenApply(Bytes::wrap)
+        .thenCompose(
+            payload ->
+                publisher
+                    .apply(payload, metaOf(call, all))
+                    .exceptionallyCompose(
+                        failure ->
+                            !context.isEmpty()
+                                    && ErrorReporter.unwrap(failure)
+                                        instanceof KaikuException.PublishRefused
+                                ? publisher.apply(payload, metaOf(call, headers))
+                                : CompletableFuture.failedFuture(failure)));
   }
 
-  private CompletionStage<SingleEventPublisher.Result> publish(
-      HttpCall call, Bytes payload, List<String> headers, boolean traced) {
-    var meta = EventFormat.parseMeta(single(call, "key"), single(call, "subject"), headers);
-
-    return SingleEventPublisher.publish(
-        peer.topic(call.variable()), meta.key(), meta.subject(), meta.headers(), payload, traced);
+  private static Meta metaOf(HttpCall call, List<String> headers) {
+    return EventFormat.parseMeta(call.single("key"), call.single("subject"), headers);
   }
 
   /**
@@ -80,15 +91,6 @@ final class PublishEndpoint {
     var parent = "traceparent=" + parents.getFirst();
     var state = String.join(",", fields.getValuesList("tracestate"));
     return state.isEmpty() ? List.of(parent) : List.of(parent, "tracestate=" + state);
-  }
-
-  private static String single(HttpCall call, String parameter) {
-    var values = call.query(parameter);
-    if (values.size() > 1) {
-      throw new IllegalArgumentException(
-          "an event has only one " + parameter + "; give that parameter once");
-    }
-    return values.isEmpty() ? "" : values.getFirst();
   }
 
   private CompletionStage<JsonFields> response(SingleEventPublisher.Result result) {

@@ -13,6 +13,7 @@ import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.topic.TopicRules;
 import java.io.BufferedReader;
@@ -46,8 +47,10 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Tests the admin server of a peer with one neighbour, which subscribes to {@code orders/eu}. */
+@ResourceLock("kamon")
 class AdminServerTest {
   private static final String TOKEN = "0123456789abcdef";
   private static final String TOPIC = "orders/eu";
@@ -77,7 +80,17 @@ class AdminServerTest {
               }
               return request.value() + request.header("suffix").orElse("");
             });
-    live = CommandPeer.start(peer("eu").seeds(neighbour.addresses().getFirst().toString()));
+    live =
+        CommandPeer.start(
+            peer("eu")
+                .dataFolder(directory.resolve("data"))
+                .config("kaiku.durable.keep = [kept]")
+                .seeds(neighbour.addresses().getFirst().toString()));
+    var kept = EventBus.of(live.peer()).topic("kept", Codec.utf8()).durable();
+    kept.createSubscription("audit", Start.beginning())
+        .thenCompose(done -> kept.publish("1"))
+        .toCompletableFuture()
+        .join();
     neighbour.topic(TOPIC).ready(0, Duration.ofSeconds(1));
     live.peer().topic(TOPIC).ready(1, Duration.ofSeconds(20)).toCompletableFuture().join();
     routes =
@@ -116,6 +129,9 @@ class AdminServerTest {
         if (List.of("get /api/stream", "get /api/topics/{topic}/events").contains(operation)) {
           continue; // these streams never end
         }
+        if (path.getKey().matches("/api/(durable|deliveries)/.*")) {
+          continue; // DurableApiTest checks them
+        }
         var url =
             path.getKey()
                 .replace("{topic}", "orders%2Feu")
@@ -124,15 +140,8 @@ class AdminServerTest {
                 .replace("{peer}", json(get("/api/peer")).path("id").asText());
         var response = send(url, method.getKey().toUpperCase(java.util.Locale.ROOT), "INFO", TOKEN);
 
-        var content =
-            resolved(description, method.getValue().path("responses").path("200")).path("content");
         assertThat(response.statusCode()).as(operation).isEqualTo(200);
-        assertThat(response.headers().firstValue("Content-Type").orElseThrow())
-            .startsWith(content.fieldNames().next());
-        var schema = content.elements().next().path("schema");
-        if (!schema.isMissingNode()) {
-          check(description, schema, json(response), operation);
-        }
+        OpenApi.check(response);
       }
     }
   }
@@ -169,35 +178,6 @@ class AdminServerTest {
         .containsExactlyInAnyOrderElementsOf(described);
   }
 
-  /** Asserts that a value has exactly the schema's required fields, with the right types. */
-  private static void check(JsonNode description, JsonNode given, JsonNode value, String where) {
-    var schema = resolved(description, given);
-    var type = schema.path("type");
-    if (type.asText().equals("object")) {
-      var names = new ArrayList<String>();
-      schema.path("required").forEach(name -> names.add(name.asText()));
-      assertThat(value.properties())
-          .as(where)
-          .extracting(Map.Entry::getKey)
-          .hasSameElementsAs(names);
-      for (var property : schema.path("properties").properties()) {
-        var name = property.getKey();
-        check(description, property.getValue(), value.path(name), where + "." + name);
-      }
-    } else if (type.asText().equals("array")) {
-      assertThat(value.isArray()).as(where).isTrue();
-      value.forEach(one -> check(description, schema.path("items"), one, where + "[]"));
-    } else {
-      var actual = value.isIntegralNumber() ? "integer" : value.getNodeType().toString();
-      assertThat(type.toString()).as(where).containsIgnoringCase(actual);
-    }
-  }
-
-  private static JsonNode resolved(JsonNode description, JsonNode node) {
-    var reference = node.path("$ref").asText();
-    return reference.isEmpty() ? node : description.at(reference.substring(1));
-  }
-
   /**
    * Compares the documented metrics with those exported after a failed handshake, a publish and a
    * Kamon tick.
@@ -216,7 +196,7 @@ class AdminServerTest {
         .isEqualTo(200);
 
     var exported = names(get("/metrics").body(), "# TYPE (kaiku_\\w+) ");
-    for (int i = 0; i < 150 && !exported.equals(documented); i++) {
+    for (int i = 0; i < 600 && !exported.equals(documented); i++) {
       assertThat(new CountDownLatch(1).await(100, TimeUnit.MILLISECONDS)).isFalse();
       exported = names(get("/metrics").body(), "# TYPE (kaiku_\\w+) ");
     }

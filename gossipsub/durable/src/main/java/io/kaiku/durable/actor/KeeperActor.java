@@ -4,6 +4,7 @@ import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.store.EventStore;
@@ -11,35 +12,51 @@ import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Out;
+import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.node.metrics.MetricNames;
+import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.Tools;
 import java.security.SecureRandom;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the keepers of this peer on a dispatcher that may block, and logs their events. It owns the
- * store.
+ * Runs the keepers of this peer on a dispatcher that may block, logs their events and samples their
+ * metrics. It owns the store.
  */
 final class KeeperActor
     extends ChildActor<Keeper.Start, Envelope, KeeperHost.Timer, KeeperHost.Event> {
   private static final Logger LOG = LoggerFactory.getLogger(KeeperActor.class);
   private static final long LOCATE_MS = 1_000;
 
+  /** The time in which all topics are sampled once, if that is cheap. */
+  private static final long SAMPLE_ROUND_MS = 5_000;
+
+  /** A sample reads indexes, so a pause of this many times its duration follows, up to a limit. */
+  private static final long SAMPLE_PAUSE_FACTOR = 50;
+
+  private static final long MAX_SAMPLE_PAUSE_MS = 60_000;
+
   private final List<Keeper.Config> topics;
   private final EventStore store;
   private final KeeperFinder finder;
   private final LogThrottle fullLog = new LogThrottle();
+  private final Map<String, KeeperMetrics> metrics = new HashMap<>();
+  private final LongConsumer syncTimes = Metrics.timer(MetricNames.KEEPER_SYNC, Map.of());
 
-  /** The machine for the first incarnation. */
-  private @Nullable KeeperHost opened;
+  private KeeperHost host;
 
   private @Nullable ProtocolContext context;
   private volatile @Nullable String failure;
@@ -52,7 +69,10 @@ final class KeeperActor
     this.topics = topics;
     this.store = store;
     this.finder = finder;
-    this.opened = open();
+    this.host = open();
+    for (Keeper.Config config : topics) {
+      metrics.put(config.topic(), new KeeperMetrics(config));
+    }
   }
 
   private KeeperHost open() {
@@ -67,16 +87,61 @@ final class KeeperActor
   @Override
   Machine<Keeper.Start, Envelope, KeeperHost.Timer, KeeperHost.Event> createMachine(
       ProtocolContext current) {
-    KeeperHost host = opened == null ? open() : opened;
-    opened = null;
+    if (context != null) {
+      host = open();
+    }
     context = current;
-    return (in, nowMs, out) -> host.handle(in, monotonicMs(), out);
+    return (in, nowMs, out) -> {
+      long startNanos = System.nanoTime();
+      host.handle(in, monotonicMs(), out);
+      recordSync(out, startNanos);
+    };
+  }
+
+  /** Measures a step that has acknowledged events. Most other syncs have nothing to write. */
+  private void recordSync(
+      Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out, long startNanos) {
+    boolean hasAcknowledged = false;
+    for (var effect : out.effects()) {
+      if (effect instanceof Out.Send(PeerId to, Envelope(String topic, Ack ack))
+          && ack.refusal() == null) {
+        metricsOf(topic).onAcknowledged(ack.events().count());
+        hasAcknowledged = true;
+      }
+    }
+    if (hasAcknowledged) {
+      syncTimes.accept(System.nanoTime() - startNanos);
+    }
+  }
+
+  /** Samples the topics in turn, so that no request waits for more than one of them. */
+  private void sample(int index) {
+    String topic = topics.get(index).topic();
+    long startMs = monotonicMs();
+    try {
+      metricsOf(topic).update(host.status(topic));
+    } catch (StoreException.Failed e) {
+      // The store throws it again in the keeper's next step, which reports it.
+    }
+    long pauseMs =
+        Math.clamp(
+            SAMPLE_PAUSE_FACTOR * (monotonicMs() - startMs),
+            SAMPLE_ROUND_MS / topics.size(),
+            MAX_SAMPLE_PAUSE_MS);
+    schedule(pauseMs, () -> sample((index + 1) % topics.size()));
+  }
+
+  private KeeperMetrics metricsOf(String topic) {
+    return Objects.requireNonNull(metrics.get(topic));
   }
 
   @Override
   void onStart() {
     locateOthers();
     command(new Keeper.Start());
+    if (Metrics.isEnabled()) {
+      sample(0);
+    }
   }
 
   @Override
@@ -180,8 +245,9 @@ final class KeeperActor
     return Optional.ofNullable(failure);
   }
 
-  /** Closes the store. The actor must have ended. */
+  /** Removes the metrics and closes the store. The actor must have ended. */
   synchronized void close() {
+    metrics.values().forEach(KeeperMetrics::close);
     try {
       store.close();
     } catch (StoreException e) {

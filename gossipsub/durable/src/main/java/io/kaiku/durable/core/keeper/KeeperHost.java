@@ -4,6 +4,7 @@ import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.kernel.bytes.Bytes;
@@ -62,6 +63,11 @@ public final class KeeperHost
       case In.PeerDown(PeerId peer) -> stepAll(new In.PeerDown<>(peer), nowMs, out);
       default -> {}
     }
+  }
+
+  /** Returns the state of a topic; see {@link Keeper#status}. */
+  public KeeperStatus status(String topic) {
+    return Objects.requireNonNull(keepers.get(topic)).status();
   }
 
   private void stepAll(

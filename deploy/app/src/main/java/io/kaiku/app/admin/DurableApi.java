@@ -1,0 +1,142 @@
+package io.kaiku.app.admin;
+
+import io.kaiku.app.admin.HttpRoute.Scope;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.bus.DeadLetter;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.codec.Codec;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+
+/** The routes of durable topics, as specified in {@code openapi.json}. */
+final class DurableApi {
+  private static final String TOPIC = "/api/durable/{topic}";
+  private static final String SUBSCRIPTION = TOPIC + "/subscriptions/{subscription}";
+
+  private final EventBus bus;
+  private final DurableStatusEndpoint status;
+  private final ReplayEndpoint replays = new ReplayEndpoint();
+  private final ConsumeEndpoint consumers = new ConsumeEndpoint();
+
+  DurableApi(EventBus bus) {
+    this.bus = bus;
+    this.status = new DurableStatusEndpoint(bus);
+  }
+
+  List<HttpRoute> routes() {
+    return List.of(
+        route("GET", "/api/durable", Scope.READ, status::serveAll),
+        route("GET", TOPIC, Scope.READ, status::serveOne),
+        topicRoute("POST", TOPIC + "/events", DurableApi::publish),
+        topicRoute("GET", TOPIC + "/events", replays::serveEvents),
+        topicRoute("GET", TOPIC + "/dead-letters", replays::serveDeadLetters),
+        topicRoute("POST", TOPIC + "/dead-letters/{letter}/publish", DurableApi::publishAgain),
+        topicRoute("POST", TOPIC + "/give-up", DurableApi::giveUp),
+        topicRoute("PUT", SUBSCRIPTION, DurableApi::create),
+        topicRoute("POST", SUBSCRIPTION + "/reset", DurableApi::reset),
+        topicRoute("DELETE", SUBSCRIPTION, DurableApi::delete),
+        topicRoute("GET", SUBSCRIPTION + "/events", consumers::serve),
+        route("POST", "/api/deliveries/{delivery}/ack", Scope.ADMIN, consumers::acknowledge),
+        route("POST", "/api/deliveries/{delivery}/nack", Scope.ADMIN, consumers::reject));
+  }
+
+  private HttpRoute topicRoute(
+      String method, String path, BiConsumer<HttpCall, DurableTopic<Bytes>> endpoint) {
+    return route(
+        method,
+        path,
+        Scope.ADMIN,
+        call -> endpoint.accept(call, bus.topic(call.variable(), Codec.bytes()).durable()));
+  }
+
+  private static HttpRoute route(
+      String method, String path, Scope scope, Consumer<HttpCall> endpoint) {
+    return new HttpRoute(
+        method,
+        path,
+        scope,
+        call -> {
+          // The wait for the keepers has its own timeout, whose result the client must receive.
+          call.request().addIdleTimeoutListener(timeout -> false);
+          try {
+            endpoint.accept(call);
+          } catch (KaikuException | IllegalArgumentException invalid) {
+            call.fail(invalid);
+          }
+        });
+  }
+
+  private static void publish(HttpCall call, DurableTopic<Bytes> topic) {
+    call.respondWith(
+        PublishEndpoint.publish(call, topic::publishInTurn).thenApply(DurableFormat::stored));
+  }
+
+  private static void publishAgain(HttpCall call, DurableTopic<Bytes> topic) {
+    String id = call.variable(1);
+    Start start = DurableFormat.startOfLetter(id);
+    var found = new CompletableFuture<DeadLetter>();
+    var search =
+        topic
+            .deadLetters()
+            .replay(start)
+            .onUnreadable(skipped -> {})
+            .forEach(
+                letter -> {
+                  if (DurableFormat.idOfLetter(letter).equals(id)) {
+                    found.complete(letter.value());
+                  }
+                })
+            .toCompletableFuture();
+    var unused =
+        search.whenComplete(
+            (done, failure) ->
+                found.completeExceptionally(
+                    failure != null
+                        ? failure
+                        : new HttpCall.NotFound(
+                            "the dead letter " + id + " does not exist, or has expired")));
+    call.respondWith(
+        found
+            .thenCompose(
+                letter -> {
+                  search.cancel(false);
+                  return topic.publishInTurn(letter.bytes(), letter.meta());
+                })
+            .thenApply(DurableFormat::stored));
+  }
+
+  private static void giveUp(HttpCall call, DurableTopic<Bytes> topic) {
+    call.respondWith(
+        topic
+            .giveUpUnavailable()
+            .thenCombine(topic.deadLetters().giveUpUnavailable(), DurableFormat::status));
+  }
+
+  private static void create(HttpCall call, DurableTopic<Bytes> topic) {
+    String[] subjects = call.query("subject").toArray(String[]::new);
+    confirm(call, topic.createSubscription(call.variable(1), DurableFormat.start(call), subjects));
+  }
+
+  private static void reset(HttpCall call, DurableTopic<Bytes> topic) {
+    if (call.single("from").isEmpty()) {
+      throw new IllegalArgumentException(
+          "a reset needs the parameter from, such as from=beginning");
+    }
+    confirm(call, topic.resetSubscription(call.variable(1), DurableFormat.start(call)));
+  }
+
+  private static void delete(HttpCall call, DurableTopic<Bytes> topic) {
+    confirm(call, topic.deleteSubscription(call.variable(1)));
+  }
+
+  private static void confirm(HttpCall call, CompletionStage<?> change) {
+    call.respondWith(change.thenApply(done -> JsonFields.document()));
+  }
+}

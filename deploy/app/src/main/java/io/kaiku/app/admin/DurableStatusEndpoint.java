@@ -1,0 +1,71 @@
+package io.kaiku.app.admin;
+
+import io.kaiku.app.cli.ErrorReporter;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.codec.Codec;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+
+/**
+ * Responds with the status of durable topics. Its routes may be open to everybody, so it uses only
+ * known topics, and leaves half of the peer's clients of durable topics to other work.
+ */
+final class DurableStatusEndpoint {
+  /** The most topics whose status is being requested. Each takes two clients. */
+  private static final int MAX_PENDING = 256;
+
+  private final EventBus bus;
+  private final Semaphore permits = new Semaphore(MAX_PENDING);
+
+  DurableStatusEndpoint(EventBus bus) {
+    this.bus = bus;
+  }
+
+  /** Lists the known topics, each with its status or with the reason why that is missing. */
+  void serveAll(HttpCall call) {
+    var entries = bus.durableTopics().stream().map(this::entryOf).toList();
+    call.respondWith(
+        CompletableFuture.allOf(entries.toArray(CompletableFuture[]::new))
+            .thenApply(
+                all ->
+                    JsonFields.document()
+                        .put("topics", entries.stream().map(CompletableFuture::join).toList())));
+  }
+
+  void serveOne(HttpCall call) {
+    if (bus.isDurable(call.variable())) {
+      call.respondWith(statusOf(call.variable()));
+    } else {
+      call.reject(404, "no keeper of the topic " + call.variable() + " is known to this node");
+    }
+  }
+
+  private CompletableFuture<JsonFields> entryOf(String name) {
+    return statusOf(name)
+        .handle(
+            (status, failure) ->
+                JsonFields.document()
+                    .put("name", name)
+                    .put("status", status)
+                    .put(
+                        "error",
+                        failure == null ? null : ErrorReporter.unwrap(failure).getMessage()));
+  }
+
+  private CompletableFuture<JsonFields> statusOf(String name) {
+    if (!permits.tryAcquire()) {
+      return CompletableFuture.failedFuture(
+          new DurableException(
+              "the status of " + MAX_PENDING + " topics is already being requested",
+              "try again later"));
+    }
+    return CompletableFuture.completedFuture(name)
+        .thenApply(known -> bus.topic(known, Codec.bytes()).durable())
+        .thenCompose(
+            topic ->
+                topic.status().thenCombine(topic.deadLetters().status(), DurableFormat::status))
+        .whenComplete((status, failure) -> permits.release());
+  }
+}
