@@ -73,3 +73,56 @@ tests:
           - exp_labels: {severity: critical, event: unrecovered, instance: us-1, topic: other}
             exp_annotations: {summary: us-1 could not recover events of other}
       - {alertname: KaikuEventsUnrecovered, eval_time: 17m, exp_alerts: []}
+
+  - name: healthy keeper under load, with a subscription that catches up
+    interval: 1m
+    input_series:
+      - {series: 'kaiku_keeper_acknowledged_total{topic="orders"}', values: 0+600000x30}
+      - {series: 'kaiku_keeper_acknowledged_total{topic="orders.dead"}', values: 7x30}
+      - {series: 'kaiku_keeper_retention_seconds{topic="orders"}', values: 3600x30}
+      - {series: 'kaiku_keeper_unavailable{topic="orders"}', values: 0x19 50 0 50 0 50 50 0x5}
+      - {series: 'kaiku_keeper_under_replicated{topic="orders"}', values: 5000x30}
+      - {series: 'kaiku_keeper_up_to_date{topic="orders"}', values: 1x30}
+      - {series: 'kaiku_keeper_refusing{topic="orders", reason="disk_full"}', values: 0x30}
+      - {series: 'kaiku_keeper_refusing{topic="old", reason="retired"}', values: 1x30}
+      - {series: 'kaiku_events_total{event="store.damaged"}', values: 1x30}
+      - {series: 'kaiku_subscription_lag{topic="orders", subscription="live"}', values: 2000+10x30}
+      - {series: 'kaiku_subscription_oldest_age_seconds{topic="orders", subscription="live"}', values: 1x30}
+      - {series: 'kaiku_subscription_lag{topic="orders", subscription="late"}', values: 90000-1000x30}
+      - {series: 'kaiku_subscription_oldest_age_seconds{topic="orders", subscription="late"}', values: 800-10x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: []
+
+  - name: failing keepers raise one alert for each subscription
+    interval: 1m
+    input_series:
+      - {series: 'kaiku_keeper_acknowledged_total{topic="orders"}', values: 0+60x30}
+      - {series: 'kaiku_keeper_acknowledged_total{topic="orders.dead"}', values: _x20 1x10}
+      - {series: 'kaiku_keeper_unavailable{topic="orders"}', values: 1x30}
+      - {series: 'kaiku_keeper_under_replicated{topic="orders"}', values: 0+60x30}
+      - {series: 'kaiku_keeper_up_to_date{topic="orders"}', values: 0x30}
+      - {series: 'kaiku_keeper_refusing{topic="orders", reason="disk_full"}', values: 0x22 1 0x7}
+      - {series: 'kaiku_keeper_refusing{topic="orders", reason="store_failed"}', values: 0x15 1 0x14}
+      - {series: 'kaiku_events_total{event="store.damaged"}', values: _x20 1x10}
+      - {series: 'kaiku_keeper_retention_seconds{instance="a", topic="orders"}', values: 3600x30}
+      - {series: 'kaiku_keeper_retention_seconds{instance="b", topic="orders"}', values: 3600x30}
+      - {series: 'kaiku_subscription_lag{instance="a", topic="orders", subscription="billing"}', values: 0+500x30}
+      - {series: 'kaiku_subscription_lag{instance="b", topic="orders", subscription="billing"}', values: 0+500x30}
+      - {series: 'kaiku_subscription_oldest_age_seconds{instance="a", topic="orders", subscription="billing"}', values: 2000+60x30}
+      - {series: 'kaiku_subscription_oldest_age_seconds{instance="b", topic="orders", subscription="billing"}', values: 2000+60x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="KaikuSubscriptionLagGrowing"}', value: 1}
+          - {labels: '{alertname="KaikuSubscriptionDelayed"}', value: 1}
+          - {labels: '{alertname="KaikuSubscriptionNearRetention"}', value: 1}
+          - {labels: '{alertname="KaikuDeadLetters"}', value: 1}
+          - {labels: '{alertname="KaikuEventsUnavailable"}', value: 1}
+          - {labels: '{alertname="KaikuEventsUnderReplicated"}', value: 1}
+          - {labels: '{alertname="KaikuKeeperOutOfTouch"}', value: 1}
+          - {labels: '{alertname="KaikuStoreFull"}', value: 1}
+          - {labels: '{alertname="KaikuStoreFailed"}', value: 1}
+          - {labels: '{alertname="KaikuStoreDamaged"}', value: 1}

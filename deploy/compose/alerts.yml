@@ -92,3 +92,86 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The connection buffers of {{ $labels.instance }} are over 80 % full"
+
+  # Each keeper of a topic reports all its subscriptions, so their alerts are merged.
+  - name: kaiku-durable
+    rules:
+      - alert: KaikuSubscriptionLagGrowing
+        expr: >-
+          max by (topic, subscription) (kaiku_subscription_lag > 1000 and deriv(kaiku_subscription_lag[5m]) > 0
+          and kaiku_subscription_oldest_age_seconds > 60)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The subscription {{ $labels.subscription }} of {{ $labels.topic }} keeps falling behind"
+
+      - alert: KaikuSubscriptionDelayed
+        expr: max by (topic, subscription) (kaiku_subscription_oldest_age_seconds) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The subscription {{ $labels.subscription }} of {{ $labels.topic }} has an unhandled event that is over 15 minutes old"
+
+      - alert: KaikuSubscriptionNearRetention
+        expr: >-
+          max by (topic, subscription) (kaiku_subscription_oldest_age_seconds
+          / ignoring (subscription) group_left kaiku_keeper_retention_seconds) > 0.8
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Events of {{ $labels.topic }} will soon be deleted, although the subscription {{ $labels.subscription }} has not handled them"
+
+      - alert: KaikuDeadLetters
+        expr: >-
+          max by (topic) (increase(kaiku_keeper_acknowledged_total{topic=~".+[.]dead"}[15m]) > 0
+          or (kaiku_keeper_acknowledged_total{topic=~".+[.]dead"} > 0
+          unless kaiku_keeper_acknowledged_total{topic=~".+[.]dead"} offset 15m))
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.topic }} has new dead letters"
+
+      # A single sample can catch events in transit.
+      - alert: KaikuEventsUnavailable
+        expr: min_over_time(kaiku_keeper_unavailable[2m]) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} finds no copy of some events of {{ $labels.topic }}, so their streams wait"
+
+      # The keepers learn of each other's copies with a delay, so the last seconds of events do not count.
+      - alert: KaikuEventsUnderReplicated
+        expr: kaiku_keeper_under_replicated > 5 * rate(kaiku_keeper_acknowledged_total[2m])
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} holds events of {{ $labels.topic }} that have too few copies"
+
+      - alert: KaikuKeeperOutOfTouch
+        expr: max by (instance) (1 - kaiku_keeper_up_to_date) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not hear from all other keepers"
+
+      # A keeper with a full disk tries again every few seconds, so the gauge flickers.
+      - alert: KaikuStoreFull
+        expr: max_over_time(kaiku_keeper_refusing{reason=~"disk_full|size_limit"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses events of {{ $labels.topic }}: {{ $labels.reason }}"
+
+      # The alert outlasts the restart that a liveness probe causes.
+      - alert: KaikuStoreFailed
+        expr: max by (instance) (max_over_time(kaiku_keeper_refusing{reason="store_failed"}[15m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The event store of {{ $labels.instance }} has failed"
+
+      - alert: KaikuStoreDamaged
+        expr: >-
+          increase(kaiku_events_total{event="store.damaged"}[15m]) > 0
+          or (kaiku_events_total{event="store.damaged"} > 0
+          unless kaiku_events_total{event="store.damaged"} offset 15m)
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} found damaged events in its store"
