@@ -8,6 +8,7 @@ import io.kaiku.app.peer.CommandPeer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
@@ -145,12 +146,16 @@ public final class AdminService implements AutoCloseable {
     server = AdminServer.start(AdminAddress.parse(listenAddress), policy(), routes);
   }
 
+  /** Returns the URL of the admin server, if it is running. */
+  public Optional<String> url() {
+    return Optional.ofNullable(server).map(AdminServer::url);
+  }
+
   /** Prints the URL of each running server. */
   public void announce(Output output) {
-    if (server != null) {
-      var url = server.url();
-      output.event(JsonFields.event("admin").put("url", url), () -> "admin " + url);
-    }
+    url()
+        .ifPresent(
+            url -> output.event(JsonFields.event("admin").put("url", url), () -> "admin " + url));
     if (metricsServer != null) {
       var url = metricsServer.url() + "metrics";
       output.event(JsonFields.event("metrics").put("url", url), () -> "metrics " + url);

@@ -4,6 +4,7 @@ import { Overlay } from './overlay.js';
 import { eventPage, overview, peerPage, read, tables } from './views.js';
 import { count, link, millis, percent, plural, time } from './words.js';
 import './dht.js';
+import './durable.js';
 import './reach.js';
 import './graph.js';
 import './line.js';
@@ -24,7 +25,7 @@ takeToken();
 follow();
 addEventListener('hashchange', () => {
   draw();
-  document.querySelector('.side h2')?.focus();
+  document.querySelector(':is(.side, durable-view) h2')?.focus();
   const event = overlay.events.get(route().event);
   document.querySelector('overlay-graph')?.travel(event ? [event] : []);
 });
@@ -102,7 +103,7 @@ function draw() {
   render(overlay.document && !needsToken ? page(route()) : opening(), document.body);
 }
 
-/** What the address asks for: at most one of a `topic`, a `peer` and an `event`. */
+/** What the address asks for: at most one of a `topic`, a `peer`, an `event` and a `durable` topic. */
 function route() {
   return Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
 }
@@ -131,22 +132,39 @@ const signInForm = () =>
     <button>Sign in</button>
   </form>`;
 
-function page({ topic, peer, event }) {
-  const { self, atMs, notes } = overlay.document;
+function page({ topic, peer, event, durable }) {
+  const { self, atMs } = overlay.document;
   const live = connection === 'Live';
+  const isDurable = durable !== undefined;
   document.title = `${overlay.nameOf(peer ?? self)} · Kaiku`;
   return html`
     <header>
       <h1>
         <a href="#"><img src="icon.svg" alt="" />Kaiku</a>
       </h1>
+      <nav>
+        <a href="#" aria-current=${!isDurable}>Overlay</a>
+        <a href="#durable" aria-current=${isDurable}>Durable topics</a>
+      </nav>
       <p>
-        Overlay seen from <a href=${link('peer', self)}><bdi>${overlay.nameOf(self)}</bdi></a>
+        Seen from <a href=${link('peer', self)}><bdi>${overlay.nameOf(self)}</bdi></a>
       </p>
       <p class=${live ? 'live' : 'lost'}>
         <span role="status">${connection}</span> <time>${time(atMs)}</time>
       </p>
     </header>
+    ${isDurable ? durableMain(durable) : overlayMain({ topic, peer, event }, live)}
+  `;
+}
+
+const durableMain = (topic) =>
+  html`<main class="durable">
+    <durable-view .nameOf=${(id) => overlay.nameOf(id)} .topic=${topic}></durable-view>
+  </main>`;
+
+function overlayMain({ topic, peer, event }, live) {
+  const { notes } = overlay.document;
+  return html`
     <main class=${live ? '' : 'stale'}>
       ${numbers()}
       <section class="overlay" aria-labelledby="overlay">

@@ -22,6 +22,12 @@ export const bytes = known((value) => {
   return `${count(value / 1000 ** unit)} ${units[unit]}`;
 });
 
+export const duration = known((ms) => {
+  const units = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000 });
+  const [unit, unitMs] = units.find(([, size]) => ms >= size) ?? ['s', 1000];
+  return `${count(ms / unitMs)} ${unit}`;
+});
+
 export const time = known((ms) => clock.format(ms));
 
 export const dateAndTime = known((ms) => calendar.format(ms));

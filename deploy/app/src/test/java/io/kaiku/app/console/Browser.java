@@ -12,8 +12,10 @@ import java.io.UncheckedIOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.WebSocket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -29,6 +31,7 @@ import org.jspecify.annotations.Nullable;
 /** A headless Chromium with one tab, driven by its DevTools protocol. */
 final class Browser implements AutoCloseable {
   private static final JsonMapper JSON = new JsonMapper();
+  private static final String AXE = "/META-INF/resources/webjars/axe-core/4.6.3/axe.min.js";
 
   /**
    * The uncaught script exceptions and Content Security Policy violations that the browser has
@@ -138,6 +141,25 @@ final class Browser implements AutoCloseable {
             })\
             """,
             condition));
+  }
+
+  /** Returns what axe-core finds in the page. */
+  JsonNode accessibilityViolations() throws IOException {
+    if (!evaluate("'axe' in window").asBoolean()) {
+      try (var axe = Browser.class.getResourceAsStream(AXE)) {
+        evaluate(new String(axe.readAllBytes(), StandardCharsets.UTF_8));
+      }
+    }
+    return evaluate(
+        """
+        axe.run().then(({ violations }) =>
+          violations.map(({ help, nodes }) => [help, nodes.map(({ html }) => html)]))\
+        """);
+  }
+
+  void saveScreenshot(Path file) throws IOException {
+    var screenshot = call("Page.captureScreenshot", Map.of("format", "png"));
+    Files.write(file, Base64.getDecoder().decode(screenshot.path("data").asText()));
   }
 
   void press(String key, int code) {

@@ -1,8 +1,6 @@
 package io.kaiku.app.console;
 
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Base64;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -35,10 +33,7 @@ class Screenshots {
         console.browser.emulate("prefers-color-scheme", scheme);
         console.awaitOverlay(
             "atMs > " + (System.currentTimeMillis() + 2_000)); // the page redraws every second
-        var screenshot = console.browser.call("Page.captureScreenshot", Map.of("format", "png"));
-        Files.write(
-            DIRECTORY.resolve("console-" + scheme + ".png"),
-            Base64.getDecoder().decode(screenshot.path("data").asText()));
+        console.browser.saveScreenshot(DIRECTORY.resolve("console-" + scheme + ".png"));
       }
     }
   }

@@ -2,7 +2,6 @@ package io.kaiku.app.console;
 
 import static java.math.RoundingMode.FLOOR;
 import static java.math.RoundingMode.HALF_UP;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -34,7 +33,6 @@ class WebConsoleTest {
   private static final JsonMapper JSON = new JsonMapper();
   private static final long NOW = 1_800_000_000_000L;
   private static final SyntheticOverlay SIX_PEERS = new SyntheticOverlay(2);
-  private static final String AXE = "/META-INF/resources/webjars/axe-core/4.6.3/axe.min.js";
 
   private static Browser browser;
 
@@ -412,25 +410,14 @@ class WebConsoleTest {
     browser.emulate("prefers-color-scheme", scheme);
     var event = SIX_PEERS.at(NOW).path("events").path(0);
     var eventPage = "#event=" + text(event, "topic") + "/" + text(event, "id");
-    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW));
-        var axe = getClass().getResourceAsStream(AXE)) {
-      var script = new String(axe.readAllBytes(), UTF_8);
+    try (var node = new FakeAdminServer(0, SIX_PEERS.at(NOW))) {
       for (var page : List.of("", "#peer=" + SyntheticOverlay.id(3), eventPage)) {
         browser.open(node.address().resolve(page));
         browser.await("document.querySelector('overlay-graph a')");
-        browser.evaluate(script);
-        assertThat(violations()).as(page).isEmpty();
+        assertThat(browser.accessibilityViolations()).as(page).isEmpty();
       }
       browser.evaluate("document.querySelector('[aria-pressed]').click()");
-      assertThat(violations()).as("tables").isEmpty();
+      assertThat(browser.accessibilityViolations()).as("tables").isEmpty();
     }
-  }
-
-  private static JsonNode violations() {
-    return browser.evaluate(
-        """
-        axe.run().then(({ violations }) =>
-            violations.map(({ help, nodes }) => [help, nodes.map(({ html }) => html)]))\
-        """);
   }
 }
