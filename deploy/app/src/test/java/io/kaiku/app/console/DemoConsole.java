@@ -16,11 +16,16 @@ final class DemoConsole implements AutoCloseable {
   DemoConsole(String... options) throws IOException, InterruptedException {
     browser = Browser.start();
     demo = KaikuProcess.start(options);
-    var urlLine = demo.awaitLine(line -> line.contains("#token="));
-    browser.open(URI.create(urlLine.replaceFirst(".*(http\\S+).*", "$1")));
-    awaitOverlay(
-        "peers.filter(({ reports, connections }) => reports && connections.length === 5).length ==="
-            + " 6");
+    try {
+      var urlLine = demo.awaitLine(line -> line.contains("#token="));
+      browser.open(URI.create(urlLine.replaceFirst(".*(http\\S+).*", "$1")));
+      awaitOverlay(
+          "peers.filter(({ reports, connections }) => reports && connections.length === 5).length"
+              + " === 6");
+    } catch (RuntimeException | AssertionError e) {
+      close();
+      throw e;
+    }
   }
 
   /**
