@@ -2,6 +2,7 @@ package io.kaiku.app.admin;
 
 import io.kaiku.app.admin.HttpRoute.Scope;
 import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DeadLetter;
@@ -89,7 +90,7 @@ final class DurableApi {
             .onUnreadable(skipped -> {})
             .forEach(
                 letter -> {
-                  if (DurableFormat.idOfLetter(letter).equals(id)) {
+                  if (LogFormat.idOf(letter).equals(id)) {
                     found.complete(letter.value());
                   }
                 })

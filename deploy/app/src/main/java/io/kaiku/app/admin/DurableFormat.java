@@ -2,17 +2,15 @@ package io.kaiku.app.admin;
 
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.EventFormat;
+import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
 import java.time.DateTimeException;
 import java.time.Instant;
-import java.util.Optional;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 
 /** The external form of durable topics in the HTTP API. */
 final class DurableFormat {
@@ -49,7 +47,8 @@ final class DurableFormat {
   }
 
   static JsonFields message(Message<Bytes> message) {
-    return EventFormat.message(message).put("publishedMs", millis(message.publishedAt()));
+    return EventFormat.message(message)
+        .put("publishedMs", EventFormat.millis(message.publishedAt()));
   }
 
   /** Returns an event that a consumer must acknowledge. */
@@ -58,31 +57,6 @@ final class DurableFormat {
         .put("delivery", id)
         .put("attempt", message.attempt())
         .put("token", message.token());
-  }
-
-  static JsonFields deadLetter(Message<DeadLetter> message) {
-    DeadLetter letter = message.value();
-    var fields =
-        JsonFields.event("deadLetter")
-            .put("id", idOfLetter(message))
-            .put("subscription", letter.subscription())
-            .put("reason", letter.reason())
-            .put("attempts", letter.attempts())
-            .put("givenUpBy", message.from())
-            .put("givenUpMs", millis(message.publishedAt()))
-            .put("from", letter.from())
-            .put("epoch", letter.epoch())
-            .put("sequence", letter.sequence())
-            .put("publishedMs", letter.publishedAt().toEpochMilli())
-            .put("key", letter.meta().key().isEmpty() ? null : letter.meta().key())
-            .put("subject", letter.meta().subject().isEmpty() ? null : letter.meta().subject())
-            .put("headers", letter.meta().headers());
-    return EventFormat.withData(fields, letter.bytes());
-  }
-
-  /** Returns the ID of a dead letter. It starts with the timestamp, by which a replay finds it. */
-  static String idOfLetter(Message<DeadLetter> letter) {
-    return millis(letter.publishedAt()) + "-" + letter.id().hex();
   }
 
   /** Returns the start of a replay that soon reaches a dead letter. */
@@ -96,49 +70,22 @@ final class DurableFormat {
   }
 
   static JsonFields status(LogStatus topic, LogStatus deadLetters) {
-    return JsonFields.document()
-        .put("name", topic.topic())
-        .put("version", topic.version())
-        .put("copies", topic.copies())
-        .put("dataCentres", topic.dataCentres())
-        .put("maxAgeMs", topic.maxAge().toMillis())
-        .put("maxBytes", topic.maxBytes().isPresent() ? topic.maxBytes().getAsLong() : null)
+    return LogFormat.withManifest(JsonFields.document().put("name", topic.topic()), topic)
         .put(
             "deadLetters",
             deadLetters.keepers().stream().mapToLong(LogStatus.Keeper::events).max().orElse(0))
-        .put("keepers", topic.keepers().stream().map(DurableFormat::keeper).toList())
+        .put(
+            "keepers",
+            topic.keepers().stream()
+                .map(
+                    keeper ->
+                        LogFormat.withKeeper(JsonFields.document().put("id", keeper.id()), keeper))
+                .toList())
         .put(
             "subscriptions",
-            topic.subscriptions().stream().map(DurableFormat::subscription).toList());
-  }
-
-  private static JsonFields keeper(LogStatus.Keeper keeper) {
-    return JsonFields.document()
-        .put("id", keeper.id())
-        .put("dataCentre", keeper.dataCentre())
-        .put("retired", keeper.retired())
-        .put("reported", keeper.reported())
-        .put("problem", keeper.problem().orElse(null))
-        .put("version", keeper.version())
-        .put("upToDate", keeper.upToDate())
-        .put("events", keeper.events())
-        .put("bytes", keeper.bytes())
-        .put("streams", keeper.streams())
-        .put("oldestMs", millis(keeper.oldest()))
-        .put("behind", keeper.behind())
-        .put("unavailable", keeper.unavailable())
-        .put("underReplicated", keeper.underReplicated());
-  }
-
-  private static JsonFields subscription(LogStatus.Subscription subscription) {
-    return JsonFields.document()
-        .put("name", subscription.name())
-        .put("consumers", subscription.consumers())
-        .put("lag", subscription.lag())
-        .put("oldestMs", millis(subscription.oldest()));
-  }
-
-  private static @Nullable Long millis(Optional<Instant> time) {
-    return time.map(Instant::toEpochMilli).orElse(null);
+            topic.subscriptions().stream()
+                .map(
+                    subscription -> LogFormat.withSubscription(JsonFields.document(), subscription))
+                .toList());
   }
 }

@@ -2,6 +2,7 @@ package io.kaiku.app.admin;
 
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.EventFormat;
+import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventLog;
@@ -22,7 +23,7 @@ final class ReplayEndpoint {
 
   /** The subject of a dead letter is the name of its subscription. */
   void serveDeadLetters(HttpCall call, DurableTopic<Bytes> topic) {
-    serve(call, topic.deadLetters(), "subscription", "deadLetter", DurableFormat::deadLetter);
+    serve(call, topic.deadLetters(), "subscription", "deadLetter", LogFormat::deadLetter);
   }
 
   private <T> void serve(

@@ -5,6 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.peer.EventFormat;
+import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.DurableTopic;
@@ -38,10 +39,6 @@ import picocli.CommandLine.Parameters;
       "          kaiku dead-letters republish orders billing --from 2h --seed 127.0.0.1:4001"
     })
 public final class DeadLettersCommand extends CommandGroup {
-  /** Returns the ID of a dead letter, which is the same as in the HTTP API. */
-  private static String idOf(Message<DeadLetter> message) {
-    return EventFormat.millis(message.publishedAt()) + "-" + message.id().hex();
-  }
 
   /** Returns a replay of the dead letters of a subscription, or of all for an empty name. */
   private static EventReplay<DeadLetter> replay(
@@ -101,22 +98,7 @@ public final class DeadLettersCommand extends CommandGroup {
     private static void print(Message<DeadLetter> message, Output output) {
       DeadLetter letter = message.value();
       output.event(
-          EventFormat.withData(
-              JsonFields.event("deadLetter")
-                  .put("id", idOf(message))
-                  .put("subscription", letter.subscription())
-                  .put("reason", letter.reason())
-                  .put("attempts", letter.attempts())
-                  .put("givenUpBy", message.from())
-                  .put("givenUpMs", EventFormat.millis(message.publishedAt()))
-                  .put("from", letter.from())
-                  .put("epoch", letter.epoch())
-                  .put("sequence", letter.sequence())
-                  .put("publishedMs", letter.publishedAt().toEpochMilli())
-                  .put("key", EventFormat.emptyToNull(letter.meta().key()))
-                  .put("subject", EventFormat.emptyToNull(letter.meta().subject()))
-                  .put("headers", letter.meta().headers()),
-              letter.bytes()),
+          LogFormat.deadLetter(message),
           () ->
               String.format(
                   Locale.ROOT,
@@ -126,7 +108,7 @@ public final class DeadLettersCommand extends CommandGroup {
                   Output.count(letter.attempts(), "attempt"),
                   Output.escapeLine(letter.reason()),
                   Output.escapeLine(EventFormat.payload(letter.bytes())),
-                  idOf(message)));
+                  LogFormat.idOf(message)));
     }
   }
 
@@ -177,7 +159,7 @@ public final class DeadLettersCommand extends CommandGroup {
       ReplayCommand.forEachWhile(
           replay(topic, subscription, from == null ? Start.beginning() : from, output),
           message -> {
-            if ((ids.isEmpty() || unseen.remove(idOf(message)))
+            if ((ids.isEmpty() || unseen.remove(LogFormat.idOf(message)))
                 && !ownEpochs.contains(message.value().epoch())) {
               publish(topic, message, output);
             }
@@ -204,10 +186,10 @@ public final class DeadLettersCommand extends CommandGroup {
       count++;
       output.event(
           JsonFields.event("republished")
-              .put("id", idOf(message))
+              .put("id", LogFormat.idOf(message))
               .put("epoch", stored.epoch())
               .put("sequence", stored.sequence()),
-          () -> idOf(message) + " " + stored);
+          () -> LogFormat.idOf(message) + " " + stored);
     }
   }
 }

@@ -4,7 +4,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
-import io.kaiku.app.peer.EventFormat;
+import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventLog;
@@ -37,12 +37,8 @@ public final class SubscriptionCommand extends CommandGroup {
     var table = new Table("subscription", "consumers", "lag", "oldest unhandled");
     for (var subscription : subscriptionsOf(status)) {
       table.add(
-          JsonFields.event("subscription")
-              .put("topic", status.topic())
-              .put("name", subscription.name())
-              .put("consumers", subscription.consumers())
-              .put("lag", subscription.lag())
-              .put("oldestMs", EventFormat.millis(subscription.oldest())),
+          LogFormat.withSubscription(
+              JsonFields.event("subscription").put("topic", status.topic()), subscription),
           subscription.name(),
           subscription.consumers(),
           subscription.lag(),

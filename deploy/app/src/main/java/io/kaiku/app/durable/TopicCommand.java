@@ -4,7 +4,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
-import io.kaiku.app.peer.EventFormat;
+import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.LogStatus;
@@ -60,13 +60,7 @@ public final class TopicCommand extends CommandGroup {
       var maxBytes = status.maxBytes();
       long hours = status.maxAge().toHours();
       output.event(
-          JsonFields.event("topic")
-              .put("topic", status.topic())
-              .put("version", status.version())
-              .put("copies", status.copies())
-              .put("dataCentres", status.dataCentres())
-              .put("maxAgeMs", status.maxAge().toMillis())
-              .put("maxBytes", maxBytes.isPresent() ? maxBytes.getAsLong() : null),
+          LogFormat.withManifest(JsonFields.event("topic").put("topic", status.topic()), status),
           () ->
               String.format(
                   Locale.ROOT,
@@ -82,21 +76,7 @@ public final class TopicCommand extends CommandGroup {
     private static void add(LogStatus.Keeper keeper, Table table) {
       boolean reported = keeper.reported();
       table.add(
-          JsonFields.event("keeper")
-              .put("peerId", keeper.id())
-              .put("dataCentre", keeper.dataCentre())
-              .put("retired", keeper.retired())
-              .put("reported", reported)
-              .put("problem", keeper.problem().orElse(null))
-              .put("version", keeper.version())
-              .put("upToDate", keeper.upToDate())
-              .put("events", keeper.events())
-              .put("bytes", keeper.bytes())
-              .put("streams", keeper.streams())
-              .put("oldestMs", EventFormat.millis(keeper.oldest()))
-              .put("behind", keeper.behind())
-              .put("unavailable", keeper.unavailable())
-              .put("underReplicated", keeper.underReplicated()),
+          LogFormat.withKeeper(JsonFields.event("keeper").put("peerId", keeper.id()), keeper),
           keeper.id(),
           keeper.dataCentre().isEmpty() ? "-" : keeper.dataCentre(),
           reported ? keeper.events() : "-",
