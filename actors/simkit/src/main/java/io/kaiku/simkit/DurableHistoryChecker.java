@@ -1,36 +1,40 @@
 package io.kaiku.simkit;
 
+import java.util.BitSet;
 import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
-import java.util.function.Predicate;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Judges the history of a durable topic with one named subscription. It is for simulations and for
- * the logs of real processes. Calls must be in the order of time. Thread-safe.
+ * the logs of real processes. Calls must be in the order of time. It needs a few bits for each
+ * event. Thread-safe.
  */
 public final class DurableHistoryChecker {
-  private final Map<Event, Fate> fates = new HashMap<>();
-  private final Map<Key, Long> latest = new HashMap<>();
+  private final Map<String, Fates> publishers = new HashMap<>();
   private final Map<Integer, Owner> owners = new HashMap<>();
   private long invented;
+  private long repeated;
   private long reordered;
   private long fenced;
 
   /** An event, by its publishing process and its place among the events of that process. */
   public record Event(String publisher, long number) {}
 
-  private record Key(String publisher, String key) {}
-
   private record Owner(String member, long token) {}
 
-  private static final class Fate {
-    boolean acknowledged;
-    boolean refused;
-    int completions;
+  /** What has happened to the events of one publisher, by their numbers. */
+  private static final class Fates {
+    final BitSet published = new BitSet();
+    final BitSet acknowledged = new BitSet();
+    final BitSet refused = new BitSet();
+    final BitSet completed = new BitSet();
+
+    /** The highest completed event of each key. */
+    final Map<String, Long> latest = new HashMap<>();
   }
 
   /**
@@ -60,17 +64,20 @@ public final class DurableHistoryChecker {
 
   /** Records an event before it is published. */
   public synchronized void published(Event event) {
-    fates.put(event, new Fate());
+    publishers
+        .computeIfAbsent(event.publisher, name -> new Fates())
+        .published
+        .set(Math.toIntExact(event.number));
   }
 
   /** Records that the publisher was notified that an event is stored. */
   public synchronized void acknowledged(Event event) {
-    Objects.requireNonNull(fates.get(event)).acknowledged = true;
+    Objects.requireNonNull(fatesOf(event)).acknowledged.set((int) event.number);
   }
 
   /** Records that the publisher was notified that an event is certainly not stored. */
   public synchronized void refused(Event event) {
-    Objects.requireNonNull(fates.get(event)).refused = true;
+    Objects.requireNonNull(fatesOf(event)).refused.set((int) event.number);
   }
 
   /** Records the start of a handler call. */
@@ -87,24 +94,27 @@ public final class DurableHistoryChecker {
 
   /** Records that an event was handled, or stored as a dead letter. An empty key has no order. */
   public synchronized void completed(Event event, String key) {
-    Fate fate = fates.get(event);
-    if (fate == null) {
+    Fates fates = fatesOf(event);
+    if (fates == null) {
       invented++;
-    } else if (++fate.completions == 1
-        && !key.isEmpty()
-        && latest.merge(new Key(event.publisher, key), event.number, Math::max) > event.number) {
-      reordered++;
+    } else if (fates.completed.get((int) event.number)) {
+      repeated++;
+    } else {
+      fates.completed.set((int) event.number);
+      if (!key.isEmpty() && fates.latest.merge(key, event.number, Math::max) > event.number) {
+        reordered++;
+      }
     }
   }
 
   /** Returns the faults so far. */
   public synchronized Verdict verdict() {
     return new Verdict(
-        count(fate -> fate.acknowledged),
-        count(fate -> fate.acknowledged && fate.completions == 0),
-        fates.values().stream().mapToLong(fate -> Math.max(0, fate.completions - 1)).sum(),
+        count(fates -> fates.acknowledged),
+        count(fates -> combine(fates.acknowledged, BitSet::andNot, fates.completed)),
+        repeated,
         reordered,
-        invented + count(fate -> fate.refused && fate.completions > 0),
+        invented + count(fates -> combine(fates.refused, BitSet::and, fates.completed)),
         fenced);
   }
 
@@ -112,32 +122,52 @@ public final class DurableHistoryChecker {
    * Returns the faults of a replay from the beginning. It must have each event that was
    * acknowledged or completed, once and in its publisher's order.
    */
-  public synchronized Verdict verdictOf(List<Event> replay) {
-    Set<Event> distinct = new HashSet<>(replay);
-    Map<String, Long> last = new HashMap<>();
+  public synchronized Verdict verdictOf(Iterable<Event> replay) {
+    Map<Fates, BitSet> replayed = new HashMap<>();
+    publishers.values().forEach(fates -> replayed.put(fates, new BitSet()));
+    long twice = 0;
     long late = 0;
+    long unknown = 0;
     for (Event event : replay) {
-      late += last.merge(event.publisher, event.number, Math::max) > event.number ? 1 : 0;
+      Fates fates = fatesOf(event);
+      int number = (int) event.number;
+      if (fates == null || fates.refused.get(number)) {
+        unknown++;
+      } else {
+        BitSet seen = Objects.requireNonNull(replayed.get(fates));
+        twice += seen.get(number) ? 1 : 0;
+        late += seen.length() - 1 > number ? 1 : 0;
+        seen.set(number);
+      }
     }
     long lost =
-        fates.entrySet().stream()
-            .filter(
-                entry ->
-                    (entry.getValue().acknowledged || entry.getValue().completions > 0)
-                        && !distinct.contains(entry.getKey()))
-            .count();
-    long unknown =
-        distinct.stream().map(fates::get).filter(fate -> fate == null || fate.refused).count();
-    return new Verdict(
-        count(fate -> fate.acknowledged),
-        lost,
-        (long) replay.size() - distinct.size(),
-        late,
-        unknown,
-        0);
+        count(
+            fates ->
+                combine(
+                    combine(fates.acknowledged, BitSet::or, fates.completed),
+                    BitSet::andNot,
+                    Objects.requireNonNull(replayed.get(fates))));
+    return new Verdict(count(fates -> fates.acknowledged), lost, twice, late, unknown, 0);
   }
 
-  private long count(Predicate<Fate> condition) {
-    return fates.values().stream().filter(condition).count();
+  /** Returns the fates of an event's publisher, or null if the event was never published. */
+  private @Nullable Fates fatesOf(Event event) {
+    Fates fates = publishers.get(event.publisher);
+    return fates != null
+            && event.number >= 0
+            && event.number < fates.published.length()
+            && fates.published.get((int) event.number)
+        ? fates
+        : null;
+  }
+
+  private long count(Function<Fates, BitSet> events) {
+    return publishers.values().stream().map(events).mapToLong(BitSet::cardinality).sum();
+  }
+
+  private static BitSet combine(BitSet left, BiConsumer<BitSet, BitSet> operation, BitSet right) {
+    var result = (BitSet) left.clone();
+    operation.accept(result, right);
+    return result;
   }
 }
