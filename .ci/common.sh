@@ -14,8 +14,8 @@ install_packages() {
   if [[ $EUID = 0 ]] && command -v apt-get > /dev/null; then
     apt-get update -qq
     DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends \
-      chromium coturn curl docker.io docker-compose iproute2 iptables jq libc-l10n miniupnpd-nftables nftables \
-      postgresql prometheus python3 python3-venv shellcheck > /dev/null
+      chromium coturn curl docker.io docker-compose e2fsprogs iproute2 iptables jq libc-l10n libfaketime \
+      miniupnpd-nftables nftables postgresql prometheus python3 python3-venv shellcheck strace > /dev/null
   fi
 }
 

@@ -7,7 +7,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.Locale;
@@ -15,7 +14,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.concurrent.Callable;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -133,7 +131,7 @@ final class DeliveryCase implements Callable<Integer> {
       } while (!remaining.isEmpty() && !unordered);
     }
     if (directory == null) {
-      delete(files);
+      Lab.delete(files);
     }
   }
 
@@ -206,13 +204,5 @@ final class DeliveryCase implements Callable<Integer> {
 
   private static void printRow(Object... cells) {
     System.out.printf(Locale.ROOT, "  %-10s %10s %10s %8s %8s %10s %10s %9s %9s%n", cells);
-  }
-
-  private static void delete(Path tree) throws IOException {
-    try (Stream<Path> paths = Files.walk(tree)) {
-      for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(path);
-      }
-    }
   }
 }

@@ -57,7 +57,7 @@ record HostLayout(Host publisher, List<Host> subscribers, List<Host> relays) {
   }
 
   /** Creates a host. The host with the number 2 comes with its site, so it must be the first. */
-  private static Host host(Addresses kind, String name, String dataCentre, int index, int number) {
+  static Host host(Addresses kind, String name, String dataCentre, int index, int number) {
     int site = kind.siteOffset + index;
     String address = String.format(Locale.ROOT, kind.pattern, site, number);
     if (number == 2) {

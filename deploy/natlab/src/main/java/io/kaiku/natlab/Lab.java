@@ -5,10 +5,14 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.interop.PeerProcess;
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -16,6 +20,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
@@ -34,6 +39,7 @@ import picocli.CommandLine.Command;
       EventBusCases.Faults.class,
       EventBusCases.Cable.class,
       DeliveryCase.class,
+      DurableCase.class,
       ThirdPartyCases.Stun.class,
       ThirdPartyCases.Mapping.class,
       DialRankingCase.class
@@ -123,6 +129,25 @@ public final class Lab {
     step.run();
     System.out.printf(
         Locale.ROOT, "ok %6.1f s  %s%n", (System.nanoTime() - startNanos) / 1e9, description);
+  }
+
+  /** Returns whether a file exists and contains a text. */
+  static boolean contains(Path file, String text) {
+    try {
+      return Files.exists(file)
+          && Files.readString(file, StandardCharsets.ISO_8859_1).contains(text);
+    } catch (IOException e) {
+      throw new UncheckedIOException("cannot read " + file, e);
+    }
+  }
+
+  /** Deletes a directory with all its content. */
+  static void delete(Path tree) throws IOException {
+    try (Stream<Path> paths = Files.walk(tree)) {
+      for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
+        Files.delete(path);
+      }
+    }
   }
 
   /** Fails the case unless the condition is true. */

@@ -39,6 +39,11 @@ final class PacketFilter implements AutoCloseable {
     return new PacketFilter(rules);
   }
 
+  /** Drops the packets from the senders to the receivers, but not those in the other direction. */
+  static PacketFilter oneWay(List<Host> senders, List<Host> receivers) {
+    return onAll(receivers, from(senders) + " counter name matched drop");
+  }
+
   /** Drops a random share of the packets that these hosts receive. */
   static PacketFilter loss(List<Host> hosts, int percent) {
     return onAll(hosts, "numgen random mod 100 < " + percent + " counter name matched drop");

@@ -1,0 +1,334 @@
+package io.kaiku.natlab;
+
+import static io.kaiku.natlab.DurableNode.ALL;
+import static io.kaiku.natlab.DurableNode.CONSUMER_EU;
+import static io.kaiku.natlab.DurableNode.EU;
+import static io.kaiku.natlab.DurableNode.KEEPERS;
+import static io.kaiku.natlab.DurableNode.KEEPER_EU;
+import static io.kaiku.natlab.DurableNode.KEEPER_US;
+import static io.kaiku.natlab.DurableNode.PUBLISHERS;
+import static io.kaiku.natlab.DurableNode.PUBLISHER_EU;
+
+import io.kaiku.interop.PeerProcess;
+import io.kaiku.natlab.HostLayout.Host;
+import java.io.IOException;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+
+/**
+ * The faults of {@link DurableCase}. Each one checks that it has taken effect. Those that make a
+ * keeper read or fetch its whole store come first, while that is small.
+ */
+enum DurableFault {
+  STORE_WIPED,
+  STORE_RESTORED,
+  FILES_TRUNCATED,
+  BITS_FLIPPED,
+  KEEPER_KILLED,
+  PUBLISHER_KILLED,
+  CONSUMER_KILLED,
+  DATA_CENTRE_KILLED,
+  KEEPER_FROZEN,
+  CLIENTS_FROZEN,
+  POWER_LOSS,
+  DISK_FULL,
+  DISK_READ_ONLY,
+  DISK_FAILING,
+  DISK_SLOW,
+  PARTITION,
+  ONE_WAY_PARTITION,
+  CLOCK_JUMPS,
+  SMALL_LIMITS,
+  ROLLING_RESTART,
+  NEW_ADDRESS;
+
+  /** The keeper of most faults. A publisher and a consumer have it as their nearest one. */
+  private static final List<DurableNode> VICTIM = List.of(KEEPER_EU);
+
+  private static final String SILENT = "does not respond";
+  private static final String FULL = "its disk is full";
+  private static final String FAILED = "its store has failed";
+  private static final int SLOW_SYNC_MS = 100;
+  private static final int SMALL_HEAP_MIB = 128;
+  private static final int FEW_DESCRIPTORS = 256;
+
+  /** Applies the fault while events flow, and returns when it is over. */
+  void inject(DurableTrial trial) throws IOException {
+    DurableCluster cluster = trial.cluster;
+    switch (this) {
+      case STORE_WIPED -> wipe(trial);
+      case STORE_RESTORED -> restore(trial);
+      case FILES_TRUNCATED -> {
+        trial.publishUntil(0.2);
+        cluster.kill(VICTIM);
+        StoreDamage.truncate(cluster.storeOf(KEEPER_EU));
+        cluster.start(VICTIM);
+      }
+      case BITS_FLIPPED -> flipBits(trial);
+      case KEEPER_KILLED -> {
+        cluster.kill(VICTIM);
+        holdWithoutKeeper(trial, SILENT);
+        cluster.start(VICTIM);
+      }
+      case PUBLISHER_KILLED -> {
+        trial.publishUntil(0.2);
+        cluster.kill(List.of(PUBLISHER_EU));
+        Lab.require(cluster.on(PUBLISHER_EU).get("open") > 0, "the publisher had no open events");
+        cluster.start(List.of(PUBLISHER_EU));
+      }
+      case CONSUMER_KILLED -> killUntilTakeOver(trial, List.of(CONSUMER_EU));
+      case DATA_CENTRE_KILLED -> killUntilTakeOver(trial, EU);
+      case KEEPER_FROZEN -> {
+        cluster.signal("STOP", VICTIM);
+        holdWithoutKeeper(trial, SILENT);
+        cluster.signal("CONT", VICTIM);
+      }
+      case CLIENTS_FROZEN -> freezeClients(trial);
+      case POWER_LOSS -> cutPower(trial);
+      case DISK_FULL -> fillDisks(trial);
+      case DISK_READ_ONLY -> {
+        cluster.diskOf(KEEPER_EU).makeReadOnly();
+        holdWithFailedStore(trial);
+        cluster.on(KEEPER_EU).stop();
+        cluster.diskOf(KEEPER_EU).remount();
+        cluster.start(VICTIM);
+      }
+      case DISK_FAILING -> {
+        try (var fault = SyncFault.fail(cluster.on(KEEPER_EU))) {
+          cluster.await("a sync has failed", fault::hasStruck);
+        }
+        holdWithFailedStore(trial);
+        cluster.restart(VICTIM);
+      }
+      case DISK_SLOW -> {
+        // With two slow keepers, each acknowledgement needs one of them.
+        try (var eu = SyncFault.delay(cluster.on(KEEPER_EU), SLOW_SYNC_MS);
+            var us = SyncFault.delay(cluster.on(KEEPER_US), SLOW_SYNC_MS)) {
+          cluster.await("syncs are delayed", () -> eu.hasStruck() && us.hasStruck());
+          trial.publishUntil(0.5);
+        }
+      }
+      case PARTITION -> partition(trial);
+      case ONE_WAY_PARTITION -> {
+        try (var filter = PacketFilter.oneWay(cluster.hostsOf(VICTIM), hostsBut(trial, VICTIM))) {
+          holdWithoutKeeper(trial, SILENT);
+          Lab.require(filter.matchedShare() > 0, "the cut dropped no packet");
+        }
+      }
+      case CLOCK_JUMPS -> shiftClocks(trial);
+      case SMALL_LIMITS -> limitResources(trial);
+      case ROLLING_RESTART -> {
+        for (DurableNode node : ALL) {
+          cluster.restart(List.of(node));
+          trial.awaitAllKeepers();
+        }
+      }
+      case NEW_ADDRESS -> {
+        // Nothing listens at the address in the manifest, so all others must learn the new one.
+        cluster.giveNewHost(KEEPER_EU);
+        cluster.restart(VICTIM);
+      }
+    }
+  }
+
+  @Override
+  public String toString() {
+    return name().toLowerCase(Locale.ROOT).replace('_', '-');
+  }
+
+  /** Checks that keeper-eu has a problem, and that publishers and consumers work without it. */
+  private static void holdWithoutKeeper(DurableTrial trial, String problem) {
+    trial.awaitProblem(KEEPER_EU, problem);
+    trial.awaitAllWorking();
+    trial.publishUntil(0.5);
+  }
+
+  private static void holdWithFailedStore(DurableTrial trial) {
+    holdWithoutKeeper(trial, FAILED);
+    trial.awaitGrowth("live", VICTIM);
+    requireLogged(trial, "check the disk, then restart");
+  }
+
+  private static void requireLogged(DurableTrial trial, String text) {
+    Lab.require(
+        Lab.contains(trial.cluster.on(KEEPER_EU).log, text),
+        KEEPER_EU + " has not logged '" + text + "'");
+  }
+
+  private static void wipe(DurableTrial trial) throws IOException {
+    Path store = trial.cluster.storeOf(KEEPER_EU);
+    trial.publishUntil(0.2);
+    trial.cluster.kill(VICTIM);
+    Lab.require(StoreDamage.segmentBytes(store) > 0, "the store had no events");
+    Lab.delete(store);
+    trial.cluster.start(VICTIM);
+  }
+
+  private static void restore(DurableTrial trial) throws IOException {
+    DurableCluster cluster = trial.cluster;
+    Path store = cluster.storeOf(KEEPER_EU);
+    Path backup = store.resolveSibling("backup");
+    cluster.signal("STOP", VICTIM);
+    Lab.sh("cp -a " + store + " " + backup);
+    cluster.signal("CONT", VICTIM);
+    trial.publishUntil(0.2);
+    trial.awaitCommitted();
+    cluster.kill(VICTIM);
+    Lab.require(
+        StoreDamage.segmentBytes(backup) < StoreDamage.segmentBytes(store),
+        "the backup lacks no event");
+    Lab.delete(store);
+    Files.move(backup, store);
+    cluster.start(VICTIM);
+  }
+
+  /** The scrubber takes a day for a pass, so a replay must find the damage. */
+  private static void flipBits(DurableTrial trial) throws IOException {
+    trial.publishUntil(0.2);
+    StoreDamage.flipBits(trial.cluster.storeOf(KEEPER_EU));
+    trial.finishPublishing();
+    trial.awaitSettled();
+    var verdict = trial.cluster.replay(VICTIM).getFirst();
+    Lab.require(verdict.isExactlyOnce(), "a replay at the damaged keeper has " + verdict);
+    requireLogged(trial, "are damaged");
+  }
+
+  private static void killUntilTakeOver(DurableTrial trial, List<DurableNode> victims) {
+    trial.allowRepeats();
+    trial.cluster.kill(victims);
+    trial.awaitTakeOver();
+    trial.cluster.start(victims);
+  }
+
+  private static void freezeClients(DurableTrial trial) {
+    List<DurableNode> victims = List.of(PUBLISHER_EU, CONSUMER_EU);
+    trial.allowFailedPublishes();
+    trial.allowRepeats();
+    trial.allowOneLateCall();
+    trial.cluster.signal("STOP", victims);
+    trial.awaitTakeOver();
+    trial.cluster.signal("CONT", victims);
+  }
+
+  /** Cuts the power of all keepers. The publishers do not send acknowledged events again. */
+  private static void cutPower(DurableTrial trial) {
+    trial.allowFailedPublishes();
+    trial.allowRepeats();
+    trial.publishUntil(0.2);
+    trial.cluster.kill(KEEPERS);
+    KEEPERS.forEach(keeper -> trial.cluster.diskOf(keeper).cutPower());
+    trial.cluster.start(KEEPERS);
+  }
+
+  /** One full disk stops nothing. A second one stops durable publishing, and nothing else. */
+  private static void fillDisks(DurableTrial trial) {
+    DurableCluster cluster = trial.cluster;
+    cluster.diskOf(KEEPER_EU).fill();
+    holdWithoutKeeper(trial, FULL);
+    requireLogged(trial, "has no space left");
+    Lab.require(trial.failed() == 0, "publishes have failed with only one full disk");
+    trial.allowFailedPublishes();
+    cluster.diskOf(KEEPER_US).fill();
+    cluster.await(
+        "the publishers' errors say '" + FULL + "'",
+        () ->
+            PUBLISHERS.stream()
+                .allMatch(
+                    one -> cluster.on(one).state().path("lastFailure").asText().contains(FULL)));
+    trial.awaitGrowth("live", KEEPERS);
+    trial.awaitCommitted();
+    cluster.diskOf(KEEPER_EU).free();
+    cluster.diskOf(KEEPER_US).free();
+  }
+
+  private static void partition(DurableTrial trial) {
+    DurableCluster cluster = trial.cluster;
+    trial.allowFailedPublishes();
+    trial.allowRepeats();
+    try (var filter = PacketFilter.partition(cluster.hostsOf(EU), hostsBut(trial, EU))) {
+      trial.awaitProblem(KEEPER_EU, SILENT);
+      long acknowledged = cluster.on(PUBLISHER_EU).get("acknowledged");
+      trial.awaitTakeOver();
+      Lab.require(filter.matchedShare() > 0, "the cut dropped no packet");
+      Lab.require(
+          cluster.on(PUBLISHER_EU).get("acknowledged") == acknowledged,
+          "events were acknowledged within one data centre");
+    }
+  }
+
+  /** Moves the time of day in eu far beyond the retention, then into the past, and then back. */
+  private static void shiftClocks(DurableTrial trial) throws IOException {
+    DurableCluster cluster = trial.cluster;
+    // A peer takes a forward jump for a suspension of its host, so its timeouts and leases end.
+    trial.allowFailedPublishes();
+    trial.allowRepeats();
+    Path file = Files.writeString(cluster.directory.resolve("clock"), "+0d");
+    cluster.restart(
+        EU,
+        "env",
+        "LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1",
+        "FAKETIME_TIMESTAMP_FILE=" + file,
+        "FAKETIME_CACHE_DURATION=1",
+        "FAKETIME_DONT_FAKE_MONOTONIC=1",
+        "FAKETIME_FORCE_MONOTONIC_FIX=0");
+    trial.awaitAllWorking();
+    for (int days : new int[] {365, -30, 0}) {
+      Path next =
+          Files.writeString(file.resolveSibling("next"), String.format(Locale.ROOT, "%+dd", days));
+      Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+      cluster.await(
+          "the clocks are wrong by " + days + " days",
+          () ->
+              EU.stream()
+                  .map(node -> cluster.on(node).get("clockMs") - System.currentTimeMillis())
+                  .allMatch(errorMs -> Math.round(errorMs / 86_400e3) == days));
+      trial.awaitCommitted();
+      trial.awaitAllWorking();
+    }
+  }
+
+  /**
+   * Limits the processes in eu, next to a busy loop, and opens too many connections to the keeper.
+   */
+  private static void limitResources(DurableTrial trial) throws IOException {
+    DurableCluster cluster = trial.cluster;
+    cluster.restart(
+        EU,
+        "prlimit",
+        "--nofile=" + FEW_DESCRIPTORS,
+        "env",
+        "_JAVA_OPTIONS=-Xmx" + SMALL_HEAP_MIB + "m");
+    for (DurableNode node : EU) {
+      ReportingProcess process = cluster.on(node);
+      Lab.require(
+          process.get("maxHeap") <= (long) SMALL_HEAP_MIB << 20
+              && Lab.contains(
+                  Path.of("/proc/" + process.pid() + "/limits"), " " + FEW_DESCRIPTORS + " "),
+          node + " runs without the limits");
+    }
+    trial.awaitAllKeepers();
+    List<Socket> idle = new ArrayList<>();
+    PeerProcess busy = PeerProcess.start("busy loop", List.of("sh", "-c", "while :; do :; done"));
+    try {
+      while (idle.size() < 2 * FEW_DESCRIPTORS) {
+        idle.add(new Socket(cluster.hostsOf(VICTIM).getFirst().address(), 4001));
+      }
+      trial.awaitAllKeepers();
+      trial.awaitAllWorking();
+    } finally {
+      busy.kill();
+      for (Socket socket : idle) {
+        socket.close();
+      }
+    }
+  }
+
+  private static List<Host> hostsBut(DurableTrial trial, List<DurableNode> excluded) {
+    return trial.cluster.hostsOf(ALL.stream().filter(node -> !excluded.contains(node)).toList());
+  }
+}
