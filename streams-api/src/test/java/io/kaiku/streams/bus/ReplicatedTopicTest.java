@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
@@ -85,5 +86,28 @@ class ReplicatedTopicTest {
     Poll.done(keepers.get("eu").stop());
     Poll.done(keepers.get("us").stop());
     assertThat(Orders.replay(shop)).isEqualTo(handled);
+  }
+
+  @Test
+  void theConfiguredAddressOfAKeeperIsDialedDespiteTheBackOffOfALongOutage() {
+    String address = "/memory/7355/p2p/" + idOf("eu");
+    String keepers = "durable.topic.keepers = [\"" + address + "\"]\n";
+    EventBus shop =
+        BUSES.start("eu", keepers + "swarm.dial { min-backoff = 1h, max-backoff = 1h }");
+    CompletionStage<Stored> waiting = Orders.of(shop).publish(1);
+    Poll.until(
+        "a dial of the address has failed",
+        () ->
+            Orders.failureOf(shop.peer().connect(idOf("eu"))).toString().contains("/memory/7355"));
+
+    EventBusBuilder keeper =
+        EventBus.builder()
+            .listen("/memory/7355")
+            .config(keepers + Orders.keptIn(directory.resolve("eu")));
+    keeper.peer().system(BUSES.system());
+    try (EventBus returned = keeper.startBlocking()) {
+      Poll.done(waiting);
+      assertThat(Orders.replay(returned)).containsExactly(1);
+    }
   }
 }

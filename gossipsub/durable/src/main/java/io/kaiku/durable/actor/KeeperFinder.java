@@ -6,17 +6,25 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.swarm.peers.Provenance;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** Finds the keepers of a topic: those in the settings, or else those that announce it. */
+/**
+ * Finds the keepers of a topic: those in the settings, or else those that announce it. Thread-safe.
+ */
 final class KeeperFinder {
   private static final int MAX_ANNOUNCED = 2 * Manifest.MAX_KEEPERS;
+  private static final long REDIAL_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private final DurableSettings settings;
   private final DurableModule.Announcements announcements;
   private final List<String> kept;
+
+  /** When each configured address was last dialed. */
+  private final Map<Multiaddr, Long> dialedNanos = new HashMap<>();
 
   KeeperFinder(
       DurableSettings settings, DurableModule.Announcements announcements, List<String> kept) {
@@ -36,6 +44,14 @@ final class KeeperFinder {
         .flatMap(addresses -> addresses.entrySet().stream().limit(MAX_ANNOUNCED))
         .forEach(entry -> introduce(entry.getKey(), entry.getValue(), context));
     if (!manifest.keepers().isEmpty()) {
+      manifest.keepers().keySet().stream()
+          .filter(keeper -> isAbsent(keeper, context))
+          .forEach(
+              keeper ->
+                  manifest
+                      .addresses()
+                      .getOrDefault(keeper, List.of())
+                      .forEach(address -> redial(address.withPeerId(keeper), context)));
       return List.copyOf(manifest.keepers().keySet());
     }
     Stream<PeerId> local =
@@ -46,8 +62,25 @@ final class KeeperFinder {
         .toList();
   }
 
+  /**
+   * Dials an address regardless of its back-off. That grows to minutes in a long outage, and would
+   * prolong the outage by as much.
+   */
+  private synchronized void redial(Multiaddr address, ProtocolContext context) {
+    long nowNanos = System.nanoTime();
+    Long lastNanos = dialedNanos.get(address);
+    if (lastNanos == null || nowNanos - lastNanos >= REDIAL_NANOS) {
+      dialedNanos.put(address, nowNanos);
+      var unused = context.swarm().dial(address);
+    }
+  }
+
+  private static boolean isAbsent(PeerId peer, ProtocolContext context) {
+    return !peer.equals(context.localPeer()) && context.swarm().peer(peer).isEmpty();
+  }
+
   private static void introduce(PeerId peer, List<Multiaddr> addresses, ProtocolContext context) {
-    if (!peer.equals(context.localPeer()) && context.swarm().peer(peer).isEmpty()) {
+    if (isAbsent(peer, context)) {
       context
           .peerstore()
           .update((store, nowMs) -> store.add(peer, addresses, Provenance.PEER_EXCHANGE, nowMs));
