@@ -54,7 +54,7 @@ public record StoreSettings(
   /**
    * Opens the store, or creates it.
    *
-   * @throws StoreException if it is in use or cannot be read
+   * @throws io.kaiku.durable.core.store.StoreException if it is in use or cannot be read
    */
   public EventStore open() {
     if (!url.isEmpty()) {
