@@ -11,7 +11,7 @@
   <artifactId>kaiku-testkit</artifactId>
 
   <name>Kaiku test kit</name>
-  <description>Event buses in memory for tests, with partitions and restarts, and a JUnit 5 extension.</description>
+  <description>Event buses in memory for tests, with partitions, restarts and keepers, and a JUnit 5 extension.</description>
 
   <properties>
     <module.name>io.kaiku.testkit</module.name>

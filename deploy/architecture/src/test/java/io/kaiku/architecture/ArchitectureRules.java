@@ -98,7 +98,7 @@ final class ArchitectureRules {
             "node",
             "swarm",
             "kernel"));
-    allowed.put("testkit", List.of("streams", "services", "node", "swarm", "kernel"));
+    allowed.put("testkit", List.of("streams", "services", "durable", "node", "swarm", "kernel"));
     allowed.put("spring", List.of("streams", "node.metrics", "kernel"));
     allowed.put("kafka", List.of("streams", "node.metrics", "kernel"));
     allowed.put("app", List.of("streams", "node.config", "reach", "kernel"));

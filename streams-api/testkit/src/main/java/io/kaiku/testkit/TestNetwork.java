@@ -1,5 +1,8 @@
 package io.kaiku.testkit;
 
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.durable.actor.DurableSettings;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
@@ -9,6 +12,7 @@ import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
+import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.internal.peer.PeerAccess;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -22,6 +26,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.jspecify.annotations.Nullable;
@@ -41,25 +46,34 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  *
  * <p>Each bus has a name, under which it is in the address book of all others. It keeps its peer ID
- * across restarts. Time is real, so a queue group takes three seconds to notice a killed member.
+ * and its store across restarts. Time is real, so a queue group takes three seconds to notice a
+ * killed member.
  */
 public final class TestNetwork implements AutoCloseable {
   /** The limit for each wait. It ends only a test that would otherwise hang. */
   static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   /**
-   * Settings that keep a bus off the host's network, whatever the application's configuration says.
+   * Settings that keep a bus off the host's network and away from real stores and keepers, whatever
+   * the application's configuration says.
    */
   private static final String ISOLATED =
       """
       kaiku.mdns.enabled = off
       kaiku.gossipsub.publish.min-ack-timeout = 5s
       kaiku.streams.overlay = off
+      kaiku.durable { keep = [], jdbc.url = "", topic.keepers = [], topic.delay-leases = off }
       """;
 
+  private final TemporaryStores stores = new TemporaryStores();
   private final ActorSystem<Void> system =
       ActorSystem.create(Behaviors.empty(), "kaiku-test", PekkoSettings.config());
   private final Map<String, Member> members = new LinkedHashMap<>();
+
+  /** The setting that lists the keepers, by topic. */
+  private final Map<String, String> manifests = new LinkedHashMap<>();
+
+  private int lastKeeper;
   private int sides;
   private boolean closed;
 
@@ -110,7 +124,12 @@ public final class TestNetwork implements AutoCloseable {
       throw new IllegalStateException(
           closed ? "the network is closed" : name + " is already running");
     }
-    EventBusBuilder builder = EventBus.builder().config(ISOLATED);
+    String store = stores.directoryOf(member.identity.peerId()).toString();
+    EventBusBuilder builder =
+        EventBus.builder()
+            .config(ISOLATED)
+            .config("kaiku.durable.directory = " + ConfigUtil.quoteString(store));
+    manifests.values().forEach(builder::config);
     options.accept(builder);
     builder
         .listen("/memory/0")
@@ -140,6 +159,52 @@ public final class TestNetwork implements AutoCloseable {
     return bus;
   }
 
+  /**
+   * Starts one keeper of some durable topics, like {@link #keep(int, String...)}, and returns its
+   * name.
+   */
+  public String keep(String... topics) {
+    return keep(1, topics).getFirst();
+  }
+
+  /**
+   * Starts the keepers of some durable topics. They are buses like any other, and their stores are
+   * deleted with the network. If there are several, an event is acknowledged once two have it.
+   *
+   * @param count 1 to 9
+   * @return their names: {@code keeper-1}, {@code keeper-2} and so on
+   * @throws IllegalStateException if an earlier call has started keepers of one of the topics
+   */
+  public synchronized List<String> keep(int count, String... topics) {
+    if (count < 1 || count > Manifest.MAX_KEEPERS || topics.length == 0) {
+      throw new IllegalArgumentException(
+          "expected 1 to "
+              + Manifest.MAX_KEEPERS
+              + " keepers of at least one topic, but got "
+              + count
+              + " of "
+              + List.of(topics));
+    }
+    for (String topic : topics) {
+      DurableSettings.checkName(topic);
+      if (manifests.containsKey(topic)) {
+        throw new IllegalStateException("the topic " + topic + " already has keepers");
+      }
+    }
+    List<Member> keepers = Stream.generate(this::addKeeper).limit(count).toList();
+    List<String> ids =
+        keepers.stream()
+            .map(keeper -> ConfigUtil.quoteString(keeper.identity.peerId().toString()))
+            .toList();
+    for (String topic : topics) {
+      manifests.put(
+          topic, "kaiku.durable.topics." + ConfigUtil.quoteString(topic) + ".keepers = " + ids);
+    }
+    List<String> names = keepers.stream().map(keeper -> keeper.name).toList();
+    names.forEach(this::bus);
+    return names;
+  }
+
   /** Stops a bus gracefully, as a deployment does. */
   public void stop(String name) {
     Peer peer;
@@ -153,7 +218,7 @@ public final class TestNetwork implements AutoCloseable {
 
   /**
    * Stops a bus as a crash does: it finishes nothing, and notifies no other bus. Handlers that are
-   * running are not interrupted.
+   * running are not interrupted, except those of durable consumers.
    */
   public synchronized void kill(String name) {
     Member member = runningMember(name);
@@ -161,6 +226,8 @@ public final class TestNetwork implements AutoCloseable {
     PeerAccess.servicesOf(member.peer()).stop();
     // The stop would wait for the handlers that are running.
     await(handleOf(member).stop(), "killing " + name);
+    // A successor needs the store before that stop has ended.
+    PeerAccess.durableOf(member.peer()).module().close();
     var unused = member.peer().stop();
     forget(member);
   }
@@ -174,6 +241,49 @@ public final class TestNetwork implements AutoCloseable {
       stop(name);
     }
     return bus(name);
+  }
+
+  /**
+   * Replaces the disk of a keeper: kills it if it is running, deletes its store, and returns its
+   * successor, which fetches the events from the other keepers.
+   *
+   * @see #awaitReplicated
+   */
+  public synchronized EventBus wipe(String name) {
+    if (isRunning(name)) {
+      kill(name);
+    }
+    stores.delete(member(name).identity.peerId());
+    return bus(name);
+  }
+
+  /**
+   * Waits until a subscription exists, has handled every acknowledged event or made it a dead
+   * letter, and has stored its position. That takes three seconds longer while a keeper is
+   * unreachable.
+   *
+   * @param log a durable topic or its dead letters, at any running bus
+   * @throws AssertionError after 30 seconds; it has the status of the topic
+   */
+  public void awaitCaughtUp(EventLog<?> log, String subscription) {
+    StatusPoller.await(
+        log,
+        "the subscription " + subscription + " to catch up",
+        status ->
+            StatusPoller.isReplicated(status)
+                && status.subscriptions().stream()
+                    .anyMatch(each -> each.name().equals(subscription) && each.lag() == 0));
+  }
+
+  /**
+   * Waits until all reachable keepers have every event of a topic, so that the test can destroy
+   * another one.
+   *
+   * @param log a durable topic or its dead letters, at any running bus
+   * @throws AssertionError after 30 seconds; it has the status of the topic
+   */
+  public void awaitReplicated(EventLog<?> log) {
+    StatusPoller.await(log, "all keepers to have all events", StatusPoller::isReplicated);
   }
 
   /**
@@ -192,7 +302,7 @@ public final class TestNetwork implements AutoCloseable {
     linkAll();
   }
 
-  /** Stops all buses. */
+  /** Stops all buses, and deletes their stores. */
   @Override
   public void close() {
     List<Peer> peers;
@@ -208,6 +318,17 @@ public final class TestNetwork implements AutoCloseable {
     } finally {
       system.terminate();
     }
+    stores.deleteAll();
+  }
+
+  private Member addKeeper() {
+    String name;
+    do {
+      name = "keeper-" + ++lastKeeper;
+    } while (members.containsKey(name));
+    var keeper = new Member(name);
+    members.put(name, keeper);
+    return keeper;
   }
 
   private synchronized boolean isRunning(String name) {
