@@ -1,6 +1,7 @@
 package io.kaiku.spring;
 
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.spring.DurableConsumers.State;
 import io.kaiku.streams.PeerChange;
 import io.kaiku.streams.bus.EventBus;
 import java.util.Map;
@@ -11,6 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 /** Tracks the state of the bus for the health indicator and the gauge. */
 final class BusHealth {
   private final EventBus bus;
+  private final DurableConsumers consumers;
   private final CompletableFuture<?> stopped;
   private final Set<PeerId> connected = ConcurrentHashMap.newKeySet();
   private volatile boolean joined;
@@ -18,8 +20,9 @@ final class BusHealth {
   /**
    * @param expectsPeers whether the bus has seeds
    */
-  BusHealth(EventBus bus, boolean expectsPeers) {
+  BusHealth(EventBus bus, DurableConsumers consumers, boolean expectsPeers) {
     this.bus = bus;
+    this.consumers = consumers;
     this.stopped = bus.peer().stopped().toCompletableFuture();
     this.joined = !expectsPeers;
     var unused =
@@ -41,11 +44,21 @@ final class BusHealth {
    * not help.
    */
   String status() {
-    return stopped.isDone() ? "DOWN" : joined ? "UP" : "OUT_OF_SERVICE";
+    Map<String, State> states = consumers.states();
+    if (stopped.isDone() || states.containsValue(State.ENDED)) {
+      return "DOWN";
+    }
+    return joined && !states.containsValue(State.STARTING) ? "UP" : "OUT_OF_SERVICE";
   }
 
   Map<String, Object> details() {
-    return Map.of("peerId", bus.id(), "connectedPeers", connectedPeers());
+    return Map.of(
+        "peerId",
+        bus.id(),
+        "connectedPeers",
+        connectedPeers(),
+        "subscriptions",
+        consumers.states());
   }
 
   int connectedPeers() {

@@ -1,6 +1,7 @@
 package io.kaiku.spring;
 
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.Delivery;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.rpc.Request;
@@ -26,6 +27,7 @@ import org.springframework.core.MethodIntrospector;
 import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.AnnotationUtils;
+import org.springframework.scheduling.annotation.Async;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
@@ -41,6 +43,8 @@ final class HandlerScanner {
       List.of(CompletionStage.class, Future.class, Flow.Publisher.class, Publisher.class);
 
   final List<Annotated<KaikuListener>> listeners = new ArrayList<>();
+  final List<Annotated<KaikuDurableListener>> durableListeners = new ArrayList<>();
+  final List<Annotated<KaikuDeadLetterListener>> deadLetterListeners = new ArrayList<>();
   final List<Annotated<KaikuResponder>> responders = new ArrayList<>();
   final Map<Class<?>, Object> services = new LinkedHashMap<>();
 
@@ -75,6 +79,27 @@ final class HandlerScanner {
         throw invalid(
             "cannot take " + method.getGenericParameterTypes()[0].getTypeName(),
             "declare the parameter as the payload's type T, or as " + envelope.getName() + "<T>");
+      }
+    }
+
+    private void checkListener() {
+      checkParameter(Message.class);
+      // The event would count as handled before an asynchronous result has completed or failed.
+      if (method.getReturnType() != void.class) {
+        throw invalid(
+            "returns a result, which would be ignored",
+            "return void, and wait for asynchronous work in the method; it may block");
+      }
+    }
+
+    private void checkAcknowledgingListener() {
+      checkListener();
+      if (AnnotatedElementUtils.hasAnnotation(method, Async.class)
+          || AnnotatedElementUtils.hasAnnotation(
+              AopProxyUtils.ultimateTargetClass(bean), Async.class)) {
+        throw invalid(
+            "is @Async, so an event would be acknowledged before it is handled",
+            "remove @Async; a listener may block, and can handle several events at a time");
       }
     }
 
@@ -126,17 +151,20 @@ final class HandlerScanner {
           && AnnotationUtils.isCandidateClass(type, KaikuListener.class)
           && !type.getName().startsWith("org.springframework.")) {
         find(type, KaikuListener.class, () -> beans.getBean(name), listeners);
+        find(type, KaikuDurableListener.class, () -> beans.getBean(name), durableListeners);
+        find(type, KaikuDeadLetterListener.class, () -> beans.getBean(name), deadLetterListeners);
         find(type, KaikuResponder.class, () -> beans.getBean(name), responders);
         findServices(type, () -> beans.getBean(name));
       }
     }
-    for (Annotated<KaikuListener> listener : listeners) {
-      listener.checkParameter(Message.class);
-      // The event would count as handled before an asynchronous result has completed or failed.
-      if (listener.method.getReturnType() != void.class) {
+    listeners.forEach(Annotated::checkListener);
+    durableListeners.forEach(Annotated::checkAcknowledgingListener);
+    for (Annotated<KaikuDeadLetterListener> listener : deadLetterListeners) {
+      listener.checkAcknowledgingListener();
+      if (!listener.payloadType(Message.class).equals(DeadLetter.class)) {
         throw listener.invalid(
-            "returns a result, which would be ignored",
-            "return void, and wait for asynchronous work in the method; it may block");
+            "does not take a dead letter",
+            "declare the parameter as " + DeadLetter.class.getName() + ", and decode its bytes");
       }
     }
     for (Annotated<KaikuResponder> responder : responders) {

@@ -60,17 +60,23 @@ public class KaikuAutoConfiguration {
   }
 
   @Bean
+  DurableConsumers kaikuDurableConsumers() {
+    return new DurableConsumers();
+  }
+
+  @Bean
   KaikuLifecycle kaikuLifecycle(
       ConfigurableApplicationContext context,
       EventBus bus,
       CodecResolver codecs,
-      Observations observations) {
-    return new KaikuLifecycle(context, bus, codecs, observations);
+      Observations observations,
+      DurableConsumers consumers) {
+    return new KaikuLifecycle(context, bus, codecs, observations, consumers);
   }
 
   @Bean
-  BusHealth kaikuBusHealth(EventBus bus, KaikuProperties properties) {
-    return new BusHealth(bus, !properties.getSeeds().isEmpty());
+  BusHealth kaikuBusHealth(EventBus bus, DurableConsumers consumers, KaikuProperties properties) {
+    return new BusHealth(bus, consumers, !properties.getSeeds().isEmpty());
   }
 
   @Configuration(proxyBeanMethods = false)

@@ -4,9 +4,7 @@ import io.kaiku.spring.HandlerScanner.Annotated;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.bus.ConsumerBuilder;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.rpc.Request;
 import io.kaiku.streams.rpc.ServiceDefinition;
 import io.kaiku.streams.topic.Subscription;
@@ -14,10 +12,9 @@ import io.micrometer.observation.transport.Kind;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.Type;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Function;
+import java.util.function.Consumer;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
@@ -37,6 +34,7 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   private final EventBus bus;
   private final CodecResolver codecs;
   private final Observations observations;
+  private final DurableConsumers consumers;
   private final List<Subscription> subscriptions = new ArrayList<>();
   private final List<Registration> registrations = new ArrayList<>();
   private volatile boolean running;
@@ -46,20 +44,28 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
       ConfigurableApplicationContext context,
       EventBus bus,
       CodecResolver codecs,
-      Observations observations) {
+      Observations observations,
+      DurableConsumers consumers) {
     this.context = context;
     this.bus = bus;
     this.codecs = codecs;
     this.observations = observations;
+    this.consumers = consumers;
   }
 
   @Override
   public synchronized void start() {
     var found = new HandlerScanner(context.getBeanFactory());
     running = true;
-    found.listeners.forEach(listener -> subscriptions.add(register(listener, this::listen)));
-    found.responders.forEach(responder -> registrations.add(register(responder, this::respond)));
+    var starter =
+        new ListenerStarter(bus, codecs, observations, context.getEnvironment(), consumers);
+    register(found.listeners, listener -> subscriptions.add(starter.startLive(listener)));
+    register(found.responders, responder -> registrations.add(respond(responder)));
     found.services.forEach((type, bean) -> registrations.add(serve(type, bean)));
+    // These come last, so that a mistake in another handler fails the start before stored events
+    // are handled.
+    register(found.deadLetterListeners, starter::startDeadLetters);
+    register(found.durableListeners, starter::startDurable);
   }
 
   /**
@@ -73,6 +79,7 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
     } else {
       registrations.forEach(Registration::close);
       subscriptions.forEach(Subscription::close);
+      consumers.stop();
       subscriptions.forEach(
           subscription ->
               subscription.ended().toCompletableFuture().exceptionally(failure -> null).join());
@@ -99,45 +106,21 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
     }
   }
 
-  /** Starts a handler, and adds the name of its method to the error if the bus rejects it. */
-  private static <A extends Annotation, R> R register(
-      Annotated<A> handler, Function<Annotated<A>, R> start) {
-    try {
-      return start.apply(handler);
-    } catch (KaikuException e) {
-      throw handler.rejected(e);
+  /** Starts handlers, and adds the name of its method to the error if the bus rejects one. */
+  private static <A extends Annotation> void register(
+      List<Annotated<A>> handlers, Consumer<Annotated<A>> start) {
+    for (Annotated<A> handler : handlers) {
+      try {
+        start.accept(handler);
+      } catch (KaikuException e) {
+        throw handler.rejected(e);
+      }
     }
   }
 
-  private Subscription listen(Annotated<KaikuListener> listener) {
-    KaikuListener options = listener.annotation();
-    String topic = resolve(options.topic());
-    Type type = listener.payloadType(Message.class);
-    Class<?> wanted = ResolvableType.forType(type).toClass();
-    ConsumerBuilder<Object> consumer =
-        bus.topic(topic, KaikuTemplate.codecOf(codecs, type))
-            .consumer()
-            .concurrency(options.concurrency());
-    Arrays.stream(options.subjects()).map(this::resolve).forEach(consumer::subject);
-    String group = resolve(options.group());
-    boolean wrapped = listener.takes(Message.class);
-    return (group.isEmpty() ? consumer : consumer.group(group))
-        .start(
-            message -> {
-              // The codec of a subtype decodes its whole sealed hierarchy.
-              if (ClassUtils.isAssignableValue(wanted, message.value())) {
-                observations.receive(
-                    "process",
-                    Kind.CONSUMER,
-                    topic,
-                    message.headers(),
-                    () -> listener.invoke(wrapped ? message : message.value()));
-              }
-            });
-  }
-
   private Registration respond(Annotated<KaikuResponder> responder) {
-    String subject = resolve(responder.annotation().value());
+    String subject =
+        context.getEnvironment().resolveRequiredPlaceholders(responder.annotation().value());
     boolean wrapped = responder.takes(Request.class);
     Type type = responder.payloadType(Request.class);
     Class<?> wanted = ResolvableType.forType(type).toClass();
@@ -166,9 +149,5 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   private <S> Registration serve(Class<S> type, Object bean) {
     ServiceDefinition<S> service = bus.rpc().service(type);
     return service.serve(ObservedRpc.server(type, service, type.cast(bean), observations));
-  }
-
-  private String resolve(String text) {
-    return context.getEnvironment().resolveRequiredPlaceholders(text);
   }
 }

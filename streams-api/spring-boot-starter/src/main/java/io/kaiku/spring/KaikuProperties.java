@@ -1,5 +1,6 @@
 package io.kaiku.spring;
 
+import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import java.nio.file.Path;
@@ -49,6 +50,8 @@ public class KaikuProperties {
    * values are HOCON.
    */
   private Map<String, String> settings = new LinkedHashMap<>();
+
+  private final Durable durable = new Durable();
 
   public List<String> getSeeds() {
     return seeds;
@@ -122,6 +125,10 @@ public class KaikuProperties {
     this.settings = settings;
   }
 
+  public Durable getDurable() {
+    return durable;
+  }
+
   /** Returns a builder with these properties. */
   EventBusBuilder toBuilder() {
     EventBusBuilder builder = EventBus.builder().seeds(seeds.toArray(String[]::new));
@@ -134,11 +141,65 @@ public class KaikuProperties {
     given(dataDirectory).map(Path::of).ifPresent(builder::dataFolder);
     given(networkKeyFile).map(Path::of).ifPresent(builder::networkKeyFile);
     given(membersFile).map(Path::of).ifPresent(builder::membersFile);
+    durable.applyTo(builder);
     settings.forEach((key, value) -> builder.config("kaiku." + key + " = " + value));
     return builder;
   }
 
   private static Optional<String> given(@Nullable String value) {
     return Optional.ofNullable(value).filter(text -> !text.isBlank());
+  }
+
+  /** The properties under {@code kaiku.bus.durable}. */
+  public static class Durable {
+    /** Durable topics whose events this service stores. */
+    private List<String> keep = new ArrayList<>();
+
+    /** Directory in which the events are stored. The default is "events" in the data directory. */
+    private @Nullable String directory;
+
+    /**
+     * Keepers of the durable topics by data centre, each as a peer ID or an address that ends in
+     * one. Without them, a service that keeps a topic is its only keeper.
+     */
+    private Map<String, List<String>> keepers = new LinkedHashMap<>();
+
+    public List<String> getKeep() {
+      return keep;
+    }
+
+    public void setKeep(List<String> keep) {
+      this.keep = keep;
+    }
+
+    public @Nullable String getDirectory() {
+      return directory;
+    }
+
+    public void setDirectory(@Nullable String directory) {
+      this.directory = directory;
+    }
+
+    public Map<String, List<String>> getKeepers() {
+      return keepers;
+    }
+
+    public void setKeepers(Map<String, List<String>> keepers) {
+      this.keepers = keepers;
+    }
+
+    private void applyTo(EventBusBuilder builder) {
+      if (!keep.isEmpty()) {
+        builder.keep(keep.toArray(String[]::new));
+      }
+      given(directory).ifPresent(path -> set(builder, "directory", path));
+      if (!keepers.isEmpty()) {
+        set(builder, "topic.keepers", keepers);
+      }
+    }
+
+    private static void set(EventBusBuilder builder, String key, Object value) {
+      builder.peer().config(ConfigValueFactory.fromAnyRef(value).atPath("kaiku.durable." + key));
+    }
   }
 }

@@ -1,9 +1,11 @@
 package io.kaiku.spring;
 
+import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Published;
+import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.streams.rpc.RequestTopic;
@@ -25,6 +27,7 @@ public class KaikuTemplate {
   private final EventBus bus;
   private final Observations observations;
   private final ConcurrentLruCache<Destination, EventTopic<Object>> topics;
+  private final ConcurrentLruCache<Destination, DurableTopic<Object>> durableTopics;
   private final ConcurrentLruCache<Destination, RequestTopic<Object, Object>> subjects;
 
   private record Destination(String name, Class<?> sent, Class<?> received) {}
@@ -34,6 +37,7 @@ public class KaikuTemplate {
     this.observations = observations;
     this.topics =
         new ConcurrentLruCache<>(MAX_CACHED, key -> bus.topic(key.name, codecOf(codecs, key.sent)));
+    this.durableTopics = new ConcurrentLruCache<>(MAX_CACHED, key -> topics.get(key).durable());
     this.subjects =
         new ConcurrentLruCache<>(
             MAX_CACHED,
@@ -41,7 +45,10 @@ public class KaikuTemplate {
                 bus.requests(key.name, codecOf(codecs, key.sent), codecOf(codecs, key.received)));
   }
 
-  /** Publishes an event; see {@link EventTopic#publish(Object)}. */
+  /**
+   * Publishes an event to the live subscribers, without storing it; see {@link
+   * EventTopic#publish(Object)}.
+   */
   public CompletionStage<Published> publish(String topic, Object event) {
     return publish(topic, event, Meta.none());
   }
@@ -56,6 +63,22 @@ public class KaikuTemplate {
         trace ->
             target.publish(
                 event, trace.isEmpty() || !target.isOrdered() ? meta : meta.headers(trace)));
+  }
+
+  /**
+   * Publishes an event to a durable topic. The stage completes once the keepers have stored it; see
+   * {@link DurableTopic#publish(Object)}.
+   */
+  public CompletionStage<Stored> publishDurably(String topic, Object event) {
+    return publishDurably(topic, event, Meta.none());
+  }
+
+  /** Publishes an event to a durable topic with a key, a subject or headers. */
+  public CompletionStage<Stored> publishDurably(String topic, Object event, Meta meta) {
+    DurableTopic<Object> target =
+        durableTopics.get(new Destination(topic, event.getClass(), Void.class));
+    return observations.send(
+        "publish", Kind.PRODUCER, topic, trace -> target.publish(event, meta.headers(trace)));
   }
 
   /** Sends a request to one responder; see {@link RequestTopic#request(Object)}. */

@@ -1,11 +1,11 @@
 /**
  * The Spring Boot starter: {@link io.kaiku.spring.KaikuListener}, {@link
- * io.kaiku.spring.KaikuResponder}, {@link io.kaiku.spring.KaikuService} and {@link
- * io.kaiku.spring.KaikuTemplate}.
+ * io.kaiku.spring.KaikuDurableListener}, {@link io.kaiku.spring.KaikuResponder}, {@link
+ * io.kaiku.spring.KaikuService} and {@link io.kaiku.spring.KaikuTemplate}.
  *
- * <p><b>Partly API:</b> {@code CodecResolver}, {@code EventBusCustomizer}, {@code KaikuListener},
- * {@code KaikuResponder}, {@code KaikuService}, {@code KaikuTemplate}. All other types are
- * internal.
+ * <p><b>Partly API:</b> {@code CodecResolver}, {@code EventBusCustomizer}, {@code
+ * KaikuDeadLetterListener}, {@code KaikuDurableListener}, {@code KaikuListener}, {@code
+ * KaikuResponder}, {@code KaikuService}, {@code KaikuTemplate}. All other types are internal.
  */
 @NullMarked
 package io.kaiku.spring;

@@ -248,6 +248,7 @@ class KaikuAutoConfigurationTest {
 
     assertThat(classes.resolve(path))
         .content()
-        .contains("kaiku.bus.seeds", "One that can be reached is enough");
+        .contains(
+            "kaiku.bus.seeds", "One that can be reached is enough", "kaiku.bus.durable.keepers");
   }
 }

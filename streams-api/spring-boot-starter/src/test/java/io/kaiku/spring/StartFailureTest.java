@@ -29,6 +29,7 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.core.env.StandardEnvironment;
 import org.springframework.core.io.support.SpringFactoriesLoader;
+import org.springframework.scheduling.annotation.Async;
 
 /** Checks that a mistake in a handler or a property fails the start, and what Boot then reports. */
 @ExtendWith(KaikuExtension.class)
@@ -69,6 +70,35 @@ class StartFailureTest {
   static class NoConcurrency {
     @KaikuListener(topic = "orders", concurrency = 0)
     void bill(String order) {}
+  }
+
+  static class InvalidStart {
+    @KaikuDurableListener(topic = "orders", subscription = "billing", start = "yesterday")
+    void bill(String order) {}
+  }
+
+  static class InvalidBackoff {
+    @KaikuDurableListener(topic = "orders", subscription = "billing", backoff = "soon")
+    void bill(String order) {}
+  }
+
+  static class Asynchronous {
+    @Async
+    @KaikuDurableListener(topic = "orders", subscription = "billing")
+    void bill(String order) {}
+  }
+
+  static class SharedSubscription {
+    @KaikuDurableListener(topic = "orders", subscription = "billing")
+    void bill(String order) {}
+
+    @KaikuDurableListener(topic = "orders", subscription = "billing")
+    void bill(Integer order) {}
+  }
+
+  static class TakesNoDeadLetter {
+    @KaikuDeadLetterListener(topic = "orders", subscription = "billing")
+    void report(String order) {}
   }
 
   static class TakesMessage {
@@ -112,6 +142,16 @@ class StartFailureTest {
         Arguments.of(ReturnsStage.class, ".bill returns a result", "return void"),
         Arguments.of(
             NoConcurrency.class, ".bill cannot be registered: the concurrency is 0", "1 to 64"),
+        Arguments.of(
+            InvalidStart.class, ".bill cannot be registered: the start is", "beginning, now"),
+        Arguments.of(InvalidBackoff.class, ".bill cannot be registered: the backoff is", "500ms"),
+        Arguments.of(Asynchronous.class, ".bill is @Async", "remove @Async"),
+        Arguments.of(
+            SharedSubscription.class,
+            ".bill cannot be registered: another method",
+            "a subscription of its own"),
+        Arguments.of(
+            TakesNoDeadLetter.class, ".report does not take a dead letter", "bus.DeadLetter"),
         Arguments.of(TakesMessage.class, ".price cannot take", "rpc.Request<T>"),
         Arguments.of(ReturnsPublisher.class, ".price returns Publisher", "the response itself"),
         Arguments.of(InvalidSubject.class, ".price cannot be registered", "letters"),
@@ -143,6 +183,8 @@ class StartFailureTest {
     "kaiku.seeds[0]=/memory/1, kaiku.seeds[0] has no effect, kaiku.bus.seeds[0]",
     "kaiku.data-centre=eu, kaiku.data-centre has no effect, kaiku.bus.data-centre",
     "kaiku.services.timeout=1s, has no effect, kaiku.bus.settings.services.timeout",
+    "kaiku.bus.durable.keep=orders, no place to store them, data directory",
+    "kaiku.bus.durable.keepers.eu=nobody, keepers.eu: not a peer id, correct",
     "kaiku.bus.seeds=orders, \"orders\" is not a valid address, host:port",
     "kaiku.bus.settings.services.timout=1s, did you mean kaiku.services.timeout, correct"
   })

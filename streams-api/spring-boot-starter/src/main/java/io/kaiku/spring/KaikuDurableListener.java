@@ -1,0 +1,66 @@
+package io.kaiku.spring;
+
+import java.lang.annotation.Documented;
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+
+/**
+ * Makes a method of a singleton bean a consumer of a named subscription, which also receives the
+ * events that were published while the application was down. The method is declared like a {@link
+ * KaikuListener}, and text attributes may have {@code ${…}} placeholders.
+ *
+ * <pre>{@code
+ * @KaikuDurableListener(topic = "orders", subscription = "billing")
+ * void bill(Order order) { … }
+ * }</pre>
+ *
+ * <p>If the method throws, it is called again. After the last attempt the event goes to the {@link
+ * KaikuDeadLetterListener}. A crash can repeat events, so the method should be idempotent.
+ *
+ * @see io.kaiku.streams.bus.DurableConsumerBuilder
+ */
+@Documented
+@Retention(RetentionPolicy.RUNTIME)
+@Target(ElementType.METHOD)
+public @interface KaikuDurableListener {
+  /** Returns the name of the durable topic. */
+  String topic();
+
+  /**
+   * Returns the name of the subscription. Replicas share its events, and only one method of an
+   * application can have it.
+   */
+  String subscription();
+
+  /**
+   * Returns where a new subscription starts: {@code beginning}, {@code now}, or a time such as
+   * {@code 2030-01-31T12:00:00Z}.
+   */
+  String start() default "beginning";
+
+  /**
+   * Returns patterns, of which one must match an event's subject. They cannot change while the
+   * subscription exists.
+   */
+  String[] subjects() default {};
+
+  /** Returns how many events with different keys may be handled at a time. */
+  int concurrency() default 1;
+
+  /**
+   * Returns how often the method is called for an event before that becomes a dead letter. {@link
+   * Integer#MAX_VALUE} never gives up.
+   */
+  int attempts() default 5;
+
+  /**
+   * Returns the delay after the first failure, such as {@code 500ms}. It doubles after each further
+   * one, up to a minute.
+   */
+  String backoff() default "1s";
+
+  /** Returns the time after which a call is interrupted. */
+  String timeout() default "30s";
+}
