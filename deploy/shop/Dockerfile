@@ -1,6 +1,8 @@
 # One service of the shop. docker-compose.yml sets the arguments.
 ARG BASE
 FROM ${BASE}
+# A new volume takes its owner from the image.
+RUN install -d -o 65532 -g 65532 /data /keys
 ARG JAR
 COPY ${JAR} /app.jar
 USER 65532:65532

@@ -1,5 +1,5 @@
-# The shop in three data centres. The services reach each other on an internal network, and only the HTTP API of orders is
-# published.
+# The shop in three data centres. The services reach each other on an internal network, and only the HTTP APIs of orders and
+# audit are published.
 
 x-service: &service
   read_only: true
@@ -11,7 +11,7 @@ x-service: &service
   networks: [wan]
 
 x-environment: &environment
-  # Four JVMs start on one machine. Remove TieredStopAtLevel where a service has cores of its own.
+  # Eight JVMs start on one machine. Remove TieredStopAtLevel where a service has cores of its own.
   JAVA_TOOL_OPTIONS: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1
   SERVER_ADDRESS: 0.0.0.0
   SERVER_PORT: 8080
@@ -23,6 +23,22 @@ x-billing: &billing
     context: billing
     dockerfile: ../Dockerfile
     args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/billing.jar"}
+
+x-keeper: &keeper
+  <<: *service
+  build:
+    context: keeper
+    dockerfile: ../Dockerfile
+    args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/keeper.jar"}
+  healthcheck: # a keeper has no web server, but listens on port 4001 (0FA1) once its store is open
+    test: [CMD, bash, -c, "[[ $$(cat /proc/net/tcp*) =~ :0FA1.0+:0000 ]]"]
+
+x-keeper-environment: &keeper-environment
+  <<: *environment
+  KAIKU_BUS_SEEDS: orders:4001
+  SHOP_DATA: /data
+  SHOP_KEYS: /keys
+  SHOP_KEEPERS: eu,us,ap
 
 services:
   orders:
@@ -51,6 +67,39 @@ services:
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/inventory.jar"}
     environment: {<<: *environment, KAIKU_BUS_DATA_CENTRE: ap, KAIKU_BUS_SEEDS: "orders:4001"}
 
+  audit:
+    <<: *service
+    build:
+      context: audit
+      dockerfile: ../Dockerfile
+      args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/audit.jar"}
+    environment: {<<: *environment, KAIKU_BUS_DATA_CENTRE: us, KAIKU_BUS_SEEDS: "orders:4001", SHOP_DATA: /data}
+    volumes: ["audit:/data"]
+    networks: [wan, public]
+    ports: ["127.0.0.1:${AUDIT_PORT}:8080"]
+
+  keeper-eu:
+    <<: *keeper
+    environment: {<<: *keeper-environment, KAIKU_BUS_DATA_CENTRE: eu}
+    volumes: ["keeper-eu:/data", "keeper-keys:/keys"]
+
+  keeper-us:
+    <<: *keeper
+    environment: {<<: *keeper-environment, KAIKU_BUS_DATA_CENTRE: us}
+    volumes: ["keeper-us:/data", "keeper-keys:/keys"]
+
+  keeper-ap:
+    <<: *keeper
+    environment: {<<: *keeper-environment, KAIKU_BUS_DATA_CENTRE: ap}
+    volumes: ["keeper-ap:/data", "keeper-keys:/keys"]
+
 networks:
   wan: {internal: true}
   public:
+
+volumes:
+  audit:
+  keeper-eu:
+  keeper-us:
+  keeper-ap:
+  keeper-keys:

@@ -15,8 +15,10 @@
 
   <modules>
     <module>api</module>
+    <module>audit</module>
     <module>billing</module>
     <module>inventory</module>
+    <module>keeper</module>
     <module>orders</module>
   </modules>
 

@@ -4,6 +4,7 @@ import com.example.shop.api.Inventory;
 import com.example.shop.api.Order;
 import io.kaiku.spring.KaikuTemplate;
 import io.kaiku.streams.CallException;
+import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.Meta;
 import java.util.UUID;
 import org.springframework.http.HttpStatus;
@@ -16,7 +17,10 @@ import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
 
-/** Reserves the articles of an order at the inventory service, and then publishes the order. */
+/**
+ * Reserves the articles of an order at the inventory service, and confirms the order once the
+ * keepers have stored it.
+ */
 @RestController
 class OrderController {
   record OrderForm(String sku, int quantity) {}
@@ -34,7 +38,7 @@ class OrderController {
   Order place(@RequestBody OrderForm form) {
     long cents = inventory.reserve(form.sku(), form.quantity());
     Order order = new Order(UUID.randomUUID().toString(), form.sku(), form.quantity(), cents);
-    kaiku.publish(Order.TOPIC, order, Meta.key(order.id())).toCompletableFuture().join();
+    kaiku.publishDurably(Order.TOPIC, order, Meta.key(order.id())).toCompletableFuture().join();
     return order;
   }
 
@@ -53,5 +57,14 @@ class OrderController {
           default -> HttpStatus.SERVICE_UNAVAILABLE;
         };
     return ProblemDetail.forStatusAndDetail(status, failure.description());
+  }
+
+  @ExceptionHandler
+  ProblemDetail keepersFailed(DurableException failure) {
+    return ProblemDetail.forStatusAndDetail(
+        HttpStatus.SERVICE_UNAVAILABLE,
+        failure instanceof DurableException.NotStored
+            ? "the order was not placed"
+            : "the order may or may not have been placed");
   }
 }

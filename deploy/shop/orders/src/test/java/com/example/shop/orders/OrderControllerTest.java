@@ -37,6 +37,7 @@ class OrderControllerTest {
 
     @Bean
     EventBus bus(TestNetwork network) {
+      network.keep(Order.TOPIC);
       return network.bus("orders");
     }
   }
@@ -62,13 +63,14 @@ class OrderControllerTest {
   }
 
   @Test
-  void anOrderIsPublishedWithItsIdAsTheKey() {
+  void anOrderIsStoredWithItsIdAsTheKey() {
     when(inventory.reserve("tea", 2)).thenReturn(900L);
-    Inbox<Order> orders =
-        Inbox.of(network.bus("others").topic(Order.TOPIC, Codec.json(Order.class)));
 
     MvcTestResult response = orderTea();
 
+    var orders = new Inbox<Order>();
+    var topic = network.bus("others").topic(Order.TOPIC, Codec.json(Order.class));
+    var unused = topic.durable().consumer("test").start(orders);
     Message<Order> published = orders.take();
     assertThat(published.value()).isEqualTo(new Order(published.key(), "tea", 2, 900));
     assertThat(response).hasStatus(HttpStatus.CREATED).bodyText().contains(published.key());
