@@ -1,5 +1,5 @@
 # Three data centres with two nodes each. Every two data centres share a WAN network of their own, so that one path can be
-# cut: see ./chaos.
+# cut: see ./chaos. The first node of each is also a keeper of durable topics.
 
 x-node: &node
   image: kaiku:${KAIKU_VERSION}
@@ -10,7 +10,7 @@ x-node: &node
   mem_limit: 512m
   stop_grace_period: 15s
   tmpfs: ["/tmp:exec,size=64m"] # for native libraries
-  volumes: ["secrets:/run/kaiku:ro", "./node.conf:/etc/kaiku/node.conf:ro"]
+  volumes: [&secrets "secrets:/run/kaiku:ro", &node-conf "./node.conf:/etc/kaiku/node.conf:ro"]
   depends_on: {secrets: {condition: service_completed_successfully}}
 
 x-environment: &environment
@@ -22,6 +22,17 @@ x-environment: &environment
   KAIKU_ADMIN_AUTH: api # other containers on these networks need the token to see peers and addresses; /metrics stays open
   KAIKU_ADMIN_TOKEN_FILE: /run/kaiku/admin.token # also for `kaiku top` and the other commands inside a container
   KAIKU_JAVA_OPTS: ${KAIKU_JAVA_OPTS}
+
+x-keeper: &keeper
+  <<: *node
+  depends_on:
+    secrets: {condition: service_completed_successfully}
+    keeper-keys: {condition: service_completed_successfully}
+
+x-keeper-environment: &keeper-environment
+  <<: *environment
+  KAIKU_CONFIG: /etc/kaiku/keeper.conf # includes node.conf
+  KAIKU_KEEP: ${KAIKU_KEEP:-orders}
 
 # The profile nat: each data centre is a node on a host that reaches the others only through a masquerading router.
 x-nat-node: &nat-node
@@ -67,9 +78,10 @@ x-router: &router
 
 services:
   eu-1:
-    <<: *node
+    <<: *keeper
     hostname: eu-1
-    environment: {<<: *environment, KAIKU_DATA_CENTRE: eu}
+    environment: {<<: *keeper-environment, KAIKU_DATA_CENTRE: eu}
+    volumes: [*secrets, *node-conf, &keeper-keys "keeper-keys:/run/kaiku-keepers:ro", "eu-1:/var/lib/kaiku"]
     networks: [eu, wan-eu-us, wan-eu-ap]
     ports: ["127.0.0.1:${EU_1_PORT}:9464"]
 
@@ -81,9 +93,10 @@ services:
     ports: ["127.0.0.1:${EU_2_PORT}:9464"]
 
   us-1:
-    <<: *node
+    <<: *keeper
     hostname: us-1
-    environment: {<<: *environment, KAIKU_DATA_CENTRE: us}
+    environment: {<<: *keeper-environment, KAIKU_DATA_CENTRE: us}
+    volumes: [*secrets, *node-conf, *keeper-keys, "us-1:/var/lib/kaiku"]
     networks: [us, wan-eu-us, wan-us-ap]
     ports: ["127.0.0.1:${US_1_PORT}:9464"]
 
@@ -95,9 +108,10 @@ services:
     ports: ["127.0.0.1:${US_2_PORT}:9464"]
 
   ap-1:
-    <<: *node
+    <<: *keeper
     hostname: ap-1
-    environment: {<<: *environment, KAIKU_DATA_CENTRE: ap}
+    environment: {<<: *keeper-environment, KAIKU_DATA_CENTRE: ap}
+    volumes: [*secrets, *node-conf, *keeper-keys, "ap-1:/var/lib/kaiku"]
     networks: [ap, wan-eu-ap, wan-us-ap]
     ports: ["127.0.0.1:${AP_1_PORT}:9464"]
 
@@ -169,6 +183,16 @@ services:
         [ -s network.key ] || printf '/key/swarm/psk/1.0.0/\n/base16/\n%s\n' "$$(random)" > network.key
         [ -s admin.token ] || random > admin.token
 
+  # Creates the keepers' keys and their manifest on the first run.
+  keeper-keys:
+    image: kaiku:${KAIKU_VERSION}
+    network_mode: none
+    read_only: true
+    tmpfs: ["/tmp:exec,size=64m"]
+    environment: {KAIKU_JAVA_OPTS: "${KAIKU_JAVA_OPTS}"}
+    volumes: ["keeper-keys:/var/lib/kaiku"]
+    entrypoint: [kaiku-keepers, /var/lib/kaiku, eu=eu-1, us=us-1, ap=ap-1]
+
 networks:
   eu:
   us:
@@ -183,3 +207,7 @@ networks:
 
 volumes:
   secrets:
+  keeper-keys:
+  eu-1:
+  us-1:
+  ap-1:

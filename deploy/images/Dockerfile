@@ -21,7 +21,8 @@ LABEL org.opencontainers.image.title="Kaiku" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"
 COPY --from=release /opt/kaiku /opt/kaiku
-COPY node.conf /etc/kaiku/
+COPY node.conf keeper.conf /etc/kaiku/
+COPY kaiku-keepers /usr/local/bin/
 COPY --from=release --chown=65532:65532 /var/lib/kaiku /var/lib/kaiku
 ENV PATH=/opt/kaiku/bin:/usr/local/bin:/usr/bin:/bin \
     KAIKU_JAVA_OPTS="-XX:MaxRAMPercentage=50 -XX:+ExitOnOutOfMemoryError" \

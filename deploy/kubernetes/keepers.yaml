@@ -1,0 +1,108 @@
+# Three keepers of durable topics in three zones, which join the nodes of kaiku.yaml. ./start-keepers creates their keys and
+# applies this file: see deploy/docs/deployment.md.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kaiku-keeper
+  labels: {app.kubernetes.io/name: kaiku-keeper}
+spec:
+  clusterIP: None # headless: each pod gets the name under which the manifest lists it
+  publishNotReadyAddresses: true # keepers find each other before they are ready
+  selector: {app.kubernetes.io/name: kaiku-keeper}
+  ports:
+    - {name: libp2p, port: 4001}
+    - {name: admin, port: 9464}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: kaiku-keeper
+  labels: {app.kubernetes.io/name: kaiku-keeper}
+spec:
+  serviceName: kaiku-keeper
+  replicas: 3 # as in the manifest
+  minReadySeconds: 15 # a restarted keeper grants no lease for 10 s, and consumers need it before the next one stops
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {app.kubernetes.io/name: kaiku-keeper}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: kaiku-keeper}
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9464"} # scrapes need read.token
+    spec:
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 30
+      affinity: # the manifest counts each keeper as a data centre, so no two may share a zone
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: topology.kubernetes.io/zone
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: kaiku-keeper}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch # else keys become readable to the group, and are refused
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: kaiku
+          image: kaiku:0.1.0-SNAPSHOT
+          env:
+            - {name: KAIKU_DATA_CENTRE, value: eu}
+            - {name: KAIKU_CONFIG, value: /etc/kaiku/keeper.conf}
+            - {name: KAIKU_KEEP, value: orders}
+            - {name: KAIKU_SEED, value: "kaiku:4001 kaiku-keeper:4001"}
+            - {name: KAIKU_NETWORK_KEY, value: /run/kaiku/network.key}
+            - {name: KAIKU_ADMIN, value: "0.0.0.0:9464"}
+            - {name: KAIKU_ADMIN_AUTH, value: all} # any pod can reach this port; only the probes work without a token
+            - {name: KAIKU_ADMIN_TOKEN_FILE, value: /run/kaiku/admin.token}
+            - {name: KAIKU_ADMIN_READ_TOKEN_FILE, value: /run/kaiku/read.token}
+          ports:
+            - {name: libp2p, containerPort: 4001}
+            - {name: admin, containerPort: 9464}
+          startupProbe:
+            httpGet: {path: /livez, port: admin}
+            periodSeconds: 1
+            failureThreshold: 300 # a keeper recovers its store before it listens
+          livenessProbe:
+            httpGet: {path: /livez, port: admin}
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin}
+            periodSeconds: 5
+          resources:
+            requests: {cpu: 250m, memory: 512Mi}
+            limits: {memory: 512Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kaiku}
+            - {name: keepers, mountPath: /run/kaiku-keepers, readOnly: true}
+            - {name: secrets, mountPath: /run/kaiku, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - name: secrets
+          secret: {secretName: kaiku, defaultMode: 0440}
+        - name: keepers
+          projected:
+            defaultMode: 0440
+            sources: [{secret: {name: kaiku-keepers}}, {configMap: {name: kaiku-keepers}}]
+        - name: tmp # for native libraries
+          emptyDir: {medium: Memory, sizeLimit: 64Mi}
+  volumeClaimTemplates:
+    - metadata: {name: data} # the data directory, with the events; its storage class must bind in the pod's zone
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 10Gi}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: kaiku-keeper
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: kaiku-keeper}
