@@ -6,6 +6,7 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.observation.ObservationRegistry;
 import java.util.Optional;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.actuate.health.Health;
 import org.springframework.boot.actuate.health.HealthIndicator;
@@ -26,6 +27,8 @@ import org.springframework.util.function.SingletonSupplier;
 @AutoConfiguration
 @EnableConfigurationProperties(KaikuProperties.class)
 public class KaikuAutoConfiguration {
+  static final String SPRING_JDBC = "org.springframework.jdbc.core.JdbcTemplate";
+
   @Bean
   @ConditionalOnMissingBean
   EventBus kaikuEventBus(
@@ -111,6 +114,22 @@ public class KaikuAutoConfiguration {
       return registry ->
           Gauge.builder("kaiku.peers.connected", health, BusHealth::connectedPeers)
               .register(registry);
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = SPRING_JDBC)
+  static class Jdbc {
+    @Bean
+    @ConditionalOnMissingBean(KaikuOutbox.class)
+    TransactionalOutbox kaikuOutbox(
+        KaikuProperties properties,
+        BeanFactory beans,
+        EventBus bus,
+        CodecResolver codecs,
+        Observations observations) {
+      return new TransactionalOutbox(
+          properties.getDurable().getOutbox(), beans, bus, codecs, observations);
     }
   }
 }

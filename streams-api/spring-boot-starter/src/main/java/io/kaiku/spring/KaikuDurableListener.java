@@ -17,7 +17,8 @@ import java.lang.annotation.Target;
  * }</pre>
  *
  * <p>If the method throws, it is called again. After the last attempt the event goes to the {@link
- * KaikuDeadLetterListener}. A crash can repeat events, so the method should be idempotent.
+ * KaikuDeadLetterListener}. A crash can repeat events, so the method should be idempotent, or use
+ * {@link #exactlyOnce}.
  *
  * @see io.kaiku.streams.bus.DurableConsumerBuilder
  */
@@ -63,4 +64,12 @@ public @interface KaikuDurableListener {
 
   /** Returns the time after which a call is interrupted. */
   String timeout() default "30s";
+
+  /**
+   * Returns whether the method runs in a Spring transaction that also records the event, so that
+   * its changes to the database happen exactly once. That needs {@code spring-jdbc} and PostgreSQL.
+   *
+   * @see io.kaiku.streams.bus.JdbcPositions
+   */
+  boolean exactlyOnce() default false;
 }

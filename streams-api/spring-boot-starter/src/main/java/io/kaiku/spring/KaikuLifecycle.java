@@ -28,7 +28,7 @@ import org.springframework.util.ClassUtils;
  * they have ended.
  */
 final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
-  private static final int PHASE = SmartLifecycle.DEFAULT_PHASE - 4_096;
+  static final int PHASE = SmartLifecycle.DEFAULT_PHASE - 4_096;
 
   private final ConfigurableApplicationContext context;
   private final EventBus bus;
@@ -57,8 +57,7 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   public synchronized void start() {
     var found = new HandlerScanner(context.getBeanFactory());
     running = true;
-    var starter =
-        new ListenerStarter(bus, codecs, observations, context.getEnvironment(), consumers);
+    var starter = new ListenerStarter(bus, codecs, observations, context, consumers);
     register(found.listeners, listener -> subscriptions.add(starter.startLive(listener)));
     register(found.responders, responder -> registrations.add(respond(responder)));
     found.services.forEach((type, bean) -> registrations.add(serve(type, bean)));

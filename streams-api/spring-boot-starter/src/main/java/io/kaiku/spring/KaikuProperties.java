@@ -164,6 +164,9 @@ public class KaikuProperties {
      */
     private Map<String, List<String>> keepers = new LinkedHashMap<>();
 
+    /** Durable topics to which KaikuOutbox publishes. This service runs a relay for each. */
+    private List<String> outbox = new ArrayList<>();
+
     public List<String> getKeep() {
       return keep;
     }
@@ -186,6 +189,14 @@ public class KaikuProperties {
 
     public void setKeepers(Map<String, List<String>> keepers) {
       this.keepers = keepers;
+    }
+
+    public List<String> getOutbox() {
+      return outbox;
+    }
+
+    public void setOutbox(List<String> outbox) {
+      this.outbox = outbox;
     }
 
     private void applyTo(EventBusBuilder builder) {

@@ -22,7 +22,7 @@ import org.springframework.util.ConcurrentLruCache;
  * {@link EventBus}.
  */
 public class KaikuTemplate {
-  private static final int MAX_CACHED = 1_024;
+  static final int MAX_CACHED = 1_024;
 
   private final EventBus bus;
   private final Observations observations;

@@ -8,6 +8,7 @@ import io.kaiku.streams.bus.DurableConsumerBuilder;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.bus.Start;
@@ -19,8 +20,8 @@ import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.Arrays;
 import org.springframework.boot.convert.DurationStyle;
+import org.springframework.context.ApplicationContext;
 import org.springframework.core.ResolvableType;
-import org.springframework.core.env.PropertyResolver;
 import org.springframework.util.ClassUtils;
 
 /** Starts the consumer that the annotation of a listener describes. */
@@ -28,19 +29,19 @@ final class ListenerStarter {
   private final EventBus bus;
   private final CodecResolver codecs;
   private final Observations observations;
-  private final PropertyResolver properties;
+  private final ApplicationContext context;
   private final DurableConsumers consumers;
 
   ListenerStarter(
       EventBus bus,
       CodecResolver codecs,
       Observations observations,
-      PropertyResolver properties,
+      ApplicationContext context,
       DurableConsumers consumers) {
     this.bus = bus;
     this.codecs = codecs;
     this.observations = observations;
-    this.properties = properties;
+    this.context = context;
     this.consumers = consumers;
   }
 
@@ -66,7 +67,14 @@ final class ListenerStarter {
             .retry(options.attempts(), parseDuration("backoff", resolve(options.backoff())))
             .timeout(parseDuration("timeout", resolve(options.timeout())));
     Arrays.stream(options.subjects()).map(this::resolve).forEach(consumer::subject);
-    consumers.start(topic, subscription, () -> consumer.start(handlerOf(listener, topic.name())));
+    MessageHandler<Object> handler = handlerOf(listener, topic.name());
+    consumers.start(
+        topic,
+        subscription,
+        () ->
+            options.exactlyOnce()
+                ? consumer.start(positions(), (message, connection) -> handler.on(message))
+                : consumer.start(handler));
   }
 
   void startDeadLetters(Annotated<KaikuDeadLetterListener> listener) {
@@ -100,6 +108,14 @@ final class ListenerStarter {
     };
   }
 
+  private JdbcPositions positions() {
+    if (!ClassUtils.isPresent(KaikuAutoConfiguration.SPRING_JDBC, context.getClassLoader())) {
+      throw new KaikuException.Misconfigured(
+          "exactlyOnce", "exactlyOnce needs spring-jdbc", "add spring-boot-starter-jdbc");
+    }
+    return JdbcPositions.in(TransactionalDataSource.of(context, "exactlyOnce"));
+  }
+
   private static Start parseStart(String text) {
     try {
       return switch (text) {
@@ -129,6 +145,6 @@ final class ListenerStarter {
   }
 
   private String resolve(String text) {
-    return properties.resolveRequiredPlaceholders(text);
+    return context.getEnvironment().resolveRequiredPlaceholders(text);
   }
 }

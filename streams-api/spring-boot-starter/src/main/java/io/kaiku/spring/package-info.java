@@ -5,7 +5,8 @@
  *
  * <p><b>Partly API:</b> {@code CodecResolver}, {@code EventBusCustomizer}, {@code
  * KaikuDeadLetterListener}, {@code KaikuDurableListener}, {@code KaikuListener}, {@code
- * KaikuResponder}, {@code KaikuService}, {@code KaikuTemplate}. All other types are internal.
+ * KaikuOutbox}, {@code KaikuResponder}, {@code KaikuService}, {@code KaikuTemplate}. All other
+ * types are internal.
  */
 @NullMarked
 package io.kaiku.spring;

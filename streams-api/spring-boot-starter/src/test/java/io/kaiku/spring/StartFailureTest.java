@@ -96,6 +96,11 @@ class StartFailureTest {
     void bill(Integer order) {}
   }
 
+  static class NoDatabase {
+    @KaikuDurableListener(topic = "orders", subscription = "billing", exactlyOnce = true)
+    void bill(String order) {}
+  }
+
   static class TakesNoDeadLetter {
     @KaikuDeadLetterListener(topic = "orders", subscription = "billing")
     void report(String order) {}
@@ -152,6 +157,10 @@ class StartFailureTest {
             "a subscription of its own"),
         Arguments.of(
             TakesNoDeadLetter.class, ".report does not take a dead letter", "bus.DeadLetter"),
+        Arguments.of(
+            NoDatabase.class,
+            ".bill cannot be registered: the application has no DataSource",
+            "starter-jdbc"),
         Arguments.of(TakesMessage.class, ".price cannot take", "rpc.Request<T>"),
         Arguments.of(ReturnsPublisher.class, ".price returns Publisher", "the response itself"),
         Arguments.of(InvalidSubject.class, ".price cannot be registered", "letters"),
@@ -165,6 +174,19 @@ class StartFailureTest {
         runner.withBean(EventBus.class, () -> bus).withBean(bean),
         bean.getName() + problem,
         remedy);
+  }
+
+  @Test
+  void withoutSpringJdbcExactlyOnceNamesTheDependency(EventBus bus) {
+    assertReported(
+        runner
+            .withClassLoader(
+                new FilteredClassLoader(
+                    "org.springframework.boot.health", "org.springframework.jdbc"))
+            .withBean(EventBus.class, () -> bus)
+            .withBean(NoDatabase.class),
+        "exactlyOnce needs spring-jdbc",
+        "starter-jdbc");
   }
 
   @Test
@@ -185,6 +207,7 @@ class StartFailureTest {
     "kaiku.services.timeout=1s, has no effect, kaiku.bus.settings.services.timeout",
     "kaiku.bus.durable.keep=orders, no place to store them, data directory",
     "kaiku.bus.durable.keepers.eu=nobody, keepers.eu: not a peer id, correct",
+    "kaiku.bus.durable.outbox=orders, no DataSource, starter-jdbc",
     "kaiku.bus.seeds=orders, \"orders\" is not a valid address, host:port",
     "kaiku.bus.settings.services.timout=1s, did you mean kaiku.services.timeout, correct"
   })
