@@ -31,6 +31,7 @@ import picocli.CommandLine.ParameterException;
 public final class ConfigFile {
   private static final String ROOT = "kaiku";
   private static final String OPTIONS = ROOT + ".options";
+  private static final String FILE = "kaiku-config-file";
   private static final int MAX_BYTES = 16 << 20;
 
   private ConfigFile() {}
@@ -54,7 +55,9 @@ public final class ConfigFile {
       System.setProperty("config.file", file.toString());
       ConfigFactory.invalidateCaches();
       var all = ConfigFactory.load();
-      rejectUnknown(ConfigFactory.defaultApplication().resolveWith(all), names);
+      // Config.resolveWith fails where a substitution overrides an earlier value of the file.
+      var nested = ConfigFactory.defaultApplication().atKey(FILE).withFallback(all);
+      rejectUnknown(nested.resolve().getConfig(FILE), names);
       return all.hasPath(OPTIONS) ? all.getConfig(OPTIONS) : ConfigFactory.empty();
     } catch (ConfigException.Parse | ConfigException.BadPath e) {
       throw new ParameterException(

@@ -59,6 +59,13 @@ class OptionSourcesTest {
   }
 
   @Test
+  void aSubstitutionCanOverrideAnEarlierValue() throws IOException {
+    String file = "kaiku.options.name = eu\nkaiku.options.name = ${user.name}-1";
+
+    assertThat(fromFile("--name", file, UTF_8)).isEqualTo(System.getProperty("user.name") + "-1");
+  }
+
+  @Test
   void aByteOrderMarkOrAnInvalidCommentIsAccepted() throws IOException {
     assertThat(fromFile("--name", "\uFEFFkaiku.options.name = Zürich", UTF_8)).isEqualTo("Zürich");
     assertThat(fromFile("--name", "# Zürich\nkaiku.options.name = eu", ISO_8859_1)).isEqualTo("eu");
