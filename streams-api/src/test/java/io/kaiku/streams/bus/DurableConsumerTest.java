@@ -123,7 +123,7 @@ class DurableConsumerTest {
 
     DurableConsumer first = start.apply(1);
     publishUntil.accept(() -> working.contains(1));
-    start.apply(2);
+    var unusedSecond = start.apply(2);
     publishUntil.accept(() -> working.contains(2));
     publishUntil.accept(first.stop().toCompletableFuture()::isDone);
 
