@@ -3,6 +3,7 @@ package io.kaiku.kafka;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import java.net.URLEncoder;
@@ -14,6 +15,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -96,14 +98,21 @@ final class RecordMapping {
             + record.leaderEpoch().orElse(0)
             + "/"
             + record.offset();
+    String given = headers.get(KafkaBridge.ORIGIN);
     if (!addHop(headers, id, lastHop -> lastHop.endsWith(":" + kafkaTopic))) {
       return null;
     }
+    String origin = Objects.requireNonNull(headers.get(KafkaBridge.ORIGIN));
+    // An ID that an application has passed on with a former origin belongs to another event.
+    headers.merge(
+        JdbcPositions.ID_HEADER,
+        origin,
+        (own, fallback) -> given == null || given.equals(origin) ? own : fallback);
     Meta meta = Meta.key(toText(KEY, record.key(), binary));
     String subject = headers.remove(SUBJECT);
     headers.put(TIMESTAMP, Long.toString(record.timestamp()));
-    headers.compute(KafkaBridge.TOMBSTONE, (name, given) -> record.value() == null ? "true" : null);
-    headers.compute(BASE64, (name, given) -> binary.isEmpty() ? null : String.join(" ", binary));
+    headers.compute(KafkaBridge.TOMBSTONE, (name, old) -> record.value() == null ? "true" : null);
+    headers.compute(BASE64, (name, old) -> binary.isEmpty() ? null : String.join(" ", binary));
     return (subject == null ? meta : meta.subject(subject)).headers(headers);
   }
 

@@ -23,6 +23,7 @@ import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.LogTruncationException;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import org.apache.kafka.common.KafkaException;
@@ -92,6 +93,11 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
     ConsumerRecords<byte[], byte[]> records;
     try {
       records = consumer.poll(TICK);
+    } catch (LogTruncationException e) {
+      checkTopicId();
+      e.offsetOutOfRangePartitions()
+          .forEach((partition, position) -> restartAfterTruncation(partition, position, e));
+      return;
     } catch (OffsetOutOfRangeException e) {
       checkTopicId();
       e.offsetOutOfRangePartitions().forEach(this::restartAtBeginning);
@@ -204,6 +210,23 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
       onCommitFailed.accept(e);
     }
     committedNanos = System.nanoTime();
+  }
+
+  /** After an unclean election, only the offsets from the divergence on have new records. */
+  private void restartAfterTruncation(
+      TopicPartition partition, long position, LogTruncationException cause) {
+    OffsetAndMetadata divergence = cause.divergentOffsets().get(partition);
+    if (divergence == null) {
+      restartAtBeginning(partition, position);
+      return;
+    }
+    LOG.warn(
+        "the bridge {} continues {} at the offset {}, because Kafka has truncated it",
+        route.name(),
+        describe(partition),
+        divergence.offset());
+    consumer.seek(partition, divergence);
+    advance(partition, divergence);
   }
 
   private void restartAtBeginning(TopicPartition partition, long position) {

@@ -12,6 +12,7 @@ import ch.qos.logback.core.read.ListAppender;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import java.util.List;
@@ -114,6 +115,7 @@ class KafkaBridgeTest extends BridgeFixture {
     assertThat(event.headers())
         .containsEntry("traceparent", "00-ab-cd-01")
         .containsEntry("digest", "/wAB")
+        .containsEntry(JdbcPositions.ID_HEADER, originOf(event))
         .containsEntry("ce-type", "placed")
         .containsEntry("kafka-timestamp", "1000000")
         .containsEntry("kaiku-base64", "digest :key")

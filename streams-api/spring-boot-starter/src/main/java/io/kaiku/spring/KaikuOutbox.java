@@ -11,16 +11,16 @@ import io.kaiku.streams.bus.Meta;
  */
 public interface KaikuOutbox {
   /** Adds an event like {@link #add(String, Object, Meta)}, without a key. */
-  default void add(String topic, Object event) {
-    add(topic, event, Meta.none());
+  default String add(String topic, Object event) { return add(topic, event, Meta.none());
   }
 
   /**
    * Encodes an event with the {@link CodecResolver}, and writes it in the current transaction. It
    * needs no keeper. A failure is unchecked, so it rolls the transaction back.
    *
+   * @return the ID of the event
    * @throws io.kaiku.streams.KaikuException if the topic is not listed, no transaction of the
    *     application's {@code DataSource} is active, or the event cannot be published
    */
-  void add(String topic, Object event, Meta meta);
+  String add(String topic, Object event, Meta meta);
 }

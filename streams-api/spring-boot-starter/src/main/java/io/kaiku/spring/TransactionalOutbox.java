@@ -1,5 +1,6 @@
 package io.kaiku.spring;
 
+import java.util.concurrent.CompletionStage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
@@ -77,7 +78,7 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
   }
 
   @Override
-  public void add(String topic, Object event, Meta meta) {
+  public String add(String topic, Object event, Meta meta) {
     Opened opened = outboxes.get(topic);
     if (opened == null) {
       throw new KaikuException.Misconfigured(
@@ -86,7 +87,7 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
           "list it in this property, and add no event before all beans are created");
     }
     if (!TransactionSynchronizationManager.isActualTransactionActive()
-        || !TransactionSynchronizationManager.hasResource(opened.source)) {
+        || !TransactionSynchronizationManager.isSynchronizationActive() || !TransactionSynchronizationManager.hasResource(opened.source)) {
       throw new KaikuException.Misconfigured(
           "KaikuOutbox",
           "an event of topic " + topic + " is added outside a transaction of the DataSource",
@@ -98,8 +99,7 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
         meta.headers().containsKey(ContentTypes.HEADER)
             ? meta
             : meta.header(ContentTypes.HEADER, codec.contentType());
-    var unused =
-        observations.send(
+    CompletionStage<String> added = observations.send(
             "publish",
             Kind.PRODUCER,
             topic,
@@ -109,7 +109,7 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
                         .execute(
                             (ConnectionCallback<String>)
                                 connection ->
-                                    opened.outbox.add(connection, payload, typed.headers(trace)))));
+                                    opened.outbox.add(connection, payload, typed.headers(trace))))); return added.toCompletableFuture().join();
   }
 
   @Override

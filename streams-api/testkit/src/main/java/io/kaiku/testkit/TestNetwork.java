@@ -63,6 +63,7 @@ public final class TestNetwork implements AutoCloseable {
       kaiku.gossipsub.publish.min-ack-timeout = 5s
       kaiku.streams.overlay = off
       kaiku.durable { keep = [], jdbc.url = "", topic.keepers = [], topic.delay-leases = off }
+      kaiku.durable { topic.retired = [], topics = null, topics = {} }
       """;
 
   private final TemporaryStores stores = new TemporaryStores();

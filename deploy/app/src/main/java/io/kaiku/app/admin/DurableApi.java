@@ -4,15 +4,19 @@ import io.kaiku.app.admin.HttpRoute.Scope;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.codec.Codec;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Semaphore;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
@@ -21,7 +25,11 @@ final class DurableApi {
   private static final String TOPIC = "/api/durable/{topic}";
   private static final String SUBSCRIPTION = TOPIC + "/subscriptions/{subscription}";
 
+  /** The most bytes of events that may wait for their keepers. */
+  private static final int MAX_PENDING_BYTES = 32 << 20;
+
   private final EventBus bus;
+  private final Semaphore pendingBytes = new Semaphore(MAX_PENDING_BYTES);
   private final DurableStatusEndpoint status;
   private final ReplayEndpoint replays = new ReplayEndpoint();
   private final ConsumeEndpoint consumers = new ConsumeEndpoint();
@@ -35,10 +43,10 @@ final class DurableApi {
     return List.of(
         route("GET", "/api/durable", Scope.READ, status::serveAll),
         route("GET", TOPIC, Scope.READ, status::serveOne),
-        topicRoute("POST", TOPIC + "/events", DurableApi::publish),
+        topicRoute("POST", TOPIC + "/events", this::publish),
         topicRoute("GET", TOPIC + "/events", replays::serveEvents),
         topicRoute("GET", TOPIC + "/dead-letters", replays::serveDeadLetters),
-        topicRoute("POST", TOPIC + "/dead-letters/{letter}/publish", DurableApi::publishAgain),
+        topicRoute("POST", TOPIC + "/dead-letters/{letter}/publish", this::publishAgain),
         topicRoute("POST", TOPIC + "/give-up", DurableApi::giveUp),
         topicRoute("PUT", SUBSCRIPTION, DurableApi::create),
         topicRoute("POST", SUBSCRIPTION + "/reset", DurableApi::reset),
@@ -74,12 +82,30 @@ final class DurableApi {
         });
   }
 
-  private static void publish(HttpCall call, DurableTopic<Bytes> topic) {
+  private void publish(HttpCall call, DurableTopic<Bytes> topic) {
     call.respondWith(
-        PublishEndpoint.publish(call, topic::publishInTurn).thenApply(DurableFormat::stored));
+        PublishEndpoint.publish(call, (payload, meta) -> store(topic, payload, meta))
+            .thenApply(DurableFormat::stored));
   }
 
-  private static void publishAgain(HttpCall call, DurableTopic<Bytes> topic) {
+  /** Refuses an unknown topic, because its publisher would last as long as the node. */
+  private CompletionStage<Stored> store(DurableTopic<Bytes> topic, Bytes payload, Meta meta) {
+    if (!bus.isDurable(topic.name())) {
+      return CompletableFuture.failedStage(
+          new DurableException.NotStored(
+              topic.name(), "no peer of the network is known to keep the topic"));
+    }
+    if (!pendingBytes.tryAcquire(payload.size())) {
+      return CompletableFuture.failedStage(
+          new DurableException.NotStored(
+              topic.name(), "too many events are waiting for their keepers"));
+    }
+    return topic
+        .publishInTurn(payload, meta)
+        .whenComplete((stored, failure) -> pendingBytes.release(payload.size()));
+  }
+
+  private void publishAgain(HttpCall call, DurableTopic<Bytes> topic) {
     String id = call.variable(1);
     Start start = DurableFormat.startOfLetter(id);
     var found = new CompletableFuture<DeadLetter>();
@@ -108,7 +134,7 @@ final class DurableApi {
             .thenCompose(
                 letter -> {
                   search.cancel(false);
-                  return topic.publishInTurn(letter.bytes(), letter.meta());
+                  return store(topic, letter.bytes(), letter.meta());
                 })
             .thenApply(DurableFormat::stored));
   }

@@ -5,8 +5,10 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Responds with the status of durable topics. Its routes may be open to everybody, so it uses only
@@ -17,7 +19,7 @@ final class DurableStatusEndpoint {
   private static final int MAX_PENDING = 256;
 
   private final EventBus bus;
-  private final Semaphore permits = new Semaphore(MAX_PENDING);
+  private final Map<String, CompletableFuture<JsonFields>> pending = new ConcurrentHashMap<>();
 
   DurableStatusEndpoint(EventBus bus) {
     this.bus = bus;
@@ -54,18 +56,34 @@ final class DurableStatusEndpoint {
                         failure == null ? null : ErrorReporter.unwrap(failure).getMessage()));
   }
 
+  /** Concurrent requests for a topic share one result. */
   private CompletableFuture<JsonFields> statusOf(String name) {
-    if (!permits.tryAcquire()) {
-      return CompletableFuture.failedFuture(
-          new DurableException(
-              "the status of " + MAX_PENDING + " topics is already being requested",
-              "try again later"));
+    var result = new CompletableFuture<JsonFields>();
+    CompletableFuture<JsonFields> shared = pending.putIfAbsent(name, result);
+    if (shared != null) {
+      return shared;
     }
-    return CompletableFuture.completedFuture(name)
-        .thenApply(known -> bus.topic(known, Codec.bytes()).durable())
-        .thenCompose(
-            topic ->
-                topic.status().thenCombine(topic.deadLetters().status(), DurableFormat::status))
-        .whenComplete((status, failure) -> permits.release());
+    var unused =
+        CompletableFuture.completedFuture(name)
+            .thenCompose(this::request)
+            .whenComplete(
+                (status, failure) -> {
+                  pending.remove(name);
+                  if (failure == null) {
+                    result.complete(status);
+                  } else {
+                    result.completeExceptionally(failure);
+                  }
+                });
+    return result;
+  }
+
+  private CompletionStage<JsonFields> request(String name) {
+    if (pending.size() > MAX_PENDING) {
+      throw new DurableException(
+          "the status of " + MAX_PENDING + " topics is already being requested", "try again later");
+    }
+    var topic = bus.topic(name, Codec.bytes()).durable();
+    return topic.status().thenCombine(topic.deadLetters().status(), DurableFormat::status);
   }
 }

@@ -18,6 +18,7 @@ import org.slf4j.LoggerFactory;
 public final class StdoutPipe {
   private static final int FILE_TYPE_MASK = 0xF000;
   private static final int FIFO = 0x1000;
+  private static final int SOCKET = 0xC000;
   private static final int STDOUT = 1;
 
   /** How often to yield before blocking. A reader that waits for input needs microseconds. */
@@ -57,12 +58,26 @@ public final class StdoutPipe {
     return poll.invokeInt(new Object[] {new int[] {STDOUT, 0}, 1L, POLL_MS}) > 0;
   }
 
+  /** Fails the command if a write has failed, unless a reader has merely stopped reading. */
+  public static void requireWritten(Output output) {
+    try {
+      if (output.isBroken() && fileType() != FIFO && fileType() != SOCKET) {
+        throw new CommandException(
+            ExitCode.FAILED, "cannot write to stdout, so the output is incomplete; check its disk");
+      }
+    } catch (IOException | UnsupportedOperationException notLinux) {
+      // The two causes cannot be told apart.
+    }
+  }
+
+  private static int fileType() throws IOException {
+    return (Integer) Files.getAttribute(Path.of("/proc/self/fd/" + STDOUT), "unix:mode")
+        & FILE_TYPE_MASK;
+  }
+
   private static @Nullable Function loadPoll() {
     try {
-      int mode = (Integer) Files.getAttribute(Path.of("/proc/self/fd/" + STDOUT), "unix:mode");
-      return (mode & FILE_TYPE_MASK) == FIFO
-          ? Function.getFunction(Platform.C_LIBRARY_NAME, "poll")
-          : null;
+      return fileType() == FIFO ? Function.getFunction(Platform.C_LIBRARY_NAME, "poll") : null;
     } catch (IOException | UnsupportedOperationException notLinux) {
       return null;
     } catch (LinkageError e) {

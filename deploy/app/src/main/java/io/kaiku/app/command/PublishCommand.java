@@ -119,6 +119,13 @@ public final class PublishCommand implements Callable<Integer> {
   public Integer call() throws IOException, InterruptedException {
     topicOptions.validate();
     var meta = meta();
+    if (durable
+        && events.stream().anyMatch(event -> event.isEmpty() || event.utf8().contains("\n"))) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "with --durable, an event must be one line that is not empty; remove its line breaks, for"
+              + " example with jq -c");
+    }
     if (waitSeconds < 1) {
       throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
     }

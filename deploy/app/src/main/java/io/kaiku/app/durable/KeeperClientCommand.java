@@ -4,6 +4,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.StdoutPipe;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
@@ -52,7 +53,9 @@ public abstract class KeeperClientCommand implements Callable<Integer> {
         var unused =
             CommandFutures.await(live.peer().seeded(), "dialing the seeds", SEED_TIMEOUT_S);
       }
-      return run(durable, output);
+      int exitCode = run(durable, output);
+      StdoutPipe.requireWritten(output);
+      return exitCode;
     }
   }
 

@@ -85,7 +85,7 @@ public final class ReplayCommand extends KeeperClientCommand {
     forEachWhile(
         follow ? replay.following() : replay,
         message -> {
-          EventFormat.print(message, metadata, output);
+          EventFormat.printStored(message, metadata, output);
           return ++printed != count && !output.isBroken();
         });
     if (printed == 0) {

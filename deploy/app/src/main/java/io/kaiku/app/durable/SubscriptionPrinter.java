@@ -86,12 +86,13 @@ public final class SubscriptionPrinter {
       announced.complete(null);
       Blocking.join(CompletableFuture.anyOf(done, consumer.ended().toCompletableFuture()));
     }
+    StdoutPipe.requireWritten(output);
     return missed ? ExitCode.FAILED : ExitCode.OK;
   }
 
   private void print(Message<Bytes> message) {
     requireRunning();
-    EventFormat.print(message, metadata, output);
+    EventFormat.printStored(message, metadata, output);
     if (output.isBroken() || !pipe.awaitRead(live::isStopping)) {
       finish();
     }

@@ -107,6 +107,16 @@ public final class EventFormat {
     }
   }
 
+  /** Prints a stored event like {@link #print}, but an empty one as an empty line. */
+  public static void printStored(Message<Bytes> message, boolean metadata, Output output) {
+    if (message.value().isEmpty() && !metadata && !output.isJson()) {
+      output.stream().println();
+      output.stream().flush();
+    } else {
+      print(message, metadata, output);
+    }
+  }
+
   /** Returns the lines of metadata, and a payload in which no line can pass for one of them. */
   private static String withMetadata(Message<Bytes> message) {
     var lines = new StringBuilder();

@@ -103,7 +103,7 @@ export const remove = (topic, name) => ({
 /** @type {(topic: string, events: number) => Action} */
 export const giveUp = (topic, events) => ({
   title: html`Give up ${plural(events, 'event')} of <bdi>${topic}</bdi>?`,
-  consequence: 'Subscriptions skip them for good, even if a backup is restored later. This cannot be undone.',
+  consequence: 'Subscriptions skip them, and all unavailable dead letters, even if a backup is restored later. This cannot be undone.',
   verb: 'Give up',
   isDestructive: true,
   request: () => ({ method: 'POST', path: pathOf(topic, 'give-up') }),

@@ -65,6 +65,9 @@ public final class StoreAdmin {
     return auditSnapshot(
         location,
         source -> {
+          if (source.topics().isEmpty()) {
+            throw location.failure("holds no topics; it may be a backup that has failed");
+          }
           totalBytes = bytesOf(source);
           for (String topic : source.topics()) {
             var unused = TopicAudit.readAll(source.topic(topic), this::advance);

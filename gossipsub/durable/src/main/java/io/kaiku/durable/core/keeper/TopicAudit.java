@@ -7,6 +7,7 @@ import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import java.util.Comparator;
+import java.util.List;
 import java.util.PriorityQueue;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -97,8 +98,9 @@ public final class TopicAudit {
    */
   public Result result(boolean beingWritten) {
     SortedMap<StreamId, Ranges> damaged = new TreeMap<>();
+    List<StreamId> suspect = store.takeDamaged();
     if (!beingWritten) {
-      store.takeDamaged().forEach(stream -> damaged.put(stream, Ranges.EMPTY));
+      suspect.forEach(stream -> damaged.put(stream, Ranges.EMPTY));
     }
     SortedMap<StreamId, Ranges> stable = new TreeMap<>();
     SortedMap<StreamId, Ranges> gone = new TreeMap<>();
@@ -118,6 +120,9 @@ public final class TopicAudit {
       Ranges lost = listed.getOrDefault(stream, Ranges.EMPTY).minus(expired).minus(held);
       if (isOnlyKeeper || damaged.containsKey(stream)) {
         lost = lost.union(lacking);
+      } else if (suspect.contains(stream)) {
+        // A write in progress can hide only the end of a stream.
+        lost = lost.union(lacking.intersect(Ranges.of(1, held.highest())));
       }
       if (!lost.isEmpty()) {
         damaged.put(stream, lost);
