@@ -40,7 +40,7 @@
       <groupId>org.apache.pekko</groupId>
       <artifactId>pekko-cluster_2.13</artifactId>
     </dependency>
-    <!-- The rivals of `kaiku bench bus` and `rpc`. Their scope keeps them out of the launcher's class path and of releases. -->
+    <!-- The rivals of `kaiku bench bus`, `durable` and `rpc`. Their scope keeps them out of the launcher's class path and of releases. -->
     <dependency>
       <groupId>org.apache.pekko</groupId>
       <artifactId>pekko-cluster-tools_2.13</artifactId>
@@ -55,6 +55,18 @@
         <exclusion>
           <groupId>org.bouncycastle</groupId>
           <artifactId>bcprov-lts8on</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-clients</artifactId>
+      <scope>provided</scope>
+      <exclusions>
+        <!-- The benchmark uses no compression. -->
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
         </exclusion>
       </exclusions>
     </dependency>
@@ -105,7 +117,7 @@
             </goals>
             <configuration>
               <includeArtifactIds>
-                jnats,pekko-cluster-tools_2.13,grpc-api,grpc-core,grpc-netty-shaded,grpc-stub,grpc-util,guava,failureaccess,perfmark-api
+                jnats,kafka-clients,pekko-cluster-tools_2.13,grpc-api,grpc-core,grpc-netty-shaded,grpc-stub,grpc-util,guava,failureaccess,perfmark-api
               </includeArtifactIds>
               <stripVersion>true</stripVersion>
               <overWriteReleases>true</overWriteReleases>

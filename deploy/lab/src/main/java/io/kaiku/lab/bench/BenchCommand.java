@@ -25,6 +25,7 @@ import picocli.CommandLine.Spec;
       StartupBenchmark.class,
       PublishBenchmark.class,
       BusBenchmark.class,
+      DurableBenchmark.class,
       RpcBenchmark.class
     })
 public final class BenchCommand implements Runnable {

@@ -1,5 +1,6 @@
 package io.kaiku.lab.bench;
 
+import io.kaiku.lab.bench.bus.FileTrees;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -11,23 +12,30 @@ final class BenchDirectory {
 
   private BenchDirectory() {}
 
-  /** Returns a new directory, which is deleted when this JVM exits. */
+  /** Returns a new directory, in memory if possible, which is deleted when this JVM exits. */
   static Path create() throws IOException {
-    Path directory =
+    return createIn(
         Files.isWritable(SHARED_MEMORY)
-            ? Files.createTempDirectory(SHARED_MEMORY, "kaiku-bench")
-            : Files.createTempDirectory("kaiku-bench");
+            ? SHARED_MEMORY
+            : Path.of(System.getProperty("java.io.tmpdir")));
+  }
+
+  /** Returns a new directory in a given one, which is deleted when this JVM exits. */
+  static Path createIn(Path parent) throws IOException {
+    Path directory = Files.createTempDirectory(parent.toAbsolutePath(), "kaiku-bench");
     // The hook also runs after an interrupt from the terminal.
     Runtime.getRuntime().addShutdownHook(new Thread(() -> delete(directory), "kaiku-bench-end"));
     return directory;
   }
 
   private static void delete(Path directory) {
-    try (var files = Files.list(directory)) {
-      for (Path file : files.toList()) {
-        Files.delete(file);
-      }
-      Files.delete(directory);
+    // A server that is still running would create new files.
+    ProcessHandle.current()
+        .children()
+        .filter(ProcessHandle::destroyForcibly)
+        .forEach(child -> child.onExit().join());
+    try {
+      FileTrees.delete(directory);
     } catch (IOException e) {
       System.err.println("kaiku: failed to delete " + directory + ": " + e);
     }

@@ -3,6 +3,7 @@ package io.kaiku.lab.bench;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.lab.bench.bus.BusSystem;
+import io.kaiku.lab.bench.durable.DurableSystem;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,10 +11,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * Builds the class paths of the workers of {@code kaiku bench bus} and {@code rpc} from that of
- * this process.
- */
+/** Builds the class paths of a benchmark's workers from that of this process. */
 final class BusClassPath {
   /**
    * The libraries that Kaiku uses if they are present, but that {@code kaiku-streams-api} does not
@@ -66,6 +64,18 @@ final class BusClassPath {
             .flatMap(jar -> jar);
     return Stream.concat(Stream.of(of(BusSystem.KAIKU, false)), rival)
         .collect(Collectors.joining(File.pathSeparator));
+  }
+
+  /** Returns the class path for the workers of {@code kaiku bench durable}. */
+  static String of(DurableSystem system) {
+    return switch (system) {
+      case KAIKU -> of(BusSystem.KAIKU, false);
+      case NATS -> of(BusSystem.NATS, false);
+      case KAFKA ->
+          Stream.concat(
+                  Stream.of(of(BusSystem.KAIKU, false)), rival("org.apache.kafka", "kafka-clients"))
+              .collect(Collectors.joining(File.pathSeparator));
+    };
   }
 
   /** Returns the jar that a source checkout has built, unless this process has the library. */

@@ -69,10 +69,7 @@ final class BusOptions {
     OptionChecks.check(spec, "--window-mib", windowMiB, 1, MAX_WINDOW_MIB);
     OptionChecks.check(
         spec, "--subscriber-heap-mib", subscriberHeapMiB, MIN_HEAP_MIB, MAX_HEAP_MIB);
-    for (String option : jvmOptions) {
-      OptionChecks.require(
-          spec, option.startsWith("-"), "--jvm-option must start with a hyphen, not " + option);
-    }
+    OptionChecks.checkJvmOptions(spec, jvmOptions);
   }
 
   /** Returns the credit window for events of a size, in events. */

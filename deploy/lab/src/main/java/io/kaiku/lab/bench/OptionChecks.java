@@ -1,5 +1,6 @@
 package io.kaiku.lab.bench;
 
+import java.util.List;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 
@@ -15,6 +16,13 @@ final class OptionChecks {
         spec,
         value >= min && value <= max,
         option + " must be from " + min + " to " + max + ", not " + value);
+  }
+
+  /** Throws a usage error for a value of {@code --jvm-option} that is no option. */
+  static void checkJvmOptions(CommandSpec spec, List<String> options) {
+    for (String option : options) {
+      require(spec, option.startsWith("-"), "--jvm-option must start with a hyphen, not " + option);
+    }
   }
 
   /** Throws a usage error unless the condition holds. */

@@ -115,6 +115,11 @@ final class WorkerProcess implements AutoCloseable {
     process.destroy();
   }
 
+  /** Sends SIGKILL, and waits until the process has exited. */
+  void kill() {
+    process.destroyForcibly().onExit().join();
+  }
+
   /** Returns the CPU time that the process has used so far, in seconds. */
   double cpuSeconds() {
     return process.info().totalCpuDuration().map(used -> used.toNanos() / 1e9).orElse(Double.NaN);

@@ -7,7 +7,7 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 
 /** Runs the programs that prepare a benchmark. Their output is shown only if they fail. */
-final class ExternalTool {
+public final class ExternalTool {
   private static final int MAX_OUTPUT_BYTES = 16 << 10;
 
   private ExternalTool() {}
@@ -18,7 +18,7 @@ final class ExternalTool {
    * @param purpose what the program does, such as "build the NATS server"
    * @param remedy what the user can do if the program is missing
    */
-  static void run(ProcessBuilder program, String purpose, String remedy) {
+  public static void run(ProcessBuilder program, String purpose, String remedy) {
     String failed = "failed to " + purpose + ": ";
     try {
       Process process = program.redirectErrorStream(true).start();

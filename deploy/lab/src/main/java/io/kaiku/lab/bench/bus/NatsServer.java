@@ -7,16 +7,13 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**
- * A NATS server process that requires TLS and listens on a free loopback port. It is terminated on
- * close and when this JVM exits.
- */
-public final class NatsServer implements AutoCloseable {
+/** A NATS server process that requires TLS and listens on a free loopback port. */
+public final class NatsServer extends ServerProcess {
   public static final String VERSION = "v2.15.3";
 
   private static final String MODULE = "github.com/nats-io/nats-server/v2";
@@ -35,58 +32,42 @@ public final class NatsServer implements AutoCloseable {
       tls { cert_file: "certificate.pem", key_file: "key.pem", timeout: 30 }
       """;
 
-  private final Process process;
-  private final Thread hook;
   private final CompletableFuture<String> address = new CompletableFuture<>();
 
   /** Starts the server, and builds it first if necessary. */
   public NatsServer(TlsCredentials credentials) throws IOException {
-    Path settings = Files.writeString(credentials.directory().resolve("nats.conf"), SETTINGS);
-    process =
-        new ProcessBuilder(build().toString(), "--config", settings.toString())
-            .directory(credentials.directory().toFile())
-            .redirectErrorStream(true)
-            .start();
-    hook = new Thread(process::destroyForcibly, "kaiku-bench-end");
-    Runtime.getRuntime().addShutdownHook(hook);
+    this(credentials, "");
+  }
+
+  /** Starts the server with further settings, whose paths are relative to the credentials. */
+  public NatsServer(TlsCredentials credentials, String settings) throws IOException {
+    super(command(credentials.directory(), SETTINGS + settings));
     Thread.ofPlatform().daemon().start(this::readLog);
+  }
+
+  private static ProcessBuilder command(Path directory, String settings) throws IOException {
+    Path file = Files.writeString(Files.createTempFile(directory, "nats", ".conf"), settings);
+    return new ProcessBuilder(build().toString(), "--config", file.toString())
+        .directory(directory.toFile())
+        .redirectErrorStream(true);
   }
 
   /** Builds the server with Go unless the user's cache has it, and returns its file. */
   public static Path build() throws IOException {
-    String configured = System.getenv().getOrDefault("XDG_CACHE_HOME", "");
-    Path cache =
-        configured.isEmpty()
-            ? Path.of(System.getProperty("user.home"), ".cache")
-            : Path.of(configured).toAbsolutePath();
-    Path directory = cache.resolve("kaiku").resolve(PROGRAM + "-" + VERSION);
-    Path program = directory.resolve(PROGRAM);
-    if (Files.isExecutable(program)) {
-      return program;
-    }
-    System.err.println("kaiku: building NATS " + VERSION + ", which takes minutes the first time");
-    // An interrupted or concurrent build must not leave a partial program in the cache.
-    Path staging = Files.createTempDirectory(Files.createDirectories(directory), "build");
-    try {
-      var go = new ProcessBuilder("go", "install", MODULE + "@" + VERSION);
-      go.directory(staging.toFile()).environment().put("GOBIN", staging.toString());
-      ExternalTool.run(go, "build the NATS server", "install Go from https://go.dev/dl");
-      Files.move(staging.resolve(PROGRAM), program, StandardCopyOption.ATOMIC_MOVE);
-    } finally {
-      Files.deleteIfExists(staging.resolve(PROGRAM));
-      Files.delete(staging);
-    }
-    return program;
+    return ToolCache.get(
+        PROGRAM,
+        VERSION,
+        program -> {
+          Path staging = Objects.requireNonNull(program.getParent());
+          var go = new ProcessBuilder("go", "install", MODULE + "@" + VERSION);
+          go.directory(staging.toFile()).environment().put("GOBIN", staging.toString());
+          ExternalTool.run(go, "build the NATS server", "install Go from https://go.dev/dl");
+        });
   }
 
   /** Waits until the server listens, and returns its URL. */
   public String url() {
     return "tls://" + CommandFutures.await(address, "starting the NATS server", TIMEOUT_S);
-  }
-
-  /** Returns the CPU time that the server has used so far, in seconds. */
-  public double cpuSeconds() {
-    return process.info().totalCpuDuration().map(used -> used.toNanos() / 1e9).orElse(Double.NaN);
   }
 
   /** Finds the address in the log, and copies warnings and errors to stderr. */
@@ -104,16 +85,6 @@ public final class NatsServer implements AutoCloseable {
           new CommandException(ExitCode.FAILED, "the NATS server exited; see its output above"));
     } catch (IOException e) {
       address.completeExceptionally(e);
-    }
-  }
-
-  @Override
-  public void close() {
-    process.destroyForcibly().onExit().join();
-    try {
-      Runtime.getRuntime().removeShutdownHook(hook);
-    } catch (IllegalStateException ignored) {
-      // The JVM is shutting down.
     }
   }
 }

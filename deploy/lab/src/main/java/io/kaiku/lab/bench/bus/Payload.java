@@ -17,7 +17,7 @@ public final class Payload {
   private Payload() {}
 
   /** Returns a new payload without a time. */
-  static byte[] create(int size, long sequence) {
+  public static byte[] create(int size, long sequence) {
     var payload = new byte[size];
     LONGS.set(payload, 0, sequence);
     return payload;
@@ -27,7 +27,7 @@ public final class Payload {
     LONGS.set(payload, Long.BYTES, nanos);
   }
 
-  static long sequence(byte[] array, int offset) {
+  public static long sequence(byte[] array, int offset) {
     return (long) LONGS.get(array, offset);
   }
 

@@ -10,7 +10,7 @@ import java.util.TreeMap;
  *
  * <p>Events must be recorded one at a time. An event in sequence takes no lock.
  */
-final class SequenceChecker {
+public final class SequenceChecker {
   /** Further gaps are only counted, so a late event in one of them counts as a duplicate. */
   private static final int MAX_GAPS = 65_536;
 
@@ -23,11 +23,11 @@ final class SequenceChecker {
   private long reordered;
 
   /** Returns the sequence number after the highest one so far. */
-  long next() {
+  public long next() {
     return next;
   }
 
-  void record(long sequence) {
+  public void record(long sequence) {
     if (sequence == next) {
       next++;
     } else {
@@ -61,7 +61,7 @@ final class SequenceChecker {
   }
 
   /** Returns the faults of a stream that has ended after this many events. */
-  synchronized DeliveryFaults faults(long published) {
+  public synchronized DeliveryFaults faults(long published) {
     return new DeliveryFaults(missed + Math.max(0, published + 1 - next), duplicated, reordered);
   }
 }

@@ -16,7 +16,7 @@ import javax.net.ssl.TrustManagerFactory;
  */
 public record TlsCredentials(Path directory) {
   /** The key store format requires a password. The directory is what protects the key. */
-  static final String PASSWORD = "benchmark";
+  public static final String PASSWORD = "benchmark";
 
   private static final String ALIAS = "bench";
   private static final int PEM_LINE_LENGTH = 64;
@@ -46,7 +46,7 @@ public record TlsCredentials(Path directory) {
     writePem(key(), "PRIVATE KEY", store.getKey(ALIAS, PASSWORD.toCharArray()).getEncoded());
   }
 
-  Path keyStore() {
+  public Path keyStore() {
     return directory.resolve("keys.p12");
   }
 

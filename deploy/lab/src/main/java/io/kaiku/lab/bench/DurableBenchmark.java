@@ -1,0 +1,187 @@
+package io.kaiku.lab.bench;
+
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.lab.bench.Benchmark.Metric;
+import io.kaiku.lab.bench.bus.NatsServer;
+import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.durable.DurableSystem;
+import io.kaiku.lab.bench.durable.RivalCluster;
+import io.kaiku.lab.bench.durable.Setup;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.security.GeneralSecurityException;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** Compares durable topics with JetStream and with Kafka. */
+@Command(
+    name = "durable",
+    description =
+        "Acknowledged events of 1 KiB on a durable topic, a subscriber's catch-up, and a keeper's"
+            + " restart. All events are read back, and a run in which one is missed, duplicated or"
+            + " reordered has no result.")
+final class DurableBenchmark implements Callable<Integer> {
+  @Option(
+      names = "--against",
+      split = ",",
+      paramLabel = "nats,kafka",
+      description =
+          "Also measure these systems, with TLS. On first use, NATS is built with Go, and Kafka is"
+              + " downloaded with Maven.")
+  private List<String> against = new ArrayList<>();
+
+  @Option(
+      names = "--rival-sync",
+      split = ",",
+      paramLabel = "always,default",
+      defaultValue = "always,default",
+      description =
+          "Whether the rivals sync before they acknowledge, or keep their default of not doing so"
+              + " (default: both).")
+  private List<String> rivalSync = new ArrayList<>();
+
+  @Option(
+      names = "--copies",
+      split = ",",
+      paramLabel = "N",
+      defaultValue = "1,3",
+      description = "Numbers of servers that store each event, 1 or 3 (default: ${DEFAULT-VALUE}).")
+  private List<Integer> copies = new ArrayList<>();
+
+  @Option(
+      names = "--only",
+      split = ",",
+      paramLabel = "WORKLOAD",
+      defaultValue = "catch-up,throughput,latency,restart",
+      description =
+          "The workloads to run; restart has one keeper and no rivals (default: ${DEFAULT-VALUE}).")
+  private List<String> only = new ArrayList<>();
+
+  @Mixin private final DurableOptions options = new DurableOptions();
+  @Mixin private final OutputOptions outputOptions = new OutputOptions();
+  @Spec private CommandSpec spec = CommandSpec.create();
+
+  private final DurableResults results = new DurableResults();
+
+  @Override
+  public Integer call() throws IOException, GeneralSecurityException {
+    options.validate(spec);
+    checkChoices("--against", against, List.of("nats", "kafka"));
+    checkChoices("--rival-sync", rivalSync, List.of("always", "default"));
+    checkChoices("--copies", copies, List.of(1, 3));
+    checkChoices(
+        "--only", only, Stream.of(DurableWorkload.values()).map(DurableWorkload::label).toList());
+    Set<DurableWorkload> workloads = EnumSet.allOf(DurableWorkload.class);
+    workloads.removeIf(workload -> !only.contains(workload.label()));
+    boolean restarts = workloads.remove(DurableWorkload.RESTART);
+    List<DurableSystem> rivals =
+        Stream.of(DurableSystem.values())
+            .filter(rival -> against.contains(rival.label()) && !workloads.isEmpty())
+            .toList();
+    for (DurableSystem rival : rivals) {
+      var unused = BusClassPath.of(rival); // fails before the first run
+      RivalCluster.install(rival);
+    }
+    var credentials = new TlsCredentials(BenchDirectory.createIn(options.directory));
+    if (!rivals.isEmpty()) {
+      credentials.generate();
+    }
+    if (!workloads.isEmpty()) {
+      for (Setup setup : setups(rivals)) {
+        measure(setup, workloads, credentials);
+      }
+    }
+    if (restarts) {
+      measure(
+          new Setup(DurableSystem.KAIKU, true, 1),
+          EnumSet.of(DurableWorkload.RESTART),
+          credentials);
+    }
+    print();
+    return results.allMeasured() ? ExitCode.OK : ExitCode.FAILED;
+  }
+
+  private <T> void checkChoices(String option, List<T> values, List<T> choices) {
+    String accepted = choices.stream().map(String::valueOf).collect(Collectors.joining(", "));
+    for (T value : values) {
+      OptionChecks.require(
+          spec, choices.contains(value), option + " accepts " + accepted + ", not " + value);
+    }
+  }
+
+  private Set<Setup> setups(List<DurableSystem> rivals) {
+    var setups = new LinkedHashSet<Setup>();
+    for (int count : copies) {
+      setups.add(new Setup(DurableSystem.KAIKU, true, count));
+      for (String sync : rivalSync) {
+        rivals.forEach(rival -> setups.add(new Setup(rival, sync.equals("always"), count)));
+      }
+    }
+    return setups;
+  }
+
+  private void measure(Setup setup, Set<DurableWorkload> workloads, TlsCredentials credentials)
+      throws IOException {
+    String outcome;
+    try {
+      Map<Metric, Double> figures = DurableRun.measure(setup, workloads, options, credentials);
+      results.add(setup, figures);
+      outcome =
+          figures.entrySet().stream()
+              .map(figure -> DurableResults.text(figure.getValue()) + " " + figure.getKey().unit())
+              .collect(Collectors.joining("; "));
+    } catch (CommandException e) {
+      outcome = String.valueOf(e.getMessage());
+      results.addFailure(setup, outcome);
+    }
+    System.err.println(
+        "kaiku: " + DurableResults.describe(setup) + ": " + Output.escapeControls(outcome));
+  }
+
+  private void print() throws IOException {
+    // On tmpfs, a sync does nothing.
+    String fileSystem = Files.getFileStore(options.directory).type();
+    var json =
+        results
+            .json()
+            .put("seconds", options.seconds)
+            .put("warmUpSeconds", options.warmUpS)
+            .put("windowMiB", options.windowMiB)
+            .put("backlogMiB", options.backlogMiB)
+            .put("storeMiB", options.storeMiB)
+            .put("fileSystem", fileSystem)
+            .put("jvmOptions", options.jvmOptions)
+            .put("jdk", System.getProperty("java.runtime.version"))
+            .put("natsServer", NatsServer.VERSION)
+            .put("kafkaBroker", RivalCluster.KAFKA_VERSION);
+    var lines = new ArrayList<>(results.lines());
+    lines.addFirst(
+        String.format(
+            Locale.ROOT,
+            "%d s after a warm-up of %d s; window %d MiB; backlog %d MiB; store %d MiB; file system"
+                + " %s",
+            options.seconds,
+            options.warmUpS,
+            options.windowMiB,
+            options.backlogMiB,
+            options.storeMiB,
+            fileSystem));
+    outputOptions.output().event(json, () -> String.join(System.lineSeparator(), lines));
+  }
+}

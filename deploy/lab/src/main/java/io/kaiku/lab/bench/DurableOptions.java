@@ -1,0 +1,77 @@
+package io.kaiku.lab.bench;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+
+/** The options of {@code kaiku bench durable} that apply to each of its runs. */
+final class DurableOptions {
+  @Option(
+      names = "--seconds",
+      paramLabel = "N",
+      defaultValue = "20",
+      description = "Duration of throughput and of latency, 1 to 600 (default: ${DEFAULT-VALUE}).")
+  int seconds;
+
+  @Option(
+      names = "--warm-up",
+      paramLabel = "SECONDS",
+      defaultValue = "20",
+      description = "Warm-up before each of these two, 0 to 600 (default: ${DEFAULT-VALUE}).")
+  int warmUpS;
+
+  @Option(
+      names = "--window-mib",
+      paramLabel = "N",
+      defaultValue = "8",
+      description = "Unacknowledged events of the publisher, 1 to 16 (default: ${DEFAULT-VALUE}).")
+  int windowMiB;
+
+  @Option(
+      names = "--backlog-mib",
+      paramLabel = "N",
+      defaultValue = "1024",
+      description = "What the subscriber catches up on, 1 to 16384 (default: ${DEFAULT-VALUE}).")
+  int backlogMiB;
+
+  @Option(
+      names = "--store-mib",
+      paramLabel = "N",
+      defaultValue = "10240",
+      description =
+          "What the keeper holds when it is killed, 10 to 32768 (default: ${DEFAULT-VALUE}).")
+  int storeMiB;
+
+  @Option(
+      names = "--directory",
+      paramLabel = "DIR",
+      defaultValue = "${sys:java.io.tmpdir}",
+      description =
+          "A directory on the disk to measure; the data is deleted afterwards (default:"
+              + " ${DEFAULT-VALUE}).")
+  Path directory = Path.of("");
+
+  @Option(
+      names = "--jvm-option",
+      paramLabel = "OPTION",
+      description =
+          "An option for the JVMs of all clients and keepers; repeatable. {name} in it is replaced"
+              + " with a name such as kaiku-3-keeper2.")
+  List<String> jvmOptions = new ArrayList<>();
+
+  void validate(CommandSpec spec) {
+    OptionChecks.check(spec, "--seconds", seconds, 1, 600);
+    OptionChecks.check(spec, "--warm-up", warmUpS, 0, 600);
+    OptionChecks.check(spec, "--window-mib", windowMiB, 1, 16);
+    OptionChecks.check(spec, "--backlog-mib", backlogMiB, 1, 16_384);
+    OptionChecks.check(spec, "--store-mib", storeMiB, 10, 32_768);
+    OptionChecks.require(
+        spec,
+        Files.isDirectory(directory) && Files.isWritable(directory),
+        "--directory must be a writable directory, not " + directory);
+    OptionChecks.checkJvmOptions(spec, jvmOptions);
+  }
+}

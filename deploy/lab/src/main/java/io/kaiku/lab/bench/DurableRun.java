@@ -1,0 +1,278 @@
+package io.kaiku.lab.bench;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.lab.bench.Benchmark.Metric;
+import io.kaiku.lab.bench.bus.DeliveryFaults;
+import io.kaiku.lab.bench.bus.FileTrees;
+import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.durable.AcknowledgedLoad;
+import io.kaiku.lab.bench.durable.DurableSystem;
+import io.kaiku.lab.bench.durable.DurableWorker;
+import io.kaiku.lab.bench.durable.FreePorts;
+import io.kaiku.lab.bench.durable.RivalCluster;
+import io.kaiku.lab.bench.durable.Setup;
+import io.kaiku.streams.Keys;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+
+/** Measures one {@link Setup} on an empty store, with processes that it starts and stops. */
+final class DurableRun implements AutoCloseable {
+  private static final int EVENTS_PER_MIB = (1 << 20) / AcknowledgedLoad.EVENT_BYTES;
+
+  /** The heap of a keeper and of a subscriber. */
+  private static final List<String> SMALL_HEAP = List.of("-Xmx256m");
+
+  /**
+   * The rate of the warm-up for latency. At the measured rate, the JIT compiler would need minutes.
+   */
+  private static final int WARM_UP_RATE = 5_000;
+
+  private final Setup setup;
+  private final DurableOptions options;
+  private final TlsCredentials credentials;
+  private final Path directory;
+  private final RivalCluster rivals = new RivalCluster();
+  private final List<WorkerProcess> keepers = new ArrayList<>();
+  private final List<String> addresses = new ArrayList<>();
+  private final Map<Metric, Double> figures = new LinkedHashMap<>();
+  private @Nullable WorkerProcess publisher;
+  private long published;
+  private long verified;
+
+  private DurableRun(Setup setup, DurableOptions options, TlsCredentials credentials)
+      throws IOException {
+    this.setup = setup;
+    this.options = options;
+    this.credentials = credentials;
+    this.directory = Files.createTempDirectory(credentials.directory(), "run");
+  }
+
+  /**
+   * Runs workloads one after another on the same topic, reads all events back, and deletes them.
+   *
+   * @param credentials in the directory for the stores
+   * @throws CommandException if the run fails, or an event is missed, duplicated or reordered
+   */
+  static Map<Metric, Double> measure(
+      Setup setup,
+      Set<DurableWorkload> workloads,
+      DurableOptions options,
+      TlsCredentials credentials)
+      throws IOException {
+    try (var run = new DurableRun(setup, options, credentials)) {
+      run.start();
+      for (DurableWorkload workload : workloads) {
+        switch (workload) {
+          case CATCH_UP -> run.catchUp();
+          case THROUGHPUT -> run.throughput();
+          case LATENCY -> run.latency();
+          case RESTART -> run.restart();
+        }
+      }
+      if (run.verified < run.published) {
+        try (WorkerProcess subscriber = run.startWorker("verifier", SMALL_HEAP)) {
+          subscriber.execute("subscribe 0");
+          run.read(subscriber, run.published);
+        }
+      }
+      return run.figures;
+    }
+  }
+
+  private void start() throws IOException {
+    if (setup.system() == DurableSystem.KAIKU) {
+      for (int index = 0; index < setup.copies(); index++) {
+        Path key = DurableWorker.keyOf(Files.createDirectory(directoryOf(index)));
+        addresses.add(
+            "/ip4/127.0.0.1/tcp/"
+                + FreePorts.next()
+                + "/p2p/"
+                + Keys.plain(key).loadOrCreate().peerId());
+      }
+      while (keepers.size() < setup.copies()) {
+        keepers.add(startKeeper(keepers.size()));
+      }
+    } else {
+      rivals.start(setup, credentials, directory, WorkerProcess.plainJava());
+      addresses.addAll(rivals.addresses());
+    }
+    publisher = startWorker("publisher", List.of());
+    publisher.execute("create " + options.windowMiB * EVENTS_PER_MIB);
+    publishUpTo(1);
+  }
+
+  private Path directoryOf(int keeper) {
+    return directory.resolve("keeper" + keeper);
+  }
+
+  private WorkerProcess startKeeper(int index) throws IOException {
+    String address = addresses.get(index);
+    return startWorker(
+        "keeper" + (index + 1),
+        SMALL_HEAP,
+        address.substring(0, address.indexOf("/p2p/")),
+        directoryOf(index).toString());
+  }
+
+  private WorkerProcess startWorker(String role, List<String> jvmOptions, String... arguments)
+      throws IOException {
+    String name = setup.label() + "-" + setup.copies() + "-" + role;
+    var command = new ArrayList<>(WorkerProcess.plainJava());
+    command.addAll(jvmOptions);
+    options.jvmOptions.forEach(option -> command.add(option.replace("{name}", name)));
+    command.addAll(
+        List.of(
+            "-cp",
+            BusClassPath.of(setup.system()),
+            DurableWorker.class.getName(),
+            setup.system().name(),
+            Boolean.toString(setup.syncs()),
+            String.join(",", addresses),
+            credentials.directory().toString()));
+    return WorkerProcess.start(command, List.of(arguments));
+  }
+
+  /** Times a new subscriber from its first event to the end of the backlog. */
+  private void catchUp() throws IOException {
+    long backlog = (long) options.backlogMiB * EVENTS_PER_MIB;
+    publishUpTo(backlog);
+    try (WorkerProcess subscriber = startWorker("subscriber", SMALL_HEAP)) {
+      subscriber.execute("subscribe " + backlog);
+      read(subscriber, 1);
+      double cpuBefore = cpuSeconds() + subscriber.cpuSeconds();
+      publisher().execute("pace " + DurableWorkload.LIVE_RATE);
+      long nanos = read(subscriber, backlog).path("nanos").asLong();
+      double cpu = cpuSeconds() + subscriber.cpuSeconds() - cpuBefore;
+      figures.put(DurableWorkload.CATCH_UP_RATE, options.backlogMiB * 1e9 / (double) nanos);
+      figures.put(DurableWorkload.CATCH_UP_CPU, cpu * 1e6 / (double) backlog);
+      figures.put(DurableWorkload.CATCH_UP_P99, stopPacing().percentile(99));
+      read(subscriber, published);
+    }
+  }
+
+  private void throughput() throws IOException {
+    flood(room() / 3, options.warmUpS);
+    long before = published;
+    double cpuBefore = cpuSeconds();
+    long nanos = flood(room() / 2, options.seconds);
+    double events = (double) (published - before);
+    figures.put(BusWorkload.RATE, events * 1e9 / (double) nanos);
+    figures.put(DurableWorkload.RATE_CPU, (cpuSeconds() - cpuBefore) * 1e6 / events);
+  }
+
+  private void latency() {
+    var unusedFast = pace(WARM_UP_RATE, options.warmUpS * 1_000L * 2 / 3);
+    var unusedSlow = pace(DurableWorkload.LIVE_RATE, options.warmUpS * 1_000L / 3);
+    SampleSeries micros = pace(DurableWorkload.LIVE_RATE, options.seconds * 1_000L);
+    figures.put(BusWorkload.P50, micros.percentile(50));
+    figures.put(BusWorkload.P99, micros.percentile(99));
+  }
+
+  /** Times a lone keeper from SIGKILL until it has acknowledged the publisher's next event. */
+  private void restart() throws IOException {
+    long events = (long) options.storeMiB * EVENTS_PER_MIB;
+    publishUpTo(events / 10);
+    figures.put(DurableWorkload.HEAP_AT_TENTH, retainedMiB());
+    publishUpTo(events);
+    figures.put(DurableWorkload.HEAP, retainedMiB());
+    long startNanos = System.nanoTime();
+    try (WorkerProcess killed = keepers.removeFirst()) {
+      killed.kill();
+    }
+    keepers.add(startKeeper(0));
+    publishUpTo(events + 1);
+    figures.put(DurableWorkload.RESTART_TIME, (double) (System.nanoTime() - startNanos) / 1e6);
+  }
+
+  private double retainedMiB() {
+    return keepers.getFirst().execute("heap").path("bytes").asDouble() / (1 << 20);
+  }
+
+  /** Returns the number of events that fit into four fifths of the disk's free space. */
+  private long room() throws IOException {
+    return Files.getFileStore(directory).getUsableSpace()
+        * 4
+        / 5
+        / setup.copies()
+        / AcknowledgedLoad.EVENT_BYTES;
+  }
+
+  private void publishUpTo(long events) throws IOException {
+    if (events - published > room()) {
+      throw new CommandException(
+          ExitCode.FAILED,
+          "the disk has too little free space; use another --directory, or a smaller --backlog-mib"
+              + " or --store-mib");
+    }
+    flood(events - published, Integer.MAX_VALUE);
+  }
+
+  /** Publishes at full speed, and returns the nanoseconds until the last acknowledgement. */
+  private long flood(long maxEvents, int maxSeconds) {
+    JsonNode result = publisher().execute("flood " + maxEvents + ' ' + maxSeconds);
+    published = result.path("events").asLong();
+    return result.path("nanos").asLong();
+  }
+
+  private SampleSeries pace(int rate, long millis) {
+    publisher().execute("pace " + rate);
+    long endNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
+    for (long now = System.nanoTime(); now - endNanos < 0; now = System.nanoTime()) {
+      LockSupport.parkNanos(endNanos - now);
+    }
+    return stopPacing();
+  }
+
+  /** Returns the latencies of the paced events in microseconds. */
+  private SampleSeries stopPacing() {
+    JsonNode result = publisher().execute("stop");
+    published = result.path("events").asLong();
+    return new SampleSeries(
+        result.path("eachNanos").valueStream().map(nanos -> nanos.asDouble() / 1e3).toList());
+  }
+
+  /** Waits until a subscriber has handled a number of events, each once and in order. */
+  private JsonNode read(WorkerProcess subscriber, long events) {
+    JsonNode report = subscriber.execute("read " + events);
+    DeliveryFaults faults = DeliveryFaults.from(report);
+    if (!faults.equals(DeliveryFaults.NONE)) {
+      throw new CommandException(
+          ExitCode.FAILED,
+          "of " + events + " acknowledged events, the subscriber found " + faults.describe());
+    }
+    verified = events;
+    return report;
+  }
+
+  private double cpuSeconds() {
+    return publisher().cpuSeconds()
+        + rivals.cpuSeconds()
+        + keepers.stream().mapToDouble(WorkerProcess::cpuSeconds).sum();
+  }
+
+  private WorkerProcess publisher() {
+    return Objects.requireNonNull(publisher);
+  }
+
+  @Override
+  public void close() throws IOException {
+    if (publisher != null) {
+      publisher.close();
+    }
+    keepers.forEach(WorkerProcess::close);
+    rivals.close();
+    FileTrees.delete(directory);
+  }
+}

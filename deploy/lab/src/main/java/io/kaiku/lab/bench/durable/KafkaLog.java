@@ -1,0 +1,118 @@
+package io.kaiku.lab.bench.durable;
+
+import io.kaiku.lab.bench.bus.TlsCredentials;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.eclipse.jetty.server.Handler;
+import org.jspecify.annotations.Nullable;
+
+/** A Kafka topic with one partition, since the events are ordered. */
+final class KafkaLog implements LogClient {
+  /**
+   * A broker syncs once for each batch, so batches are as large as it accepts. They fill while
+   * earlier ones are in flight, and a single event does not linger.
+   */
+  private static final Map<String, Object> PRODUCER =
+      Map.of("acks", "all", "batch.size", 1_000_000, "linger.ms", 0, "buffer.memory", 128L << 20);
+
+  private static final Map<String, Object> CONSUMER =
+      Map.of(
+          "auto.offset.reset",
+          "earliest",
+          "max.poll.records",
+          8_192,
+          "max.partition.fetch.bytes",
+          Integer.getInteger("fetch", 4 << 20));
+
+  private final Setup setup;
+  private final Map<String, Object> common = new HashMap<>();
+  private @Nullable KafkaProducer<byte[], byte[]> producer;
+
+  KafkaLog(Setup setup, List<String> brokers, TlsCredentials credentials) {
+    this.setup = setup;
+    common.put("bootstrap.servers", brokers);
+    common.put("security.protocol", "SSL");
+    common.put("ssl.truststore.type", "PEM");
+    common.put("ssl.truststore.location", credentials.certificate().toString());
+    // The operating system sizes the socket buffers, as it does for the other systems.
+    common.put("send.buffer.bytes", -1);
+    common.put("receive.buffer.bytes", -1);
+  }
+
+  @Override
+  public void createTopic() throws ExecutionException, InterruptedException {
+    try (Admin admin = Admin.create(settings(Map.of("default.api.timeout.ms", 300_000)))) {
+      while (admin.describeCluster().nodes().get().size() < setup.copies()) {
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
+      }
+      admin.createTopics(List.of(new NewTopic(TOPIC, 1, (short) setup.copies()))).all().get();
+      // Batches that are retried because the partition has no leader yet would stall the producer.
+      admin.listOffsets(Map.of(new TopicPartition(TOPIC, 0), OffsetSpec.latest())).all().get();
+    }
+    producer =
+        new KafkaProducer<>(
+            settings(PRODUCER), new ByteArraySerializer(), new ByteArraySerializer());
+  }
+
+  @Override
+  public CompletionStage<?> publish(List<byte[]> payloads) {
+    KafkaProducer<byte[], byte[]> created = Objects.requireNonNull(producer);
+    for (byte[] payload : payloads.subList(0, payloads.size() - 1)) {
+      var unused = created.send(new ProducerRecord<>(TOPIC, 0, null, payload));
+    }
+    var acknowledged = new CompletableFuture<Boolean>();
+    var unused =
+        created.send(
+            new ProducerRecord<>(TOPIC, 0, null, payloads.getLast()),
+            (metadata, failure) -> {
+              if (failure == null) {
+                acknowledged.complete(true);
+              } else {
+                acknowledged.completeExceptionally(failure);
+              }
+            });
+    return acknowledged;
+  }
+
+  @Override
+  public void subscribe(String name, Handler handler) {
+    Map<String, Object> settings = settings(CONSUMER);
+    settings.put("group.id", name);
+    Thread.ofPlatform().daemon().start(() -> consume(settings, handler));
+  }
+
+  private static void consume(Map<String, Object> settings, Handler handler) {
+    try (var consumer =
+        new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+      consumer.subscribe(List.of(TOPIC));
+      while (true) {
+        consumer
+            .poll(Duration.ofSeconds(1))
+            .forEach(event -> handler.on(event.value(), 0, event.value().length));
+      }
+    }
+  }
+
+  private Map<String, Object> settings(Map<String, Object> specific) {
+    var all = new HashMap<>(common);
+    all.putAll(specific);
+    return all;
+  }
+}

@@ -1,0 +1,49 @@
+package io.kaiku.lab.bench.durable;
+
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventBusBuilder;
+import io.kaiku.streams.codec.Codec;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+import org.eclipse.jetty.server.Handler;
+
+/** An {@link EventBus} with default settings and a durable topic, which it may also keep. */
+final class KaikuLog implements LogClient {
+  private final DurableTopic<Bytes> topic;
+
+  /** Starts a bus that connects to the keepers at these addresses. */
+  KaikuLog(EventBusBuilder builder, List<String> keepers) {
+    String manifest =
+        keepers.stream()
+            .map(ConfigUtil::quoteString)
+            .collect(Collectors.joining(", ", "durable.topic.keepers = [", "]"));
+    topic = builder.config(manifest).startBlocking().topic(TOPIC, Codec.bytes()).durable();
+  }
+
+  @Override
+  public void createTopic() {}
+
+  @Override
+  public CompletionStage<?> publish(List<byte[]> payloads) {
+    for (byte[] payload : payloads.subList(0, payloads.size() - 1)) {
+      // The bus logs a failure, and the subscriber counts the event as missed.
+      var unused = topic.publish(Bytes.wrap(payload));
+    }
+    return topic.publish(Bytes.wrap(payloads.getLast()));
+  }
+
+  @Override
+  public void subscribe(String name, Handler handler) {
+    var unused =
+        topic
+            .consumer(name)
+            .start(
+                message -> {
+                  Bytes payload = message.value();
+                  handler.on(payload.array(), payload.offset(), payload.size());
+                });
+  }
+}

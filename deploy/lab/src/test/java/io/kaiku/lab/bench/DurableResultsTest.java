@@ -1,0 +1,44 @@
+package io.kaiku.lab.bench;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.lab.bench.durable.DurableSystem;
+import io.kaiku.lab.bench.durable.Setup;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class DurableResultsTest {
+  private final DurableResults results = new DurableResults();
+
+  private void add(DurableSystem system, boolean syncs, int copies, double rate, double p99) {
+    results.add(
+        new Setup(system, syncs, copies), Map.of(BusWorkload.RATE, rate, BusWorkload.P99, p99));
+  }
+
+  @Test
+  void comparesWithTheBestRivalThatSyncsAndHasAsManyCopies() {
+    add(DurableSystem.KAIKU, true, 1, 2_999, 500);
+    add(DurableSystem.NATS, true, 1, 1_000, 1_000);
+    add(DurableSystem.KAFKA, true, 1, 2_000, 4_000);
+    add(DurableSystem.KAFKA, false, 1, 9_000, 100);
+    add(DurableSystem.NATS, true, 3, 9_000, 100);
+
+    assertThat(results.lines())
+        .anyMatch(
+            line ->
+                line.matches(" +1  events/s +2,999 +1,000 +2,000 +9,000  1.49 \\(1.5 NOT met\\)"))
+        .anyMatch(line -> line.matches(" +1  p99 µs .* 2.00 \\(1.0 met\\)"))
+        .anyMatch(line -> line.matches(" +3  events/s +- +9,000 +- +-"));
+    assertThat(results.lines().getFirst()).contains("kafka-default");
+    assertThat(results.json().json())
+        .contains("\"kafka-default\":9000.0,\"ratio\":1.49,\"target\":1.5,\"met\":false");
+  }
+
+  @Test
+  void reportsAFailedRun() {
+    results.addFailure(new Setup(DurableSystem.NATS, false, 3), "1 missed");
+
+    assertThat(results.allMeasured()).isFalse();
+    assertThat(results.lines()).endsWith("failed: nats-default with 3 copies: 1 missed");
+  }
+}
