@@ -2,6 +2,7 @@ package io.kaiku.lab.bench;
 
 import io.kaiku.lab.bench.bus.FileTrees;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
@@ -9,6 +10,8 @@ import java.nio.file.Path;
 final class BenchDirectory {
   /** A file system in memory, where writes to a mapped file never wait for a disk. */
   private static final Path SHARED_MEMORY = Path.of("/dev/shm");
+
+  private static final int MAX_DELETE_ATTEMPTS = 10;
 
   private BenchDirectory() {}
 
@@ -28,16 +31,23 @@ final class BenchDirectory {
     return directory;
   }
 
+  /**
+   * Tries several times, because the benchmark goes on to create files until the directory is gone.
+   */
   private static void delete(Path directory) {
-    // A server that is still running would create new files.
-    ProcessHandle.current()
-        .children()
-        .filter(ProcessHandle::destroyForcibly)
-        .forEach(child -> child.onExit().join());
-    try {
-      FileTrees.delete(directory);
-    } catch (IOException e) {
-      System.err.println("kaiku: failed to delete " + directory + ": " + e);
+    for (int attempt = 1; Files.exists(directory); attempt++) {
+      ProcessHandle.current()
+          .children()
+          .filter(ProcessHandle::destroyForcibly)
+          .forEach(child -> child.onExit().join());
+      try {
+        FileTrees.delete(directory);
+      } catch (IOException | UncheckedIOException e) {
+        if (attempt == MAX_DELETE_ATTEMPTS) {
+          System.err.println("kaiku: failed to delete " + directory + ": " + e);
+          return;
+        }
+      }
     }
   }
 }

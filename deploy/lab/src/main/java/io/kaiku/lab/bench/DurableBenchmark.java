@@ -68,7 +68,7 @@ final class DurableBenchmark implements Callable<Integer> {
       names = "--only",
       split = ",",
       paramLabel = "WORKLOAD",
-      defaultValue = "catch-up,throughput,latency,restart",
+      defaultValue = "throughput,latency,catch-up,restart",
       description =
           "The workloads to run; restart has one keeper and no rivals (default: ${DEFAULT-VALUE}).")
   private List<String> only = new ArrayList<>();

@@ -144,7 +144,9 @@ final class DurableRun implements AutoCloseable {
     return WorkerProcess.start(command, List.of(arguments));
   }
 
-  /** Times a new subscriber from its first event to the end of the backlog. */
+  /**
+   * Times a new subscriber from the first event to the end of the backlog. It then reads the rest.
+   */
   private void catchUp() throws IOException {
     long backlog = (long) options.backlogMiB * EVENTS_PER_MIB;
     publishUpTo(backlog);
@@ -162,14 +164,20 @@ final class DurableRun implements AutoCloseable {
     }
   }
 
+  /** A keeper that falls behind lowers the figure, although acknowledgements do not wait for it. */
   private void throughput() throws IOException {
     flood(room() / 3, options.warmUpS);
-    long before = published;
+    long publishedBefore = published;
+    long storedBefore = storedByAll();
     double cpuBefore = cpuSeconds();
     long nanos = flood(room() / 2, options.seconds);
-    double events = (double) (published - before);
+    double events = (double) Math.min(published - publishedBefore, storedByAll() - storedBefore);
     figures.put(BusWorkload.RATE, events * 1e9 / (double) nanos);
     figures.put(DurableWorkload.RATE_CPU, (cpuSeconds() - cpuBefore) * 1e6 / events);
+  }
+
+  private long storedByAll() {
+    return publisher().execute("stored").path("events").asLong();
   }
 
   private void latency() {

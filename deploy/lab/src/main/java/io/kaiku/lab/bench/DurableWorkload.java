@@ -3,11 +3,13 @@ package io.kaiku.lab.bench;
 import io.kaiku.lab.bench.Benchmark.Metric;
 import java.util.Locale;
 
-/** The workloads of {@code kaiku bench durable}, and their figures. */
+/**
+ * The workloads of {@code kaiku bench durable}, in the order in which they run, and their figures.
+ */
 enum DurableWorkload {
-  CATCH_UP,
   THROUGHPUT,
   LATENCY,
+  CATCH_UP,
   RESTART;
 
   /** The events a second whose latency is measured, and of the live traffic during a catch-up. */

@@ -31,7 +31,7 @@ class BenchCommandTest {
         "bus --jvm-option Xmx1g    | --jvm-option must start with a hyphen, not Xmx1g",
         "durable --against pekko   | --against accepts nats, kafka, not pekko",
         "durable --copies 2        | --copies accepts 1, 3, not 2",
-        "durable --only replay     | --only accepts catch-up, throughput, latency, restart",
+        "durable --only replay     | --only accepts throughput, latency, catch-up, restart",
         "durable --directory none  | --directory must be a writable directory, not none",
         "request --transport udp        | --transport must be noise, tls or quic, not udp",
         "''                        | specify a benchmark: noise, tls, quic, wan, many, handshake"

@@ -22,6 +22,10 @@ public final class NatsServer extends ServerProcess {
   private static final Pattern LISTENING =
       Pattern.compile("Listening for client connections on (\\S+)");
 
+  /** The log lines that are no sign of a problem, which include those of a cluster that starts. */
+  private static final Pattern ROUTINE =
+      Pattern.compile("\\[INF]|connect to route|Waiting for routing|contact with a meta leader");
+
   /** The limits for slow consumers are raised, so that only the credit window applies. */
   private static final String SETTINGS =
       """
@@ -77,7 +81,7 @@ public final class NatsServer extends ServerProcess {
         Matcher listening = LISTENING.matcher(line);
         if (listening.find()) {
           address.complete(listening.group(1));
-        } else if (!line.contains("[INF]")) {
+        } else if (!ROUTINE.matcher(line).find()) {
           System.err.println(line);
         }
       }

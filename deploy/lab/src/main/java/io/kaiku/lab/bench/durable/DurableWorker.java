@@ -131,6 +131,9 @@ public final class DurableWorker {
       case "read" -> {
         return Objects.requireNonNull(readBack).await(numbers.getFirst());
       }
+      case "stored" -> {
+        return JsonFields.event("stored").put("events", client.storedByAll(load().published()));
+      }
       case "heap" -> {
         var memory = ManagementFactory.getMemoryMXBean();
         memory.gc();

@@ -88,7 +88,7 @@ final class JetStreamLog implements LogClient {
   /** If the server syncs, the events form an atomic batch, so that they share a sync. */
   @Override
   public CompletionStage<?> publish(List<byte[]> payloads) {
-    boolean isBatch = setup.syncs() && payloads.size() > 1 && !Boolean.getBoolean("noatomic");
+    boolean isBatch = setup.syncs() && payloads.size() > 1;
     batches++;
     for (int i = 1; i < payloads.size(); i++) {
       connection.publish(TOPIC, isBatch ? batchHeaders(i) : null, payloads.get(i - 1));

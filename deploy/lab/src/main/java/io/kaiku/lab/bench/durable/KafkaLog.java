@@ -39,7 +39,7 @@ final class KafkaLog implements LogClient {
           "max.poll.records",
           8_192,
           "max.partition.fetch.bytes",
-          Integer.getInteger("fetch", 4 << 20));
+          4 << 20);
 
   private final Setup setup;
   private final Map<String, Object> common = new HashMap<>();

@@ -4,6 +4,7 @@ import com.typesafe.config.ConfigUtil;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBusBuilder;
+import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.codec.Codec;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -33,6 +34,14 @@ final class KaikuLog implements LogClient {
       var unused = topic.publish(Bytes.wrap(payload));
     }
     return topic.publish(Bytes.wrap(payloads.getLast()));
+  }
+
+  @Override
+  public long storedByAll(long acknowledged) {
+    return topic.status().toCompletableFuture().join().keepers().stream()
+        .mapToLong(LogStatus.Keeper::events)
+        .min()
+        .orElseThrow();
   }
 
   @Override

@@ -26,6 +26,14 @@ interface LogClient {
   CompletionStage<?> publish(List<byte[]> payloads);
 
   /**
+   * Returns how many of the acknowledged events all servers have stored. The rivals get the benefit
+   * of the doubt.
+   */
+  default long storedByAll(long acknowledged) {
+    return acknowledged;
+  }
+
+  /**
    * Creates a named subscription, whose position the servers store, and reads from the beginning.
    */
   void subscribe(String name, Handler handler) throws Exception;
