@@ -1,9 +1,12 @@
 package io.kaiku.kernel.proto;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.Varint;
+import java.io.IOException;
 
 /** Converts between {@link Bytes} and protobuf's {@link ByteString}. */
 public final class ProtoBytes {
@@ -22,5 +25,17 @@ public final class ProtoBytes {
   /** Serializes a message. */
   public static Bytes encode(MessageLite message) {
     return Bytes.wrap(message.toByteArray());
+  }
+
+  /** Serializes a message behind its length, like {@link Varint#delimited} but without a copy. */
+  public static Bytes encodeDelimited(MessageLite message) {
+    int size = message.getSerializedSize();
+    byte[] framed = new byte[Varint.size(size) + size];
+    try {
+      message.writeTo(CodedOutputStream.newInstance(framed, Varint.put(size, framed, 0), size));
+    } catch (IOException e) {
+      throw new IllegalStateException("a message is larger than its serialized size", e);
+    }
+    return Bytes.wrap(framed);
   }
 }

@@ -5,7 +5,6 @@ import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.LinkCodec;
 import org.jspecify.annotations.Nullable;
@@ -32,7 +31,6 @@ final class EnvelopeCodec implements LinkCodec<Envelope> {
           case Page page -> !page.batches().isEmpty();
           default -> false;
         };
-    return new LinkCodec.Frame(
-        Varint.delimited(envelope.encode()), isBulk ? 1 : 0, TTL_MS, null, false);
+    return new LinkCodec.Frame(envelope.encodeDelimited(), isBulk ? 1 : 0, TTL_MS, null, false);
   }
 }

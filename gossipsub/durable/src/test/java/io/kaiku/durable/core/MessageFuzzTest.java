@@ -12,6 +12,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.simkit.SeedRunner;
 import java.util.HashSet;
 import java.util.Set;
@@ -56,7 +57,9 @@ class MessageFuzzTest {
   }
 
   private static DurableMessage mutate(DurableMessage message, RandomGenerator random) {
-    byte[] encoded = new Envelope(DurableWorld.TOPIC, message).encode().toArray();
+    var envelope = new Envelope(DurableWorld.TOPIC, message);
+    byte[] encoded = envelope.encode().toArray();
+    assertThat(envelope.encodeDelimited()).isEqualTo(Varint.delimited(envelope.encode()));
     try {
       assertThat(Envelope.decode(Bytes.copyOf(encoded)))
           .isEqualTo(new Envelope(DurableWorld.TOPIC, message));

@@ -5,6 +5,8 @@ import static io.kaiku.durable.core.rpc.ValueDecoder.number;
 import static io.kaiku.kernel.proto.ProtoBytes.toByteString;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.InvalidProtocolBufferException;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Changes;
@@ -44,6 +46,15 @@ public record Envelope(String topic, DurableMessage message) {
 
   /** Returns the encoding, without a length prefix. */
   public Bytes encode() {
+    return ProtoBytes.encode(toWire());
+  }
+
+  /** Returns the encoding with its length prefix. */
+  public Bytes encodeDelimited() {
+    return ProtoBytes.encodeDelimited(toWire());
+  }
+
+  private Wire.Envelope toWire() {
     var wire = Wire.Envelope.newBuilder().setTopic(topic);
     var filled =
         switch (message) {
@@ -97,7 +108,7 @@ public record Envelope(String topic, DurableMessage message) {
                   .setRefusal(Refusal.codeOf(response.refusal()))
                   .setRefused(true);
         };
-    return ProtoBytes.encode(filled.build());
+    return filled.build();
   }
 
   private static Wire.Envelope.Builder encode(Description response, Wire.Envelope.Builder wire) {
@@ -219,7 +230,7 @@ public record Envelope(String topic, DurableMessage message) {
 
   /** Decodes a message. Returns null for a kind that a later release has added. */
   public static @Nullable Envelope decode(Bytes encoded) throws MalformedException {
-    Wire.Envelope wire = EnvelopeLimits.ENVELOPE.parse(encoded, Wire.Envelope.parser());
+    Wire.Envelope wire = parse(encoded);
     var values = new ValueDecoder(wire.getTopic());
     long client = wire.getClient();
     long request = number(wire.getRequest());
@@ -342,6 +353,18 @@ public record Envelope(String topic, DurableMessage message) {
           case BODY_NOT_SET -> null;
         };
     return message == null ? null : new Envelope(wire.getTopic(), message);
+  }
+
+  /** Parses without copying the batches. They are copied later, so that none retains the frame. */
+  private static Wire.Envelope parse(Bytes encoded) throws MalformedException {
+    EnvelopeLimits.ENVELOPE.check(encoded);
+    CodedInputStream in = ProtoBytes.toByteString(encoded).newCodedInput();
+    in.enableAliasing(true);
+    try {
+      return Wire.Envelope.parser().parseFrom(in);
+    } catch (InvalidProtocolBufferException e) {
+      throw new MalformedException("not a message of type Envelope: " + e.getMessage(), e);
+    }
   }
 
   private static Changes changesOf(Wire.Envelope wire, ValueDecoder values)
