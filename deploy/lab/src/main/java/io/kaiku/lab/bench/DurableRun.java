@@ -39,6 +39,9 @@ final class DurableRun implements AutoCloseable {
    */
   private static final int WARM_UP_RATE = 5_000;
 
+  /** A store is filled in steps, because a worker's response has a timeout. */
+  private static final int FILL_STEP_S = 60;
+
   private final Setup setup;
   private final DurableOptions options;
   private final TlsCredentials credentials;
@@ -224,7 +227,9 @@ final class DurableRun implements AutoCloseable {
           "the disk has too little free space; use another --directory, or a smaller --backlog-mib"
               + " or --store-mib");
     }
-    flood(events - published, Integer.MAX_VALUE);
+    while (published < events) {
+      flood(events - published, FILL_STEP_S);
+    }
   }
 
   /** Publishes at full speed, and returns the nanoseconds until the last acknowledgement. */

@@ -11,7 +11,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 import org.eclipse.jetty.server.Handler;
 
-/** An {@link EventBus} with default settings and a durable topic, which it may also keep. */
+/** An event bus with default settings and a durable topic, which it may also keep. */
 final class KaikuLog implements LogClient {
   private final DurableTopic<Bytes> topic;
 

@@ -44,7 +44,8 @@ public final class RivalCluster implements AutoCloseable {
           </dependency>
         </dependencies>
       </project>
-      """;
+      """
+          .formatted(KAFKA_VERSION);
 
   /** The options of kafka-server-start.sh. */
   private static final List<String> KAFKA_JVM =
@@ -87,8 +88,7 @@ public final class RivalCluster implements AutoCloseable {
         "kafka",
         KAFKA_VERSION,
         jars -> {
-          Path pom =
-              Files.writeString(jars.resolveSibling("pom.xml"), KAFKA_POM.formatted(KAFKA_VERSION));
+          Path pom = Files.writeString(jars.resolveSibling("pom.xml"), KAFKA_POM);
           ExternalTool.run(
               new ProcessBuilder(
                   "mvn",
