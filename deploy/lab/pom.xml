@@ -59,18 +59,6 @@
       </exclusions>
     </dependency>
     <dependency>
-      <groupId>org.apache.kafka</groupId>
-      <artifactId>kafka-clients</artifactId>
-      <scope>provided</scope>
-      <exclusions>
-        <!-- The benchmark uses no compression. -->
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
-    </dependency>
-    <dependency>
       <groupId>io.grpc</groupId>
       <artifactId>grpc-netty-shaded</artifactId>
       <version>${grpc.version}</version>
@@ -117,7 +105,7 @@
             </goals>
             <configuration>
               <includeArtifactIds>
-                jnats,kafka-clients,pekko-cluster-tools_2.13,grpc-api,grpc-core,grpc-netty-shaded,grpc-stub,grpc-util,guava,failureaccess,perfmark-api
+                jnats,pekko-cluster-tools_2.13,grpc-api,grpc-core,grpc-netty-shaded,grpc-stub,grpc-util,guava,failureaccess,perfmark-api
               </includeArtifactIds>
               <stripVersion>true</stripVersion>
               <overWriteReleases>true</overWriteReleases>

@@ -66,16 +66,12 @@ final class BusClassPath {
         .collect(Collectors.joining(File.pathSeparator));
   }
 
-  /** Returns the class path for the workers of {@code kaiku bench durable}. */
+  /**
+   * Returns the class path for the workers of {@code kaiku bench durable}. The command line has
+   * Kafka's client.
+   */
   static String of(DurableSystem system) {
-    return switch (system) {
-      case KAIKU -> of(BusSystem.KAIKU, false);
-      case NATS -> of(BusSystem.NATS, false);
-      case KAFKA ->
-          Stream.concat(
-                  Stream.of(of(BusSystem.KAIKU, false)), rival("org.apache.kafka", "kafka-clients"))
-              .collect(Collectors.joining(File.pathSeparator));
-    };
+    return of(system == DurableSystem.NATS ? BusSystem.NATS : BusSystem.KAIKU, false);
   }
 
   /** Returns the jar that a source checkout has built, unless this process has the library. */
