@@ -11,7 +11,8 @@ import io.kaiku.streams.bus.Meta;
  */
 public interface KaikuOutbox {
   /** Adds an event like {@link #add(String, Object, Meta)}, without a key. */
-  default String add(String topic, Object event) { return add(topic, event, Meta.none());
+  default String add(String topic, Object event) {
+    return add(topic, event, Meta.none());
   }
 
   /**

@@ -1,6 +1,5 @@
 package io.kaiku.spring;
 
-import java.util.concurrent.CompletionStage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
@@ -15,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.sql.DataSource;
 import org.springframework.beans.factory.BeanFactory;
@@ -87,7 +87,8 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
           "list it in this property, and add no event before all beans are created");
     }
     if (!TransactionSynchronizationManager.isActualTransactionActive()
-        || !TransactionSynchronizationManager.isSynchronizationActive() || !TransactionSynchronizationManager.hasResource(opened.source)) {
+        || !TransactionSynchronizationManager.isSynchronizationActive()
+        || !TransactionSynchronizationManager.hasResource(opened.source)) {
       throw new KaikuException.Misconfigured(
           "KaikuOutbox",
           "an event of topic " + topic + " is added outside a transaction of the DataSource",
@@ -99,7 +100,8 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
         meta.headers().containsKey(ContentTypes.HEADER)
             ? meta
             : meta.header(ContentTypes.HEADER, codec.contentType());
-    CompletionStage<String> added = observations.send(
+    CompletionStage<String> added =
+        observations.send(
             "publish",
             Kind.PRODUCER,
             topic,
@@ -109,7 +111,8 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
                         .execute(
                             (ConnectionCallback<String>)
                                 connection ->
-                                    opened.outbox.add(connection, payload, typed.headers(trace))))); return added.toCompletableFuture().join();
+                                    opened.outbox.add(connection, payload, typed.headers(trace)))));
+    return added.toCompletableFuture().join();
   }
 
   @Override

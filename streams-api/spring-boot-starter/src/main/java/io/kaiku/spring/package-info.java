@@ -4,9 +4,9 @@
  * io.kaiku.spring.KaikuService} and {@link io.kaiku.spring.KaikuTemplate}.
  *
  * <p><b>Partly API:</b> {@code CodecResolver}, {@code EventBusCustomizer}, {@code
- * KaikuDeadLetterListener}, {@code KaikuDurableListener}, {@code KaikuListener}, {@code
- * KaikuOutbox}, {@code KaikuResponder}, {@code KaikuService}, {@code KaikuTemplate}. All other
- * types are internal.
+ * KaikuAutoConfiguration}, {@code KaikuDeadLetterListener}, {@code KaikuDurableListener}, {@code
+ * KaikuListener}, {@code KaikuOutbox}, {@code KaikuResponder}, {@code KaikuService}, {@code
+ * KaikuTemplate}. All other types are internal.
  */
 @NullMarked
 package io.kaiku.spring;
