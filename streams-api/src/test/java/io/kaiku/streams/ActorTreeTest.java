@@ -7,6 +7,8 @@ import com.typesafe.config.ConfigFactory;
 import io.kaiku.discovery.mdns.actor.MdnsModule;
 import io.kaiku.discovery.mdns.actor.MdnsSettings;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.peer.PeerProtocols;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.TopicRules;
@@ -28,6 +30,7 @@ import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.ActorRefWithCell;
 import org.apache.pekko.actor.ExtendedActorSystem;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import scala.jdk.javaapi.CollectionConverters;
 
 /** Compares the actors of a running peer with the tree that ARCHITECTURE.md draws. */
@@ -41,9 +44,9 @@ class ActorTreeTest {
   private static final String PUNCH = "dcutr/punch-<PeerId>-<n>";
 
   @Test
-  void runningActorsMatchTheDocumentInBothDirections() throws IOException {
+  void runningActorsMatchTheDocumentInBothDirections(@TempDir Path data) throws IOException {
     List<String> documented = documentedPaths();
-    Set<String> actual = new TreeSet<>(pathsOfABusyPeer());
+    Set<String> actual = new TreeSet<>(pathsOfABusyPeer(data));
     // mDNS is not started, because it would send multicast packets to the local network.
     var mdns = MdnsSettings.parse(ConfigFactory.load().getConfig("kaiku.mdns"));
     actual.add(new MdnsModule(mdns).actorPath());
@@ -70,8 +73,11 @@ class ActorTreeTest {
                     .hasMessageContaining(name.contains("_") ? "not a valid" : "reserved"));
   }
 
-  /** Lists the actors of a peer that has a connection, a validated topic and a running lookup. */
-  private static List<String> pathsOfABusyPeer() {
+  /**
+   * Lists the actors of a peer that has a connection, a validated topic, a kept one and a running
+   * lookup.
+   */
+  private static List<String> pathsOfABusyPeer(Path data) {
     CompletableFuture<Void> lookupStarted = new CompletableFuture<>();
     CompletableFuture<Void> listed = new CompletableFuture<>();
     // Port mapping sends no request for a peer that listens only on loopback.
@@ -82,6 +88,8 @@ class ActorTreeTest {
                 .seeds(remote.addresses().getFirst().toString())
                 .dhtServer()
                 .config("dht.instances.second { mode = client, protocol = \"/second/kad/1.0.0\" }")
+                .dataFolder(data)
+                .keep("invoices")
                 .relay(true)
                 .rendezvousPoint(true)
                 .portMapping(true)
@@ -96,6 +104,7 @@ class ActorTreeTest {
       Poll.done(remote.topic("orders").ready(1, Duration.ofMinutes(1)));
       Poll.done(remote.topic("orders").publish(Bytes.EMPTY));
       Poll.done(validated);
+      Poll.done(EventBus.of(peer).topic("invoices", Codec.utf8()).durable().publish("42"));
 
       // The watcher runs in the lookup's actor, and keeps it alive by blocking.
       Dht paused =

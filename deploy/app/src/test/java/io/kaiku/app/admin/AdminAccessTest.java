@@ -60,7 +60,8 @@ class AdminAccessTest {
         boolean adminOnly =
             !route.method().equals("GET")
                 || path.equals("/api/diagnosis")
-                || path.endsWith("/events");
+                || path.endsWith("/events")
+                || path.endsWith("/dead-letters");
         boolean open =
             switch (mode) {
               case WRITES -> !adminOnly;

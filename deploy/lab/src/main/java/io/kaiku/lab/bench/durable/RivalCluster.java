@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Properties;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -31,21 +32,23 @@ public final class RivalCluster implements AutoCloseable {
   private static final long START_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(5);
 
   private static final String KAFKA_POM =
-      """
-      <project>
-        <modelVersion>4.0.0</modelVersion>
-        <groupId>io.kaiku</groupId><artifactId>kafka</artifactId><version>0</version>
-        <dependencies>
-          <dependency>
-            <groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>%s</version>
-          </dependency>
-          <dependency>
-            <groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version>
-          </dependency>
-        </dependencies>
-      </project>
-      """
-          .formatted(KAFKA_VERSION);
+      String.format(
+          Locale.ROOT,
+          """
+          <project>
+            <modelVersion>4.0.0</modelVersion>
+            <groupId>io.kaiku</groupId><artifactId>kafka</artifactId><version>0</version>
+            <dependencies>
+              <dependency>
+                <groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>%s</version>
+              </dependency>
+              <dependency>
+                <groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version>
+              </dependency>
+            </dependencies>
+          </project>
+          """,
+          KAFKA_VERSION);
 
   /** The options of kafka-server-start.sh. */
   private static final List<String> KAFKA_JVM =
@@ -169,23 +172,25 @@ public final class RivalCluster implements AutoCloseable {
 
   private static String natsSettings(Setup setup, int index, List<String> routes, Path data) {
     String single =
-        "server_name: \"%s\"\njetstream { store_dir: %s%s }\n"
-            .formatted(
-                index,
-                ConfigUtil.quoteString(data.toString()),
-                setup.syncs() ? ", sync_interval: always" : "");
+        String.format(
+            Locale.ROOT,
+            "server_name: \"%s\"\njetstream { store_dir: %s%s }\n",
+            index,
+            ConfigUtil.quoteString(data.toString()),
+            setup.syncs() ? ", sync_interval: always" : "");
     String cluster =
-        """
-        cluster {
-          name: bench, listen: "%s", routes: [%s]
-          tls { cert_file: "certificate.pem", key_file: "key.pem", ca_file: "certificate.pem", timeout: 30 }
-        }
-        """
-            .formatted(
-                routes.get(index),
-                routes.stream()
-                    .map(route -> "\"nats://" + route + '"')
-                    .collect(Collectors.joining(", ")));
+        String.format(
+            Locale.ROOT,
+            """
+            cluster {
+              name: bench, listen: "%s", routes: [%s]
+              tls { cert_file: "certificate.pem", key_file: "key.pem", ca_file: "certificate.pem", timeout: 30 }
+            }
+            """,
+            routes.get(index),
+            routes.stream()
+                .map(route -> "\"nats://" + route + '"')
+                .collect(Collectors.joining(", ")));
     return setup.copies() == 1 ? single : single + cluster;
   }
 
