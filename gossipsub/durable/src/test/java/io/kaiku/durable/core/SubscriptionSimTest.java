@@ -344,4 +344,36 @@ class SubscriptionSimTest {
         .extracting(Event::publisher)
         .isEqualTo(order);
   }
+
+  @Test
+  void aMemberThatStopsDuringItsLastCallsLeavesNoLag() {
+    var lone = new DurableWorld(1, 1);
+    SimPublisher source = lone.addPublisher();
+    IntStream.range(0, 20).forEach(i -> source.publish("", ""));
+    lone.run(1_000);
+    SimMember member =
+        lone.addMember(
+            each -> {
+              each.maxHandlerMs = 1;
+              each.options =
+                  new SubscriptionMember.Options(
+                      "billing",
+                      List.of(),
+                      subject -> true,
+                      SubscriptionChange.BEGINNING,
+                      1,
+                      3,
+                      100);
+              each.isPoison =
+                  event -> {
+                    each.command(new SubscriptionMember.Stop());
+                    return false;
+                  };
+            });
+
+    lone.runUntil("it has stopped", () -> member.stopped);
+
+    assertThat(member.handled).hasSize(20);
+    assertThat(lone.keeper(0).status().subscriptions().getFirst().lag()).isZero();
+  }
 }

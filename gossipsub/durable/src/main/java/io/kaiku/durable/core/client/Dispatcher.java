@@ -85,8 +85,11 @@ final class Dispatcher implements StreamReader.Destination {
     /** Why the event is a dead letter, or null. */
     @Nullable String deadCause;
 
-    /** Whether it has left its queue while it was running. */
-    boolean dropped;
+    /**
+     * If it has left its queue while it was running, the offset of its bucket once it has
+     * succeeded; otherwise 0.
+     */
+    long droppedUpTo;
 
     /** Whether it belongs to an earlier generation. */
     boolean obsolete;
@@ -177,9 +180,16 @@ final class Dispatcher implements StreamReader.Destination {
     }
     settle();
     for (long rest = buckets & active; rest != 0; rest &= rest - 1) {
-      Deque<Item> queue = queues.get(Long.numberOfTrailingZeros(rest));
+      int bucket = Long.numberOfTrailingZeros(rest);
+      Deque<Item> queue = queues.get(bucket);
+      Map<StreamId, Item> previous = new HashMap<>();
       while (!queue.isEmpty()) {
-        remove(queue).dropped = true;
+        Item item = remove(queue);
+        item.droppedUpTo = queuedOf(item.stream).get(bucket);
+        Item earlier = previous.put(item.stream, item);
+        if (earlier != null) {
+          earlier.droppedUpTo = item.first - 1;
+        }
       }
     }
     active &= ~buckets;
@@ -362,11 +372,11 @@ final class Dispatcher implements StreamReader.Destination {
     if (item.obsolete) {
       return;
     }
-    if (item.dropped) {
+    if (item.droppedUpTo > 0) {
       handled.put(
           item.stream,
           handledOf(item.stream)
-              .max(BucketOffsets.of(bucket -> bucket == item.bucket ? item.last : 0)));
+              .max(BucketOffsets.of(bucket -> bucket == item.bucket ? item.droppedUpTo : 0)));
     } else {
       remove(queues.get(item.bucket));
     }
