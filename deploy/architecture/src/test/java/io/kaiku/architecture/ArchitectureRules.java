@@ -94,7 +94,10 @@ final class ArchitectureRules {
             "gossipsub",
             "discovery",
             "nat",
-            "overlay", "services", "durable", "reach",
+            "overlay",
+            "services",
+            "durable",
+            "reach",
             "node",
             "swarm",
             "kernel"));

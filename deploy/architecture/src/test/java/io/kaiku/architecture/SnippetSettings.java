@@ -1,14 +1,13 @@
 package io.kaiku.architecture;
 
-import java.security.SecureRandom;
-import io.kaiku.kernel.id.KeyType;
-import io.kaiku.kernel.id.Identity;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigResolveOptions;
 import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.app.Kaiku;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.KeyType;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.StreamsConfig;
@@ -16,6 +15,7 @@ import io.kaiku.streams.internal.peer.PeerProtocols;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -44,7 +44,15 @@ final class SnippetSettings {
     Config kaiku = all.getConfig("kaiku");
     PeerConfig node = PeerConfig.parse(all);
     StreamsConfig streams = StreamsConfig.parse(kaiku.getConfig("streams"));
-    var unused = PeerProtocols.create(kaiku, Identity.generate(KeyType.ED25519, new SecureRandom()).peerId(), node, streams, null, Map.of(), List.of());
+    var unused =
+        PeerProtocols.create(
+            kaiku,
+            Identity.generate(KeyType.ED25519, new SecureRandom()).peerId(),
+            node,
+            streams,
+            null,
+            Map.of(),
+            List.of());
 
     // A peer ignores what may belong to the application, and translates deprecated keys.
     for (var entry : snippet.entrySet()) {

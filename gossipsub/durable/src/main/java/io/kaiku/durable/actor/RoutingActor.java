@@ -39,7 +39,6 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   private static final SupervisorStrategy RESTART =
       SupervisorStrategy.restartWithBackoff(Duration.ofMillis(100), Duration.ofSeconds(10), 0.2);
   private static final long RESPAWN_MS = 100;
-  private static final Runnable NO_CREDIT = () -> {};
 
   /** What may wait for the children from one peer. It also limits what one sync covers. */
   private static final FrameReader.Credit CREDIT =
@@ -53,7 +52,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   private final LinkCarrier<Envelope> carrier;
   private final Set<Client<?, ?, ?>> spawned = Collections.newSetFromMap(new WeakHashMap<>());
   private final Set<PeerId> valued = new HashSet<>();
-  private Runnable credit = NO_CREDIT;
+  private Runnable credit = RoutingActor::noCredit;
   private long lastChild;
 
   RoutingActor(DurableModule module, Incarnation<DurableModule.Command, Envelope> incarnation) {
@@ -73,6 +72,9 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
     onStart(this::begin);
     onStop(() -> valued.forEach(peer -> context.swarm().value(peer, 0)));
   }
+
+  /** Stands in for the credit of an input that has not come over a link. */
+  private static void noCredit() {}
 
   private void begin() {
     module.root = this;
@@ -114,7 +116,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   /** Sends a message of a child. Thread-safe. */
   private void send(PeerId to, Envelope envelope) {
     if (to.equals(context.localPeer())) {
-      deliver(to, envelope, NO_CREDIT);
+      deliver(to, envelope, RoutingActor::noCredit);
     } else {
       execute(
           () -> {
@@ -157,16 +159,16 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
           context.swarm().value(from, KEEPER_VALUE);
         }
         Runnable release = credit;
-        credit = NO_CREDIT;
+        credit = RoutingActor::noCredit;
         deliver(from, envelope, release);
       }
       case In.PeerUp(PeerId peer, PeerLink link) ->
-          forEachChild(child -> child.offer(new In.PeerUp<>(peer, link), NO_CREDIT));
+          forEachChild(child -> child.offer(new In.PeerUp<>(peer, link), RoutingActor::noCredit));
       case In.PeerDown(PeerId peer) -> {
         if (valued.remove(peer)) {
           context.swarm().value(peer, 0);
         }
-        forEachChild(child -> child.offer(new In.PeerDown<>(peer), NO_CREDIT));
+        forEachChild(child -> child.offer(new In.PeerDown<>(peer), RoutingActor::noCredit));
       }
       case In.Do(DurableModule.Flush(Runnable flushed)) -> carrier.flush(flushed);
       case In.Do(DurableModule.ChildEnded(var child, Runnable respawn)) -> {
