@@ -41,9 +41,12 @@ public final class Identify
     record Query(PeerId peer) implements Command {}
   }
 
-  /** The timer that pushes the accumulated local changes to remote peers. */
+  /** The timers of the state machine. */
   public enum Timer {
-    PUSH_DUE
+    /** Pushes the accumulated local changes to remote peers. */
+    PUSH_DUE,
+    /** Repeats the queries and pushes that have failed. */
+    RETRY_DUE
   }
 
   /** How long local changes are batched before they are pushed. */
@@ -53,6 +56,14 @@ public final class Identify
   private static final int PUSH_BURST = 10;
 
   private static final long PUSH_PERIOD_MS = 5_000;
+
+  /**
+   * How often a peer's failed queries and pushes are repeated in a row, and after what time. A peer
+   * whose protocols stay unknown is not used for gossip, the DHT or relaying.
+   */
+  private static final int MAX_RETRIES = 3;
+
+  private static final long RETRY_MS = 5_000;
 
   /** The {@code sentVersion} of a peer that may have received any version. */
   private static final int UNKNOWN = -1;
@@ -79,6 +90,7 @@ public final class Identify
   private final TokenBucket inboundPushes = new TokenBucket(2_000, 2_000, 0);
 
   private boolean pushPending;
+  private boolean retryPending;
   private boolean initialized;
 
   /**
@@ -127,7 +139,12 @@ public final class Identify
           onCompleted(exchange, response, "", out);
       case In.Failed<Command, IdentifyRpc, Timer>(long exchange, var reason) ->
           onCompleted(exchange, null, reason.detail(), out);
-      case In.Fired<Command, IdentifyRpc, Timer>(var timer) -> onPushTimer(nowMs, out);
+      case In.Fired<Command, IdentifyRpc, Timer>(var timer) -> {
+        switch (timer) {
+          case PUSH_DUE -> onPushTimer(nowMs, out);
+          case RETRY_DUE -> onRetryTimer(out);
+        }
+      }
       default -> throw in.unexpected();
     }
   }
@@ -176,8 +193,10 @@ public final class Identify
     }
     if (exchange == remote.pushExchange) {
       remote.pushExchange = NONE;
+      remote.pushFailed = response == null;
     } else {
       remote.queryExchange = NONE;
+      remote.queryFailed = response == null;
       if (remote.pushedSinceQuery && response != null) {
         query(peer, remote, out);
       } else if (response instanceof IdentifyRpc.Incoming incoming) {
@@ -186,9 +205,32 @@ public final class Identify
         out.emit(new IdentifyEvent.Failed(peer, failure));
       }
     }
+    if (!remote.queryFailed && !remote.pushFailed) {
+      remote.retries = 0;
+    } else if (remote.retries < MAX_RETRIES && !retryPending) {
+      retryPending = true;
+      out.after(RETRY_MS, Timer.RETRY_DUE);
+    }
     if (!pushPending) {
       push(peer, remote, out);
     }
+  }
+
+  private void onRetryTimer(Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
+    retryPending = false;
+    peers.forEach(
+        (peer, remote) -> {
+          if ((remote.queryFailed || remote.pushFailed) && remote.retries < MAX_RETRIES) {
+            remote.retries++;
+            if (remote.queryFailed) {
+              query(peer, remote, out);
+            }
+            if (remote.pushFailed) {
+              remote.sentVersion = UNKNOWN;
+              push(peer, remote, out);
+            }
+          }
+        });
   }
 
   private void onPushTimer(long nowMs, Outbox<IdentifyRpc, Timer, IdentifyEvent> out) {
@@ -358,6 +400,12 @@ public final class Identify
      * query is repeated.
      */
     boolean pushedSinceQuery;
+
+    /** Whether the last query and the last push have failed. */
+    boolean queryFailed;
+
+    boolean pushFailed;
+    int retries;
 
     RemotePeer(int sentVersion) {
       this.sentVersion = sentVersion;

@@ -173,7 +173,39 @@ class IdentifyTest {
     var reason = new Reason(ErrorCode.NO_ERROR, "stream reset");
 
     assertThat(handle(new In.Failed<>(pendingQueries.remove(remote.id()), reason)))
-        .containsExactly(new Out.Emit<>(new IdentifyEvent.Failed(remote.id(), "stream reset")));
+        .containsExactly(
+            new Out.Emit<>(new IdentifyEvent.Failed(remote.id(), "stream reset")),
+            new Out.After<>(5_000, Timer.RETRY_DUE));
+  }
+
+  @Test
+  void repeatsAFailedQueryThreeTimes() {
+    connect(remote);
+    int queries = 0;
+    for (; pendingQueries.containsKey(remote.id()) && queries < 10; queries++) {
+      handle(
+          new In.Failed<>(
+              pendingQueries.remove(remote.id()), new Reason(ErrorCode.NO_ERROR, "timeout")));
+      handle(new In.Fired<>(Timer.RETRY_DUE));
+    }
+
+    assertThat(queries).isEqualTo(4);
+  }
+
+  @Test
+  void repeatsAFailedPush() throws MalformedException {
+    connect(remote);
+    respond(remote.message(1));
+    handle(new In.Do<>(new Command.SetSelf(self.localMessage("/one"))));
+    handle(new In.Fired<>(Timer.PUSH_DUE));
+    handle(
+        new In.Failed<>(
+            pendingPushes.remove(remote.id()), new Reason(ErrorCode.NO_ERROR, "timeout")));
+
+    assertThat(pushes(handle(new In.Fired<>(Timer.RETRY_DUE))))
+        .isEqualTo(Map.of(remote.id(), List.of("/one")));
+    acknowledgePush(remote);
+    assertThat(handle(new In.Fired<>(Timer.RETRY_DUE))).isEmpty();
   }
 
   @Test
