@@ -17,7 +17,6 @@ public final class NativeCrypto {
   private static boolean loaded;
   private static volatile @Nullable Provider ciphers;
   private static volatile @Nullable Provider signatures;
-  private static volatile @Nullable Provider signing;
 
   private NativeCrypto() {}
 
@@ -26,17 +25,13 @@ public final class NativeCrypto {
     return ciphers;
   }
 
-  /** Returns the Amazon Corretto Crypto Provider, for Ed25519, or null if it is not loaded. */
+  /**
+   * Returns the provider for Ed25519, which is the Amazon Corretto Crypto Provider or else
+   * Conscrypt, or null. Conscrypt verifies no faster than BouncyCastle does once it is compiled,
+   * but compiling that takes seconds.
+   */
   public static @Nullable Provider signatures() {
     return signatures;
-  }
-
-  /**
-   * Returns the fastest loaded provider that creates Ed25519 signatures, or null. Conscrypt signs
-   * twice as fast as BouncyCastle, but verifies no faster.
-   */
-  public static @Nullable Provider signing() {
-    return signing;
   }
 
   /**
@@ -47,9 +42,8 @@ public final class NativeCrypto {
     if (!loaded) {
       loaded = true;
       ciphers = provider(CONSCRYPT, "Cipher", "ChaCha20-Poly1305");
-      signatures = provider(CORRETTO, "Signature", "Ed25519");
-      signing =
-          Stream.of(signatures, ciphers)
+      signatures =
+          Stream.of(provider(CORRETTO, "Signature", "Ed25519"), ciphers)
               .filter(
                   provider ->
                       provider != null && provider.getService("Signature", "Ed25519") != null)

@@ -135,7 +135,7 @@ final class Ed25519Algorithm implements SignatureAlgorithm {
 
     @Override
     public Bytes sign(Bytes message) {
-      Provider provider = NativeCrypto.signing();
+      Provider provider = NativeCrypto.signatures();
       if (provider != null && NativeEd25519.accepts(message)) {
         if (nativeSigner == null) {
           nativeSigner = NativeEd25519.signer(provider, seed);

@@ -34,7 +34,8 @@ final class NativeEd25519 {
       PublicKey key =
           keyFactory(provider)
               .generatePublic(new X509EncodedKeySpec(PUBLIC_PREFIX.concat(data).toArray()));
-      return (message, signature) -> verify(provider, key, message, signature);
+      var spare = new AtomicReference<@Nullable Signature>();
+      return (message, signature) -> verify(provider, key, spare, message, signature);
     } catch (GeneralSecurityException invalidPoint) {
       return (message, signature) -> false;
     }
@@ -63,12 +64,24 @@ final class NativeEd25519 {
         : KeyFactory.getInstance(ED25519, provider);
   }
 
-  private static boolean verify(Provider provider, PublicKey key, Bytes message, Bytes signature) {
+  /** Reuses a verifier, as {@link #sign} does. */
+  private static boolean verify(
+      Provider provider,
+      PublicKey key,
+      AtomicReference<@Nullable Signature> spare,
+      Bytes message,
+      Bytes signature) {
     try {
-      Signature verifier = Signature.getInstance(ED25519, provider);
-      verifier.initVerify(key);
+      Signature verifier = spare.getAndSet(null);
+      if (verifier == null) {
+        verifier = Signature.getInstance(ED25519, provider);
+        verifier.initVerify(key);
+      }
       verifier.update(message.array(), message.offset(), message.size());
-      return verifier.verify(signature.array(), signature.offset(), signature.size());
+      boolean valid = verifier.verify(signature.array(), signature.offset(), signature.size());
+      // A rejection may leave the message in the verifier.
+      spare.set(valid ? verifier : null);
+      return valid;
     } catch (GeneralSecurityException malformed) {
       return false;
     }

@@ -39,11 +39,9 @@ class NativeEd25519Test {
   }
 
   @Test
-  void conscryptMatchesBouncyCastleAndSignsIfNothingFasterIsLoaded() {
+  void conscryptMatchesBouncyCastle() {
     NativeCrypto.load();
     check(Objects.requireNonNull(NativeCrypto.ciphers()));
-    assertThat(NativeCrypto.signing())
-        .isSameAs(Objects.requireNonNullElse(NativeCrypto.signatures(), NativeCrypto.ciphers()));
   }
 
   @Test
@@ -75,6 +73,8 @@ class NativeEd25519Test {
         NativeEd25519.verifier(provider, identity.publicKey().data());
     assertThat(verifier.verify(MESSAGE, signature)).isTrue();
     assertThat(verifier.verify(Bytes.EMPTY, signature)).isFalse();
+    assertThat(messages)
+        .allMatch(message -> verifier.verify(message, signWithBouncyCastle(message)));
     Mutator mutator = new Mutator(7);
     for (int i = 0; i < 300; i++) {
       Bytes mutated = mutator.mutate(signature);

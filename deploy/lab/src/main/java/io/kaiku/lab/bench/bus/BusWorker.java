@@ -119,7 +119,7 @@ public final class BusWorker {
     return JsonFields.event("published")
         .put("events", generator().published())
         .put("stalled", generator().stalled())
-        .put("nativeSignatures", NativeCrypto.signing() != null);
+        .put("nativeSignatures", NativeCrypto.signatures() != null);
   }
 
   private LoadGenerator generator() {
