@@ -496,8 +496,11 @@ public final class MachineActor<X, C, M, T, E>
 
   /** Starts a timer under a unique key, because equal timers of a state machine must all fire. */
   private void schedule(long delayMs, Runnable task) {
-    Duration delay = Duration.ofMillis(Math.max(0, delayMs));
-    timers.startSingleTimer(new Object(), new Step<>(this, task), delay);
+    if (delayMs <= 0) {
+      step(task);
+    } else {
+      timers.startSingleTimer(new Object(), new Step<>(this, task), Duration.ofMillis(delayMs));
+    }
   }
 
   private void sendRequest(PeerId to, long requestId, M request) {
