@@ -24,6 +24,10 @@ record RecordFile(Disk disk, String path, long salt) {
   private static final int MAX_HEADER_BYTES = PREFIX_BYTES + 255;
   private static final int MAX_BODY_BYTES = 16 << 20;
   private static final int SCAN_BYTES = 256 << 10;
+
+  /** The size up to which copying a body costs less than a second write. */
+  private static final int MAX_COPIED_BYTES = 32 << 10;
+
   private static final byte MAGIC = (byte) 0xCB;
 
   /** An intact record. Its bytes may be slices of a much larger array. */
@@ -48,11 +52,15 @@ record RecordFile(Disk disk, String path, long salt) {
 
   /** Returns a record that is valid at one position of this file. */
   Bytes encode(long position, Bytes metadata, Bytes body) {
+    return header(position, metadata, body).concat(body);
+  }
+
+  private Bytes header(long position, Bytes metadata, Bytes body) {
     int header = PREFIX_BYTES + metadata.size();
-    var out = ByteBuffer.allocate(header + body.size());
+    var out = ByteBuffer.allocate(header);
     out.putInt(0).put(MAGIC).put((byte) metadata.size()).putInt(body.size());
     out.putInt(crc((int) salt, position, body));
-    out.put(metadata.asByteBuffer()).put(body.asByteBuffer());
+    out.put(metadata.asByteBuffer());
     out.putInt(0, crc((int) (salt >> 32), position, Bytes.wrap(out.array(), 4, header - 4)));
     return Bytes.wrap(out.array());
   }
@@ -62,9 +70,14 @@ record RecordFile(Disk disk, String path, long salt) {
    * trace.
    */
   int append(long end, Bytes metadata, Bytes body) throws IOException {
-    Bytes encoded = encode(end, metadata, body);
+    Bytes header = header(end, metadata, body);
     try {
-      disk.write(path, end, encoded);
+      if (body.size() <= MAX_COPIED_BYTES) {
+        disk.write(path, end, header.concat(body));
+      } else {
+        disk.write(path, end, header);
+        disk.write(path, end + header.size(), body);
+      }
     } catch (Disk.Full full) {
       if (disk.size(path) > end) {
         // Without the sync, a crash could complete the refused record with zeros or later bytes.
@@ -73,7 +86,7 @@ record RecordFile(Disk disk, String path, long salt) {
       }
       throw full;
     }
-    return encoded.size();
+    return header.size() + body.size();
   }
 
   /** Returns the record of a known size at a position, or null if it is damaged. */
