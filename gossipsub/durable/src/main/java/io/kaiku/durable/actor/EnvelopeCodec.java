@@ -1,7 +1,5 @@
 package io.kaiku.durable.actor;
 
-import io.kaiku.durable.core.rpc.DurableMessage.Append;
-import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -25,12 +23,7 @@ final class EnvelopeCodec implements LinkCodec<Envelope> {
 
   @Override
   public LinkCodec.Frame encode(Envelope envelope, String protocol) {
-    boolean isBulk =
-        switch (envelope.message()) {
-          case Append append -> !append.batches().isEmpty();
-          case Page page -> !page.batches().isEmpty();
-          default -> false;
-        };
+    boolean isBulk = !envelope.batches().isEmpty();
     return new LinkCodec.Frame(envelope.encodeDelimited(), isBulk ? 1 : 0, TTL_MS, null, false);
   }
 }

@@ -42,7 +42,18 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
 
   /** What may wait for the children from one peer. It also limits what one sync covers. */
   private static final FrameReader.Credit CREDIT =
-      new FrameReader.Credit(Envelope.MAX_BYTES, 256, 1 << 20);
+      new FrameReader.Credit(Envelope.MAX_BYTES, 256, 2 << 20);
+
+  /**
+   * The batches in one message. G1 allocates larger arrays outside the young generation of a small
+   * heap.
+   */
+  private static final int PART_BYTES = 420 << 10;
+
+  /**
+   * The same on a limited relay circuit, which usually ends after 128 KiB, also within a message.
+   */
+  private static final int CIRCUIT_PART_BYTES = 32 << 10;
 
   /** Keeps the connections to the keepers in use from being pruned. */
   private static final int KEEPER_VALUE = 100;
@@ -67,7 +78,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
                 limits.maxQueueBytes(),
                 limits.maxQueueFrames(),
                 CREDIT,
-                limits.maxInboundBytes()),
+                2 * limits.maxInboundBytes()),
             new EnvelopeCodec());
     onStart(this::begin);
     onStop(() -> valued.forEach(peer -> context.swarm().value(peer, 0)));
@@ -120,10 +131,23 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
     } else {
       execute(
           () -> {
-            carrier.send(to, envelope);
-            carrier.handOver();
+            for (Envelope part : envelope.split(partBytesFor(to))) {
+              carrier.send(to, part);
+              carrier.handOver();
+            }
           });
     }
+  }
+
+  /** A peer is briefly disconnected between two circuits. */
+  private int partBytesFor(PeerId peer) {
+    return context
+            .swarm()
+            .peer(peer)
+            .filter(state -> !state.connections().getFirst().limited())
+            .isPresent()
+        ? PART_BYTES
+        : CIRCUIT_PART_BYTES;
   }
 
   private void deliver(PeerId from, Envelope envelope, Runnable release) {

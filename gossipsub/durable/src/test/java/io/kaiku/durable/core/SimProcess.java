@@ -23,6 +23,9 @@ import java.util.random.RandomGenerator;
  * some peers.
  */
 abstract class SimProcess<C, T, E> {
+  /** So small that the batches of a simulation make pages with several parts. */
+  private static final int PART_BYTES = 4 << 10;
+
   final DurableWorld world;
   final PeerId id;
   final String dataCentre;
@@ -164,7 +167,9 @@ abstract class SimProcess<C, T, E> {
         if (delay > 0) {
           out.after(delay, new Delayed(to, message));
         } else if (!mutedTo.test(to)) {
-          out.send(to, overTheWire(tamper.apply(message)));
+          new Envelope(DurableWorld.TOPIC, tamper.apply(message))
+              .split(PART_BYTES)
+              .forEach(part -> out.send(to, overTheWire(part)));
         }
       }
       case Out.After(long afterMs, T timer) ->
@@ -180,11 +185,9 @@ abstract class SimProcess<C, T, E> {
     return 0;
   }
 
-  private static DurableMessage overTheWire(DurableMessage message) {
+  private static DurableMessage overTheWire(Envelope message) {
     try {
-      return Objects.requireNonNull(
-              Envelope.decode(new Envelope(DurableWorld.TOPIC, message).encode()))
-          .message();
+      return Objects.requireNonNull(Envelope.decode(message.encode())).message();
     } catch (MalformedException e) {
       throw new AssertionError(message.toString(), e);
     }

@@ -5,6 +5,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -108,6 +109,7 @@ public final class Replay
           demand += Math.min(more.bytes, Long.MAX_VALUE - Math.max(0, demand));
       case In.Received(PeerId from, Description response) -> locate(from, nowMs, out);
       case In.Received(PeerId from, Page page) -> reader.onPage(from, page, nowMs);
+      case In.Received(PeerId from, PagePart part) -> reader.onPart(from, part, nowMs);
       case In.Received(PeerId from, Located response)
           when response.client() == view.client && view.keepers().contains(from) ->
           onLocated(from, response, nowMs);

@@ -4,6 +4,7 @@ import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Changes;
 import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -95,6 +96,9 @@ final class StreamReader {
 
     /** Whether the open request wants events that the keeper has announced. */
     boolean expecting;
+
+    /** Whether a part of the awaited page has moved a position. */
+    boolean progressed;
 
     /** Until when it is not trusted to deliver what it has announced. */
     long suspectUntilMs = Long.MIN_VALUE;
@@ -190,6 +194,7 @@ final class StreamReader {
           source.suspectUntilMs = nowMs + source.timeoutMs;
         }
         source.sentMs = nowMs;
+        source.progressed = false;
         boolean waits = keeper.equals(primary);
         List<Want> wants = wantsFrom(source, waits ? null : sources.get(primary), nowMs);
         source.expecting = !wants.isEmpty();
@@ -248,14 +253,29 @@ final class StreamReader {
     return state == null ? !source.complete : state.held().contains(next);
   }
 
-  void onPage(PeerId from, Page page, long nowMs) {
+  /** Returns the keeper whose open request a response answers, or null. */
+  private @Nullable Source awaiting(PeerId from, long client, long request) {
     Source source = sources.get(from);
-    Manifest manifest = view.manifest();
-    if (source == null
-        || manifest == null
-        || page.client() != view.client
-        || source.request == 0
-        || page.request() != source.request) {
+    return source != null
+            && view.manifest() != null
+            && client == view.client
+            && request != 0
+            && request == source.request
+        ? source
+        : null;
+  }
+
+  void onPart(PeerId from, PagePart part, long nowMs) {
+    Source source = awaiting(from, part.client(), part.request());
+    if (source != null && deliver(part.batches())) {
+      source.progressed = true;
+      source.dueMs = Math.max(source.dueMs, nowMs + source.timeoutMs);
+    }
+  }
+
+  void onPage(PeerId from, Page page, long nowMs) {
+    Source source = awaiting(from, page.client(), page.request());
+    if (source == null) {
       return;
     }
     Changes changes = page.changes();
@@ -276,7 +296,7 @@ final class StreamReader {
         source.ahead.add(state.stream());
       }
     }
-    boolean progressed = deliver(page.batches());
+    boolean progressed = deliver(page.batches()) || source.progressed;
     boolean withheld = source.expecting && page.batches().isEmpty();
     boolean useless = withheld || (!progressed && !page.batches().isEmpty());
     if (useless) {

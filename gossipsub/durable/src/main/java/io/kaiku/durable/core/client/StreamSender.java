@@ -30,16 +30,10 @@ import java.util.stream.Collectors;
  */
 final class StreamSender {
 
-  /** The most unacknowledged bytes at one keeper. */
-  private static final long WINDOW_BYTES = 2 << 20;
-
-  private static final int MESSAGE_BYTES = 256 << 10;
-  private static final long MIN_RETRANSMIT_MS = 2_000;
-
   private final KeeperView view;
   private final Bytes epoch;
   private final Deque<Pending> pending = new ArrayDeque<>();
-  private final Map<PeerId, Link> links = new LinkedHashMap<>();
+  private final Map<PeerId, SendWindow> windows = new LinkedHashMap<>();
   private long bytes;
   private long stable;
   private boolean abandoned;
@@ -58,14 +52,6 @@ final class StreamSender {
       this.tokens = tokens;
       this.deadlineMs = deadlineMs;
     }
-  }
-
-  private record Sent(long last, int bytes, long sentMs) {}
-
-  private static final class Link {
-    final Deque<Sent> inFlight = new ArrayDeque<>();
-    long sentUpTo;
-    long stableSent;
   }
 
   StreamSender(KeeperView view, Bytes epoch) {
@@ -94,44 +80,37 @@ final class StreamSender {
   }
 
   void onDisconnected(PeerId peer) {
-    links.remove(peer);
+    windows.remove(peer);
   }
 
   void send(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
     long last = pending.isEmpty() ? 0 : pending.getLast().batch.last();
     for (PeerId keeper : view.keepers()) {
-      Link link = links.computeIfAbsent(keeper, same -> new Link());
-      if ((link.sentUpTo < last || link.stableSent < stable) && view.isReachable(keeper, nowMs)) {
-        send(keeper, link, nowMs, out);
+      SendWindow window = windows.computeIfAbsent(keeper, same -> new SendWindow());
+      if ((window.sentUpTo < last || window.stableSent < stable)
+          && view.isReachable(keeper, nowMs)) {
+        send(keeper, window, nowMs, out);
       }
     }
   }
 
   private void send(
-      PeerId keeper, Link link, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
-    long room = WINDOW_BYTES - link.inFlight.stream().mapToLong(Sent::bytes).sum();
+      PeerId keeper, SendWindow window, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
     List<Bytes> batches = new ArrayList<>();
-    int size = 0;
     for (Pending next : pending) {
-      if (room <= 0) {
+      if (!window.hasRoom() || batches.size() == DurableMessage.MAX_BATCHES) {
         break;
       }
-      if (next.batch.last() > link.sentUpTo && !next.stores.containsKey(keeper)) {
-        if (size >= MESSAGE_BYTES) {
-          out.send(keeper, new Append(epoch, stable, batches));
-          batches = new ArrayList<>();
-          size = 0;
-        }
-        Bytes encoded = next.batch.message().encoded();
-        batches.add(encoded);
-        size += encoded.size();
-        room -= encoded.size();
-        link.inFlight.add(new Sent(next.batch.last(), encoded.size(), nowMs));
+      if (next.batch.last() > window.sentUpTo && !next.stores.containsKey(keeper)) {
+        batches.add(next.batch.message().encoded());
+        window.onSent(next.batch.last(), batches.getLast().size(), nowMs);
       }
-      link.sentUpTo = Math.max(link.sentUpTo, next.batch.last());
+      window.sentUpTo = Math.max(window.sentUpTo, next.batch.last());
     }
-    if (!batches.isEmpty() || link.stableSent < stable) {
-      link.stableSent = stable;
+    // A lone keeper knows what is stable, unless it has lost its store.
+    if (!batches.isEmpty()
+        || (window.stableSent < stable && (view.keepers().size() > 1 || window.stableSent == 0))) {
+      window.stableSent = stable;
       out.send(keeper, new Append(epoch, stable, batches));
     }
   }
@@ -152,9 +131,11 @@ final class StreamSender {
         next.refusals.put(from, refusal);
       }
     }
-    Link link = links.get(from);
-    if (refusal == null && link != null) {
-      link.inFlight.removeIf(sent -> ack.events().contains(sent.last));
+    SendWindow window = windows.get(from);
+    if (window != null && refusal == null) {
+      window.onAcknowledged(ack.events(), nowMs);
+    } else if (window != null) {
+      window.onRefused();
     }
     advance(manifest, out);
   }
@@ -186,16 +167,8 @@ final class StreamSender {
   }
 
   void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
-    links
-        .entrySet()
-        .removeIf(
-            entry -> {
-              Sent oldest = entry.getValue().inFlight.peekFirst();
-              return !view.keepers().contains(entry.getKey())
-                  || (oldest != null
-                      && nowMs - oldest.sentMs
-                          > MIN_RETRANSMIT_MS + 2 * view.roundTripMs(entry.getKey()));
-            });
+    windows.keySet().retainAll(view.keepers());
+    windows.forEach((keeper, window) -> window.rewindIfOverdue(view.roundTripMs(keeper), nowMs));
     Manifest manifest = view.manifest();
     if (manifest != null) {
       advance(manifest, out);

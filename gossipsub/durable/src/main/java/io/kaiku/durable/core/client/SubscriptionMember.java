@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -253,6 +254,7 @@ public final class SubscriptionMember
       Outbox<DurableMessage, Timer, MemberEvent> out) {
     switch (message) {
       case Page page -> reader.onPage(from, page, nowMs);
+      case PagePart part -> reader.onPart(from, part, nowMs);
       case Grant grant when grant.client() == view.client && view.counts(from, grant.version()) ->
           onGrant(from, grant, nowMs, out);
       case Refused refused

@@ -12,6 +12,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
@@ -172,7 +173,7 @@ public final class Keeper
     context.out.emit(new KeeperEvent.Full(String.valueOf(cause.getMessage())));
     if (in instanceof In.Received(PeerId from, DurableMessage message)) {
       refuse(from, message, Refusal.DISK_FULL);
-      if (message instanceof Page) {
+      if (message instanceof Page || message instanceof PagePart) {
         replicator.restart(from);
       }
     }
@@ -215,6 +216,7 @@ public final class Keeper
       case Append request -> appender.onAppend(from, request);
       case Read request -> reads.onRead(from, request);
       case Page page -> onPage(from, page);
+      case PagePart part -> replicator.onPart(from, part);
       case Inspect request -> inspect(from, request);
       case Locate request -> afterSync.add(Map.entry(from, locate(from, request)));
       case Define request -> {

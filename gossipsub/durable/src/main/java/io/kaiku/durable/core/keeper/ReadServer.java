@@ -32,8 +32,8 @@ import java.util.function.Predicate;
  */
 final class ReadServer {
 
-  /** A page is full at this many bytes of batches, and again of changes. */
-  private static final int PAGE_BYTES = 512 << 10;
+  /** The most bytes of changes in a page. */
+  private static final int CHANGES_BYTES = 512 << 10;
 
   /** A page is full at this many events, because a reader needs memory for each. */
   private static final int PAGE_EVENTS = 8_192;
@@ -55,6 +55,7 @@ final class ReadServer {
   private final Expiry expiry;
   private final long incarnation;
   private final SequencedMap<Client, Waiting> waiting = new LinkedHashMap<>();
+  private final PageSizer<Client> sizer = new PageSizer<>();
 
   private record Client(PeerId peer, long id) {}
 
@@ -109,7 +110,11 @@ final class ReadServer {
       var entry = entries.next();
       Waiting read = entry.getValue();
       if (waiting.size() > MAX_WAITING || context.nowMs >= read.untilMs || hasNews(read)) {
-        Page page = pageFor(read);
+        int maxBytes = sizer.next(entry.getKey(), context.nowMs);
+        Page page = pageFor(read, maxBytes);
+        if (page.truncated()) {
+          sizer.onTruncated(entry.getKey(), maxBytes, context.nowMs);
+        }
         bytes +=
             page.batches().stream().mapToLong(Bytes::size).sum()
                 + 128L * page.changes().streams().size();
@@ -138,7 +143,7 @@ final class ReadServer {
   }
 
   /** Merges the wanted streams by timestamp. */
-  private Page pageFor(Waiting read) {
+  private Page pageFor(Waiting read, int maxBytes) {
     Read request = read.request;
     var heads =
         new PriorityQueue<>(
@@ -152,7 +157,7 @@ final class ReadServer {
     long bytes = 0;
     long events = 0;
     while (!heads.isEmpty()
-        && bytes < PAGE_BYTES
+        && bytes < maxBytes
         && events < PAGE_EVENTS
         && batches.size() < DurableMessage.MAX_BATCHES) {
       Head head = heads.remove();
@@ -187,7 +192,7 @@ final class ReadServer {
     long last =
         streams.readable.visit(
             after,
-            PAGE_BYTES,
+            CHANGES_BYTES,
             id -> {
               if (!visible.test(id)) {
                 return 0;
@@ -210,7 +215,7 @@ final class ReadServer {
     long last =
         context.changes.visit(
             after,
-            PAGE_BYTES,
+            CHANGES_BYTES,
             change ->
                 switch (change) {
                   case KeeperContext.StreamChange(StreamId id) -> {

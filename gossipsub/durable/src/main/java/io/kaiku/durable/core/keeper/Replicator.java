@@ -3,6 +3,7 @@ package io.kaiku.durable.core.keeper;
 import io.kaiku.durable.core.rpc.DurableMessage.Changes;
 import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
@@ -180,6 +181,16 @@ final class Replicator {
       }
     }
     return wants;
+  }
+
+  void onPart(PeerId from, PagePart part) {
+    Replica replica = replicas.get(from);
+    if (replica != null
+        && replica.request != 0
+        && replica.request == part.request()
+        && store(replica, part.batches())) {
+      replica.dueMs = Math.max(replica.dueMs, context.nowMs + replica.timeoutMs);
+    }
   }
 
   /** Handles the streams and batches of a response. Returns false if it is not the awaited one. */

@@ -118,6 +118,11 @@ public sealed interface DurableMessage {
       implements Response {}
 
   /**
+   * Some batches of a large {@link Page}, which follows with the rest; see {@link Envelope#split}.
+   */
+  record PagePart(long client, long request, List<Bytes> batches) implements Response {}
+
+  /**
    * What has changed at a keeper since a {@link Cursor}.
    *
    * @param complete whether the new cursor is at the end of the changes

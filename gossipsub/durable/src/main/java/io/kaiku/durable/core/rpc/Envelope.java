@@ -7,6 +7,7 @@ import static io.kaiku.kernel.proto.ProtoBytes.toByteString;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.WireFormat;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Changes;
@@ -23,6 +24,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
@@ -34,6 +36,8 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
+import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +47,63 @@ public record Envelope(String topic, DurableMessage message) {
 
   /** The largest encoding. */
   public static final int MAX_BYTES = 8 << 20;
+
+  private static final int BATCH_TAG =
+      Wire.Envelope.BATCHES_FIELD_NUMBER << 3 | WireFormat.WIRETYPE_LENGTH_DELIMITED;
+
+  /** How much larger than itself the array of a decoded batch may be. */
+  private static final int MAX_RETENTION_RATIO = 5;
+
+  /**
+   * Returns messages with the same effect, each with at most this many bytes of batches, or with
+   * one batch. The receiver can then work on the first while the others are on their way.
+   */
+  public List<Envelope> split(int maxBytes) {
+    List<List<Bytes>> groups = group(batches(), maxBytes);
+    if (groups.size() <= 1) {
+      return List.of(this);
+    }
+    List<Envelope> parts = new ArrayList<>();
+    for (List<Bytes> batches : groups) {
+      boolean isLast = parts.size() == groups.size() - 1;
+      DurableMessage part =
+          switch (message) {
+            case Page page when isLast ->
+                new Page(page.client(), page.request(), page.changes(), batches, page.truncated());
+            case Page page -> new PagePart(page.client(), page.request(), batches);
+            case Append append -> new Append(append.epoch(), append.stable(), batches);
+            default -> throw new IllegalStateException("a part cannot be split again");
+          };
+      parts.add(new Envelope(topic, part));
+    }
+    return parts;
+  }
+
+  private static List<List<Bytes>> group(List<Bytes> batches, int maxBytes) {
+    List<List<Bytes>> groups = new ArrayList<>();
+    long bytes = 0;
+    for (Bytes batch : batches) {
+      if (groups.isEmpty()
+          || bytes + batch.size() > maxBytes
+          || groups.getLast().size() == DurableMessage.MAX_BATCHES) {
+        groups.add(new ArrayList<>());
+        bytes = 0;
+      }
+      groups.getLast().add(batch);
+      bytes += batch.size();
+    }
+    return groups;
+  }
+
+  /** Returns the batches that the message carries. */
+  public List<Bytes> batches() {
+    return switch (message) {
+      case Append append -> append.batches();
+      case Page page -> page.batches();
+      case PagePart part -> part.batches();
+      default -> List.of();
+    };
+  }
 
   /** Returns the encoding, without a length prefix. */
   public Bytes encode() {
@@ -56,6 +117,7 @@ public record Envelope(String topic, DurableMessage message) {
 
   private Wire.Envelope toWire() {
     var wire = Wire.Envelope.newBuilder().setTopic(topic);
+    batches().forEach(batch -> wire.addBatches(toByteString(batch)));
     var filled =
         switch (message) {
           case Describe request ->
@@ -64,11 +126,10 @@ public record Envelope(String topic, DurableMessage message) {
                   .setDescribe(Wire.Describe.newBuilder().setSentMs(request.sentMs()));
           case Description response -> encode(response, wire);
           case Append request ->
-              wire.addAllBatches(toWire(request.batches()))
-                  .setAppend(
-                      Wire.Append.newBuilder()
-                          .setEpoch(toByteString(request.epoch()))
-                          .setStable(request.stable()));
+              wire.setAppend(
+                  Wire.Append.newBuilder()
+                      .setEpoch(toByteString(request.epoch()))
+                      .setStable(request.stable()));
           case Ack response ->
               wire.setVersion(response.version())
                   .setStore(toByteString(response.store()))
@@ -79,6 +140,8 @@ public record Envelope(String topic, DurableMessage message) {
                           .addAllEvents(ValueEncoder.ranges(response.events())));
           case Read request -> encode(request, wire);
           case Page response -> encode(response, wire);
+          case PagePart response ->
+              wire.setClient(response.client()).setRequest(response.request()).setPagePart(true);
           case Locate request ->
               wire.setClient(request.client())
                   .setRequest(request.request())
@@ -168,10 +231,7 @@ public record Envelope(String topic, DurableMessage message) {
       body.setReplica(extra);
       wire.setStore(toByteString(replica.store()));
     }
-    return wire.setClient(response.client())
-        .setRequest(response.request())
-        .addAllBatches(toWire(response.batches()))
-        .setPage(body);
+    return wire.setClient(response.client()).setRequest(response.request()).setPage(body);
   }
 
   private static Wire.Envelope.Builder encode(Located response, Wire.Envelope.Builder wire) {
@@ -224,10 +284,6 @@ public record Envelope(String topic, DurableMessage message) {
         .setGrant(body);
   }
 
-  private static List<ByteString> toWire(List<Bytes> batches) {
-    return batches.stream().map(ProtoBytes::toByteString).toList();
-  }
-
   /** Decodes a message. Returns null for a kind that a later release has added. */
   public static @Nullable Envelope decode(Bytes encoded) throws MalformedException {
     Wire.Envelope wire = parse(encoded);
@@ -252,7 +308,7 @@ public record Envelope(String topic, DurableMessage message) {
               new Append(
                   epoch(wire.getAppend().getEpoch()),
                   number(wire.getAppend().getStable()),
-                  batchesOf(wire));
+                  batchesOf(encoded));
           case ACK ->
               new Ack(
                   epoch(wire.getAck().getEpoch()),
@@ -284,8 +340,9 @@ public record Envelope(String topic, DurableMessage message) {
                   client,
                   request,
                   changesOf(wire, values),
-                  batchesOf(wire),
+                  batchesOf(encoded),
                   wire.getPage().getTruncated());
+          case PAGE_PART -> new PagePart(client, request, batchesOf(encoded));
           case LOCATE ->
               new Locate(
                   client,
@@ -355,7 +412,7 @@ public record Envelope(String topic, DurableMessage message) {
     return message == null ? null : new Envelope(wire.getTopic(), message);
   }
 
-  /** Parses without copying the batches. They are copied later, so that none retains the frame. */
+  /** Parses without copying the batches. */
   private static Wire.Envelope parse(Bytes encoded) throws MalformedException {
     EnvelopeLimits.ENVELOPE.check(encoded);
     CodedInputStream in = ProtoBytes.toByteString(encoded).newCodedInput();
@@ -388,8 +445,28 @@ public record Envelope(String topic, DurableMessage message) {
         replica);
   }
 
-  private static List<Bytes> batchesOf(Wire.Envelope wire) {
-    return wire.getBatchesList().stream().map(ProtoBytes::fromByteString).toList();
+  /**
+   * Returns the batches of a parsed message. Small ones are copied, so that they do not retain it.
+   */
+  private static List<Bytes> batchesOf(Bytes encoded) throws MalformedException {
+    List<Bytes> batches = new ArrayList<>();
+    var in = CodedInputStream.newInstance(encoded.array(), encoded.offset(), encoded.size());
+    try {
+      for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
+        if (tag == BATCH_TAG) {
+          int size = in.readRawVarint32();
+          Bytes batch = encoded.slice(in.getTotalBytesRead(), in.getTotalBytesRead() + size);
+          batches.add(
+              size < encoded.array().length / MAX_RETENTION_RATIO ? batch.compact() : batch);
+          in.skipRawBytes(size);
+        } else {
+          in.skipField(tag);
+        }
+      }
+    } catch (IOException e) {
+      throw new MalformedException("not a message of type Envelope: " + e.getMessage(), e);
+    }
+    return batches;
   }
 
   private static Bytes storeOf(Wire.Envelope wire) {

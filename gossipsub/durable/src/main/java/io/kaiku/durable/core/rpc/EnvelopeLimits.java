@@ -77,7 +77,7 @@ final class EnvelopeLimits {
           .build();
 
   static final ProtoLimits ENVELOPE =
-      message("Envelope", 2, 3, 4, 5, 19, 22, 23)
+      message("Envelope", 2, 3, 4, 5, 19, 22, 23, 25)
           .maxFields(16 * DurableMessage.MAX_STREAMS)
           .bytes(1, MAX_TEXT_BYTES)
           .bytes(6, EventStore.ID_BYTES)

@@ -1,0 +1,66 @@
+package io.kaiku.durable.core.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.store.Ranges;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+
+class SendWindowTest {
+  private static final int BATCH_BYTES = 64 << 10;
+
+  private final SendWindow window = new SendWindow();
+  private long nowMs;
+
+  /** Sends batches of one event until the window is full, and returns their bytes. */
+  private long fill() {
+    long bytes = 0;
+    for (; window.hasRoom(); bytes += BATCH_BYTES) {
+      window.onSent(++window.sentUpTo, BATCH_BYTES, nowMs);
+    }
+    return bytes;
+  }
+
+  private long roundTrip(long durationMs) {
+    long bytes = fill();
+    nowMs += durationMs;
+    window.onAcknowledged(Ranges.of(1, window.sentUpTo), nowMs);
+    return bytes;
+  }
+
+  /** Returns the time until the batches in flight are sent again. */
+  private long awaitRewind() {
+    long startMs = nowMs;
+    fill();
+    while (window.sentUpTo > 0) {
+      window.rewindIfOverdue(0, ++nowMs);
+    }
+    return nowMs - startMs - 1;
+  }
+
+  @Test
+  void growsWithPromptAcknowledgementsAndShrinksWithLateOnes() {
+    assertThat(LongStream.of(10, 10, 10, 10, 10, 600, 600, 600).map(ms -> roundTrip(ms) >> 10))
+        .containsExactly(256L, 512L, 1_024L, 2_048L, 4_096L, 4_096L, 2_048L, 1_024L);
+  }
+
+  @Test
+  void sendsNothingAgainWhileASlowLinkMakesProgress() {
+    fill();
+    for (long event = 1; event <= 4; event++) {
+      nowMs += 1_900;
+      window.rewindIfOverdue(0, nowMs);
+      window.onAcknowledged(Ranges.of(event, event), nowMs);
+    }
+
+    assertThat(window.sentUpTo).isEqualTo(4);
+  }
+
+  @Test
+  void backsOffUntilTheKeeperResponds() {
+    assertThat(LongStream.range(0, 5).map(attempt -> awaitRewind()))
+        .containsExactly(2_000L, 4_000L, 8_000L, 16_000L, 16_000L);
+    window.onRefused();
+    assertThat(awaitRewind()).isEqualTo(2_000);
+  }
+}
