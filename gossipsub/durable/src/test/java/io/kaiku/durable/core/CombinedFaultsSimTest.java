@@ -2,7 +2,14 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Changes;
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.StreamState;
+import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.Loss;
@@ -13,7 +20,7 @@ import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Three keepers, two publishers and three members under random combinations of faults. */
+/** Three or four keepers, two publishers and three members under random combinations of faults. */
 class CombinedFaultsSimTest {
 
   @Test
@@ -61,6 +68,9 @@ class CombinedFaultsSimTest {
           heal();
         }
       }
+      world.keepers.stream()
+          .filter(keeper -> keeper.status().version() < keeper.manifest.version())
+          .forEach(SimKeeper::kill);
       heal();
       world.publishFor(3_000);
       scrub();
@@ -77,7 +87,7 @@ class CombinedFaultsSimTest {
     private void injectFault() {
       SimKeeper keeper = any(world.keepers);
       SimProcess<?, ?, ?> process = any(world.processes);
-      switch (random.nextInt(18)) {
+      switch (random.nextInt(22)) {
         case 0 -> process.kill();
         case 1 -> keeper.cutPower();
         case 2 -> world.keepers.forEach(SimKeeper::cutPower);
@@ -113,6 +123,10 @@ class CombinedFaultsSimTest {
           victim.disk = backup.copy();
         }
         case 16 -> victim.disk.flipBit();
+        case 17 -> any(world.members).maxHandlerMs = 30_000;
+        case 18 -> keeper.tamper = Run::lieToReaders;
+        case 19 -> addKeeper();
+        case 20 -> any(world.publishers).paddingBytes = random.nextInt(1_500);
         default -> {
           victim.kill();
           victim.disk.truncateRandomFile();
@@ -120,9 +134,58 @@ class CombinedFaultsSimTest {
       }
     }
 
+    /** Announces events that do not exist, and withholds those that do. */
+    private static DurableMessage lieToReaders(DurableMessage message) {
+      if (!(message instanceof Page page) || page.changes().replica() != null) {
+        return message;
+      }
+      Changes real = page.changes();
+      List<StreamState> heads =
+          real.streams().stream()
+              .map(
+                  state ->
+                      new StreamState(
+                          state.stream(),
+                          Ranges.of(1, 1 << 30),
+                          state.gone(),
+                          1 << 30,
+                          state.lastMs()))
+              .toList();
+      return new Page(
+          page.client(),
+          page.request(),
+          new Changes(real.cursor(), real.complete(), real.horizonMs(), heads, null),
+          List.of(),
+          false);
+    }
+
+    /** Starts a fourth keeper, once. Each of the others gets the new manifest at its next start. */
+    private void addKeeper() {
+      if (world.keepers.size() == 3 && world.keepers.stream().allMatch(SimKeeper::isAlive)) {
+        var added = new SimKeeper(world, any(DurableWorld.DATA_CENTRES));
+        world.keepers.add(added);
+        var next =
+            new Manifest(
+                2,
+                DurableWorld.placesOf(world.keepers),
+                List.of(),
+                2,
+                2,
+                DurableWorld.WEEK,
+                Manifest.Access.OPEN);
+        for (SimKeeper keeper : world.keepers) {
+          keeper.manifest = next;
+          // A store that was restored has forgotten that the others have run the first version.
+          keeper.succession = Keeper.Succession.FORCED;
+        }
+        added.start();
+      }
+    }
+
     private void heal() {
       world.net.heal();
       world.net.loss(Loss.none());
+      world.members.forEach(member -> member.maxHandlerMs = 10);
       for (SimKeeper keeper : world.keepers) {
         keeper.syncMs = 2;
         keeper.disk.capacity(Long.MAX_VALUE);
@@ -136,6 +199,7 @@ class CombinedFaultsSimTest {
       }
       for (SimProcess<?, ?, ?> process : world.processes) {
         process.mutedTo = peer -> false;
+        process.tamper = message -> message;
         process.clockErrorMs = random.nextBoolean() ? 0 : process.clockErrorMs;
         process.thaw();
         start(process);
