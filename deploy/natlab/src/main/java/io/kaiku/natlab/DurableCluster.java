@@ -22,6 +22,7 @@ final class DurableCluster implements AutoCloseable {
   static final String TOPIC = "orders";
 
   private static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
+  private static final int SLOW_RATE = 2_000;
   private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
 
   /** How long a replay may be without progress. */
@@ -38,6 +39,7 @@ final class DurableCluster implements AutoCloseable {
   private final Map<DurableNode, ReportingProcess> latest = new EnumMap<>(DurableNode.class);
   private final List<ReportingProcess> started = new ArrayList<>();
   private int rate;
+  private long slowDownAt = Long.MAX_VALUE;
 
   /**
    * Creates the hosts and the disks.
@@ -148,6 +150,13 @@ final class DurableCluster implements AutoCloseable {
         .forEach(publisher -> publisher.command("rate " + (rate / DurableNode.PUBLISHERS.size())));
   }
 
+  /**
+   * Lowers the rate once this many events are acknowledged, so that a long recovery adds few more.
+   */
+  void slowDownAt(long acknowledged) {
+    slowDownAt = acknowledged;
+  }
+
   /** Returns the sum of a counter over all processes so far. */
   long total(String counter) {
     return started.stream().mapToLong(process -> process.get(counter)).sum();
@@ -193,6 +202,10 @@ final class DurableCluster implements AutoCloseable {
     do {
       on(DurableNode.KEEPER_AP).update(Duration.ofMillis(200));
       started.forEach(process -> process.update(Duration.ZERO));
+      if (total("acknowledged") >= slowDownAt) {
+        slowDownAt = Long.MAX_VALUE;
+        setRate(Math.min(rate, SLOW_RATE));
+      }
       if (condition.getAsBoolean()) {
         return true;
       }

@@ -37,6 +37,7 @@ final class DurableTrial {
   void run(DurableFault fault, int rate) throws IOException {
     warmUp(rate);
     acknowledgedBefore = cluster.total("acknowledged");
+    cluster.slowDownAt(acknowledgedBefore + events);
     fault.inject(this);
     finishPublishing();
     awaitSettled();
