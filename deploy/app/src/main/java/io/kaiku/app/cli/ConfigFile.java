@@ -59,10 +59,10 @@ public final class ConfigFile {
       var nested = ConfigFactory.defaultApplication().atKey(FILE).withFallback(all);
       rejectUnknown(nested.resolve().getConfig(FILE), names);
       return all.hasPath(OPTIONS) ? all.getConfig(OPTIONS) : ConfigFactory.empty();
-    } catch (ConfigException.Parse | ConfigException.BadPath e) {
+    } catch (ConfigException e) {
       throw new ParameterException(
-          command.commandLine(), "cannot load " + file + ": " + describeSyntaxError(e));
-    } catch (IOException | ConfigException | IllegalArgumentException e) {
+          command.commandLine(), "cannot load " + file + ": " + describe(e));
+    } catch (IOException | IllegalArgumentException e) {
       throw new ParameterException(
           command.commandLine(), "cannot load " + file + ": " + TextReader.describe(e), e);
     }
@@ -87,22 +87,31 @@ public final class ConfigFile {
               file.toFile(), ConfigParseOptions.defaults().setAllowMissing(false));
       requireUtf8("", config.root());
       return config;
-    } catch (ConfigException.Parse | ConfigException.BadPath e) {
-      throw new IOException(describeSyntaxError(e));
+    } catch (ConfigException e) {
+      throw new IOException(describe(e));
     }
   }
 
   /**
-   * Describes a syntax error by its position only. The parser's message quotes the offending text,
-   * which is a secret if the user passed a key or token file by mistake, so the exception must not
-   * become a cause either.
+   * Describes an error without any value. The library's messages quote the offending text or the
+   * resolved settings, which can be secrets, so the exception must not become a cause either.
    */
-  private static String describeSyntaxError(ConfigException error) {
+  private static String describe(ConfigException error) {
     var origin = error.origin();
     var position = origin == null ? "" : " at " + origin.description();
-    return "invalid HOCON syntax"
-        + position
-        + "; check that this is a configuration file, and its quotes and braces";
+    return switch (error) {
+      // These two name only files and keys.
+      case ConfigException.IO unreadable -> String.valueOf(error.getMessage());
+      case ConfigException.UnresolvedSubstitution missing -> String.valueOf(error.getMessage());
+      case ConfigException.WrongType mismatch ->
+          "a value has the wrong type" + position + "; text, lists and objects cannot be joined";
+      case ConfigException.BugOrBroken internal ->
+          "its substitutions cannot be resolved; replace those that refer to each other";
+      default ->
+          "invalid HOCON syntax"
+              + position
+              + "; check that this is a configuration file, and its quotes and braces";
+    };
   }
 
   private static void requireUtf8(String key, ConfigValue value) throws IOException {

@@ -78,6 +78,7 @@ class OptionSourcesTest {
     "ISO-8859-1, 'kaiku.options.name = ${user.name}ü',          line 1 of .* is not UTF-8",
     "UTF-16LE,   '\uFEFFkaiku.options.name = eu',               UTF-16; save the file as UTF-8",
     "UTF-16LE,   'kaiku.options.name = eu',                     save the file as UTF-8",
+    "UTF-8,      'kaiku.options.name = ${NO_SUCH_NAME}',        substitution.*NO_SUCH_NAME",
     "UTF-8,      'kaiku.options.name = [a, b]',                 name must be a single value",
     "UTF-8,      'kaiku.options.topic = [[a]]',                 topic must be a list of strings"
   })
@@ -103,6 +104,18 @@ class OptionSourcesTest {
           .hasMessageMatching(".*invalid HOCON syntax at .*\\.conf: \\d.*")
           .satisfies(error -> assertThat(Throwables.getStackTrace(error)).doesNotContain("SECRET"));
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "kaiku.options.topic = SECRET [a]",
+        "kaiku.options { name = SECRET, topic = ${kaiku.options.name} [a] }"
+      })
+  void aTypeErrorDoesNotRevealTheValues(String text) {
+    assertThatThrownBy(() -> fromFile("--name", text, UTF_8))
+        .hasMessageMatching(".*wrong type at .*\\.conf: 1.*")
+        .satisfies(error -> assertThat(Throwables.getStackTrace(error)).doesNotContain("SECRET"));
   }
 
   @Test
