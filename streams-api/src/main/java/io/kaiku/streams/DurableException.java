@@ -11,15 +11,22 @@ public non-sealed class DurableException extends KaikuException.Unanswered {
   private static final long serialVersionUID = 1;
 
   private final String reason;
+  private final boolean isDenied;
 
   /** Creates the exception from a description of the problem and its remedy. */
   public DurableException(String problem, String remedy) {
-    this("", problem, remedy);
+    this(problem, remedy, false);
   }
 
-  private DurableException(String outcome, String reason, String remedy) {
+  /** Creates the exception, and states whether an access list is the cause. */
+  public DurableException(String problem, String remedy, boolean isDenied) {
+    this("", problem, remedy, isDenied);
+  }
+
+  private DurableException(String outcome, String reason, String remedy, boolean isDenied) {
     super("kaiku.durable", outcome + reason, remedy);
     this.reason = reason;
+    this.isDenied = isDenied;
   }
 
   /**
@@ -31,6 +38,14 @@ public non-sealed class DurableException extends KaikuException.Unanswered {
   }
 
   /**
+   * Returns whether an access list of the topic excludes this peer. Unlike after an outage, trying
+   * again does not help until the list is changed.
+   */
+  public final boolean isDenied() {
+    return isDenied;
+  }
+
+  /**
    * The event was not sent to any keeper, and will never be delivered. Publishing it again is safe.
    */
   public static final class NotStored extends DurableException {
@@ -38,10 +53,18 @@ public non-sealed class DurableException extends KaikuException.Unanswered {
 
     /** Creates the exception for a topic and the cause. */
     public NotStored(String topic, String cause) {
+      this(topic, cause, false);
+    }
+
+    /** Creates the exception, and states whether an access list is the cause. */
+    public NotStored(String topic, String cause, boolean isDenied) {
       super(
           "an event of topic " + topic + " was not stored: ",
           cause,
-          "check that enough keepers of the topic run, and publish it again");
+          isDenied
+              ? "add this peer to the topic's publishers, and publish it again"
+              : "check that enough keepers of the topic run, and publish it again",
+          isDenied);
     }
   }
 
@@ -58,7 +81,8 @@ public non-sealed class DurableException extends KaikuException.Unanswered {
           "an event of topic " + topic + " may or may not be stored: ",
           cause,
           "if you publish it again, give both copies one ID by which consumers can recognize the"
-              + " second");
+              + " second",
+          false);
     }
   }
 

@@ -155,21 +155,25 @@ public class EventLog<T> {
   /** Translates a failure of the module into an exception of the API. */
   KaikuException failureOf(String operation, Throwable cause) {
     String reason = String.valueOf(cause.getMessage());
+    boolean isDenied = cause instanceof DurableFailure known && known.isDenied();
     return switch (cause instanceof DurableFailure failure
         ? failure.kind()
         : DurableFailure.Kind.UNAVAILABLE) {
-      case NOT_STORED -> new DurableException.NotStored(name, reason);
+      case NOT_STORED -> new DurableException.NotStored(name, reason, isDenied);
       case OUTCOME_UNKNOWN -> new DurableException.OutcomeUnknown(name, reason);
       case NOT_FOUND -> new DurableException.NoSubscription(name, reason);
       case STOPPED -> new KaikuException.Stopped(operation + " of topic " + name);
-      case UNAVAILABLE -> unavailable(operation, reason);
+      case UNAVAILABLE -> unavailable(operation, reason, isDenied);
     };
   }
 
-  DurableException unavailable(String operation, String reason) {
+  DurableException unavailable(String operation, String reason, boolean isDenied) {
     return new DurableException(
         operation + " of topic " + name + " failed: " + reason,
-        "check the topic's keepers, access lists and subscriptions");
+        isDenied
+            ? "add the peer " + peer.id() + " to the topic's readers or managers"
+            : "check the topic's name, keepers and subscriptions",
+        isDenied);
   }
 
   StoredEventDecoder<T> newDecoder() {

@@ -187,7 +187,8 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
             decoder.onMissed(last - first + 1);
             onMissed.accept(last - first + 1);
           }
-          case Replay.Failed(String cause) -> throw log.unavailable("a replay", cause);
+          case Replay.Failed(String cause, boolean isDenied) ->
+              throw log.unavailable("a replay", cause, isDenied);
           case Replay.Completed() -> {
             return null;
           }

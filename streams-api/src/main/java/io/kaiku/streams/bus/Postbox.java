@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.HandlerRunner;
 import io.kaiku.durable.core.client.MailboxCipher;
 import io.kaiku.durable.core.client.SubscriptionChange;
@@ -174,10 +175,12 @@ public final class Postbox<T> {
     try {
       return log.runtime.module().change(log.name(), request).toCompletableFuture().join();
     } catch (CompletionException e) {
+      Throwable cause = ApiFutures.cause(e);
       throw new DurableException.NotStored(
           log.name(),
           "the key that the recipient leaves at its first receive was not found: "
-              + ApiFutures.cause(e).getMessage());
+              + cause.getMessage(),
+          cause instanceof DurableFailure failure && failure.isDenied());
     }
   }
 

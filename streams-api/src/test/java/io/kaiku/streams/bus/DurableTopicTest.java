@@ -257,7 +257,7 @@ class DurableTopicTest {
         () -> Poll.done(orders.publish(1).handle((stored, failure) -> failure != null)));
 
     assertThat(Orders.failureOf(orders.publish(2)))
-        .isInstanceOf(DurableException.class)
+        .matches(failure -> failure instanceof DurableException known && !known.isDenied())
         .hasMessageContaining("size limit");
     assertThat(Poll.done(orders.status()).keepers().getFirst().problem())
         .contains("the topic has reached its size limit");
@@ -286,16 +286,19 @@ class DurableTopicTest {
                 Orders.of(writer).replay(Start.beginning()).forEach(message -> {}),
                 Orders.of(reader).consumer("billing").start(message -> {}).ended(),
                 Orders.of(reader).giveUpUnavailable()))
-        .allSatisfy(
-            stage ->
-                assertThat(Orders.failureOf(stage))
-                    .hasMessageContaining("not on the topic's access list"));
+        .allSatisfy(DurableTopicTest::assertDenied);
     Poll.done(Orders.of(writer).createSubscription("billing", Start.beginning()));
     var handled = new CompletableFuture<Integer>();
     Orders.of(reader).consumer("billing").start(message -> handled.complete(message.value()));
     assertThat(Poll.done(handled)).isEqualTo(1);
-    assertThat(Orders.failureOf(Orders.of(reader).deleteSubscription("billing")))
-        .hasMessageContaining("access list");
+    assertDenied(Orders.of(reader).deleteSubscription("billing"));
+    assertDenied(Orders.of(writer).consumer("billing").start(message -> {}).ended());
+  }
+
+  private static void assertDenied(CompletionStage<?> stage) {
+    assertThat(Orders.failureOf(stage))
+        .hasMessageContaining("not on the topic's access list")
+        .matches(failure -> failure instanceof DurableException known && known.isDenied());
   }
 
   @Test

@@ -5,6 +5,7 @@ public final class DurableFailure extends RuntimeException {
   private static final long serialVersionUID = 1;
 
   private final Kind kind;
+  private final boolean isDenied;
 
   /** What the failure means for the caller. */
   public enum Kind {
@@ -21,8 +22,13 @@ public final class DurableFailure extends RuntimeException {
   }
 
   DurableFailure(Kind kind, String cause) {
+    this(kind, cause, false);
+  }
+
+  DurableFailure(Kind kind, String cause, boolean isDenied) {
     super(cause, null, false, false);
     this.kind = kind;
+    this.isDenied = isDenied;
   }
 
   static DurableFailure stopped() {
@@ -31,5 +37,10 @@ public final class DurableFailure extends RuntimeException {
 
   public Kind kind() {
     return kind;
+  }
+
+  /** Returns whether an access list of the topic is the cause. */
+  public boolean isDenied() {
+    return isDenied;
   }
 }

@@ -209,8 +209,8 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
                       throw new DurableFailure(
                           DurableFailure.Kind.NOT_FOUND,
                           "the subscription " + request.name() + " does not exist");
-                  case SubscriptionChange.Rejected(String cause) ->
-                      throw new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause);
+                  case SubscriptionChange.Rejected(String cause, boolean isDenied) ->
+                      throw new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause, isDenied);
                 });
   }
 
@@ -223,8 +223,8 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
             result ->
                 switch (result) {
                   case Inspection.Reports reports -> reports;
-                  case Inspection.Failed(String cause) ->
-                      throw new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause);
+                  case Inspection.Failed(String cause, boolean isDenied) ->
+                      throw new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause, isDenied);
                 });
   }
 

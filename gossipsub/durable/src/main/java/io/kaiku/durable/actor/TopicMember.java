@@ -124,9 +124,9 @@ public final class TopicMember
       case MemberEvent.Waiting(String cause) ->
           warn(waitingLog, "waits for a majority of its keepers: " + cause);
       case MemberEvent.Stopped() -> end(null);
-      case MemberEvent.Failed(String cause) -> {
+      case MemberEvent.Failed(String cause, boolean isDenied) -> {
         LOG.error("{} has ended: {}", runner.description(), cause);
-        end(new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause));
+        end(new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause, isDenied));
       }
     }
   }

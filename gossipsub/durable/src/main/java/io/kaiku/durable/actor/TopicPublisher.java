@@ -123,8 +123,8 @@ public final class TopicPublisher
   void onEvent(DurablePublisher.Event result) {
     switch (result) {
       case DurablePublisher.Stored(Batch batch, List<Long> tokens) -> onStored(batch, take(tokens));
-      case DurablePublisher.NotStored(List<Long> tokens, String cause) ->
-          fail(take(tokens), DurableFailure.Kind.NOT_STORED, cause);
+      case DurablePublisher.NotStored(List<Long> tokens, String cause, boolean isDenied) ->
+          fail(take(tokens), new DurableFailure(DurableFailure.Kind.NOT_STORED, cause, isDenied));
       case DurablePublisher.OutcomeUnknown(List<Long> tokens, String cause) ->
           fail(take(tokens), DurableFailure.Kind.OUTCOME_UNKNOWN, cause);
     }
@@ -152,9 +152,12 @@ public final class TopicPublisher
   }
 
   private void fail(List<Pending> events, DurableFailure.Kind kind, String cause) {
+    fail(events, new DurableFailure(kind, cause));
+  }
+
+  private void fail(List<Pending> events, DurableFailure failure) {
     if (!events.isEmpty()) {
-      module.publisherMetrics.onFailed(topic, kind, events.size());
-      var failure = new DurableFailure(kind, cause);
+      module.publisherMetrics.onFailed(topic, failure.kind(), events.size());
       DurableModule.CALLBACKS.execute(
           () -> {
             events.forEach(event -> event.outcome.onFailed(failure));

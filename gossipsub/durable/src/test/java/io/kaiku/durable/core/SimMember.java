@@ -89,7 +89,7 @@ final class SimMember
       }
       case MemberEvent.Ready() -> ready = true;
       case MemberEvent.Stopped() -> stopped = true;
-      case MemberEvent.Failed(String cause) -> failure = cause;
+      case MemberEvent.Failed failed -> failure = failed.cause();
     }
   }
 

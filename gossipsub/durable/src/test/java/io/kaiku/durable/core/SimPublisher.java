@@ -86,7 +86,7 @@ final class SimPublisher
         IntStream.range(0, batch.count())
             .forEach(index -> world.checker.acknowledged(eventAt(batch, index)));
       }
-      case DurablePublisher.NotStored(List<Long> tokens, String cause) -> {
+      case DurablePublisher.NotStored(List<Long> tokens, String cause, boolean isDenied) -> {
         close(tokens);
         notStored.add(cause);
         tokens.forEach(token -> world.checker.refused(new Event(name(), token)));

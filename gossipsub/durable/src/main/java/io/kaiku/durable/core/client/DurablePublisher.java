@@ -4,6 +4,7 @@ import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -98,7 +99,7 @@ public final class DurablePublisher
   public record Stored(Batch batch, List<Long> tokens) implements Event {}
 
   /** The events were not sent, and will never be delivered. */
-  public record NotStored(List<Long> tokens, String cause) implements Event {}
+  public record NotStored(List<Long> tokens, String cause, boolean isDenied) implements Event {}
 
   /** The events were sent but not acknowledged. They may still be delivered. */
   public record OutcomeUnknown(List<Long> tokens, String cause) implements Event {}
@@ -185,7 +186,10 @@ public final class DurablePublisher
       tokens.add(dequeue().token);
     }
     if (!tokens.isEmpty()) {
-      out.emit(new NotStored(tokens, view.explain(nowMs)));
+      boolean isDenied =
+          view.keepers().stream()
+              .anyMatch(keeper -> view.refusalOf(keeper, nowMs) == Refusal.DENIED);
+      out.emit(new NotStored(tokens, view.explain(nowMs), isDenied));
     }
   }
 

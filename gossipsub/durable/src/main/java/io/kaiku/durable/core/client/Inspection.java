@@ -54,7 +54,7 @@ public final class Inspection
       implements Result {}
 
   /** No keeper has responded, or this peer is not allowed to ask. */
-  public record Failed(String cause) implements Result {}
+  public record Failed(String cause, boolean isDenied) implements Result {}
 
   public Inspection(ClientConfig config) {
     this.view = new KeeperView(config);
@@ -110,10 +110,10 @@ public final class Inspection
   private Result result(long nowMs) {
     Manifest manifest = view.manifest();
     if (manifest == null) {
-      return new Failed(view.explain(nowMs));
+      return new Failed(view.explain(nowMs), false);
     }
     return reports.isEmpty() && refusals.containsValue(Refusal.DENIED)
-        ? new Failed("the keepers refuse, because " + Refusal.DENIED.text())
+        ? new Failed("the keepers refuse, because " + Refusal.DENIED.text(), true)
         : new Reports(manifest, reports, refusals);
   }
 }

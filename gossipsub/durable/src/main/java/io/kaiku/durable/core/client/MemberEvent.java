@@ -50,7 +50,11 @@ public sealed interface MemberEvent {
   record Waiting(String cause) implements MemberEvent {}
 
   /** The member has ended, because it cannot work. */
-  record Failed(String cause) implements MemberEvent {}
+  record Failed(String cause, boolean isDenied) implements MemberEvent {
+    Failed(String cause) {
+      this(cause, false);
+    }
+  }
 
   /** The member has ended as requested, and a majority has its progress. */
   record Stopped() implements MemberEvent {}

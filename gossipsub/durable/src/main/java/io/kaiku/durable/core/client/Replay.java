@@ -82,7 +82,12 @@ public final class Replay
   public record Completed() implements Event {}
 
   /** The replay has ended, because it cannot work. */
-  public record Failed(String cause) implements Event {}
+  public record Failed(String cause, boolean isDenied) implements Event {
+    /** Creates a failure whose cause is not an access list. */
+    public Failed(String cause) {
+      this(cause, false);
+    }
+  }
 
   /**
    * Creates a replay.
@@ -179,17 +184,16 @@ public final class Replay
   /** Returns the last event if the replay ends now, or null. */
   private @Nullable Event conclusion(long nowMs) {
     if (!denying.isEmpty() && view.blocksMajority(denying)) {
-      return new Failed("the keepers refuse, because " + Refusal.DENIED.text());
+      return new Failed("the keepers refuse, because " + Refusal.DENIED.text(), true);
     }
     long silenceMs = started ? nowMs - progressMs : 0;
     if (located && !follows && silenceMs > MAX_OUTAGE_MS) {
       return new Failed("its next events are unavailable: " + view.explain(nowMs));
     }
     if (!located && silenceMs > KeeperView.PATIENCE_MS) {
-      return new Failed(
-          denying.isEmpty()
-              ? view.explain(nowMs)
-              : "a keeper refuses, because " + Refusal.DENIED.text());
+      return denying.isEmpty()
+          ? new Failed(view.explain(nowMs))
+          : new Failed("a keeper refuses, because " + Refusal.DENIED.text(), true);
     }
     if (located && nowMs >= endKnownMs) {
       end.entrySet().removeIf(last -> position.getOrDefault(last.getKey(), 0L) >= last.getValue());

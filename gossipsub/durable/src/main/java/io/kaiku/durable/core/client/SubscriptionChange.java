@@ -109,8 +109,12 @@ public final class SubscriptionChange
   /** The subscription has this generation, unless a concurrent change replaces it. */
   public record Done(Definition definition) implements Result {}
 
-  /** The change is not known to have been made at a majority. */
-  public record Rejected(String cause) implements Result {}
+  /**
+   * The change is not known to have been made at a majority.
+   *
+   * @param isDenied whether an access list is the cause
+   */
+  public record Rejected(String cause, boolean isDenied) implements Result {}
 
   /** The subscription to be reset or deleted does not exist. */
   public record NotFound() implements Result {}
@@ -163,7 +167,9 @@ public final class SubscriptionChange
     Result result = step(nowMs, out);
     if (result == null && nowMs >= deadlineMs) {
       phase = Phase.DONE;
-      result = new Rejected("no majority of the keepers has confirmed it: " + view.explain(nowMs));
+      result =
+          new Rejected(
+              "no majority of the keepers has confirmed it: " + view.explain(nowMs), false);
     }
     if (result != null) {
       out.emit(result);
@@ -222,8 +228,9 @@ public final class SubscriptionChange
     }
     Result result = null;
     if (view.blocksMajority(refusals.keySet())) {
+      Refusal refusal = refusals.values().iterator().next();
       result =
-          new Rejected("the keepers refuse, because " + refusals.values().iterator().next().text());
+          new Rejected("the keepers refuse, because " + refusal.text(), refusal == Refusal.DENIED);
     } else if (isUnsettled(request)) {
       // The keepers agree within a second, unless the only one that has it fails.
       if (nowMs >= retryMs) {

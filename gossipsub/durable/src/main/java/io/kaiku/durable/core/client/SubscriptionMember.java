@@ -213,8 +213,8 @@ public final class SubscriptionMember
     SubscriptionChange.Result result = stopping ? null : opening.step(nowMs, out);
     if (stopping) {
       end(new MemberEvent.Stopped(), out);
-    } else if (result instanceof SubscriptionChange.Rejected(String cause)) {
-      end(new MemberEvent.Failed(cause), out);
+    } else if (result instanceof SubscriptionChange.Rejected(String cause, boolean isDenied)) {
+      end(new MemberEvent.Failed(cause, isDenied), out);
     } else if (result instanceof SubscriptionChange.Done(Definition opened)) {
       confirmedMs = nowMs;
       adopt(opened, out);
@@ -271,7 +271,10 @@ public final class SubscriptionMember
     votes.put(from, new Vote(nowMs, 0, List.of(), refusal));
     if ((refusal == Refusal.DENIED || refusal == Refusal.TOO_MANY)
         && view.blocksMajority(voters(vote -> vote.refusal == refusal))) {
-      end(new MemberEvent.Failed("the keepers refuse, because " + refusal.text()), out);
+      end(
+          new MemberEvent.Failed(
+              "the keepers refuse, because " + refusal.text(), refusal == Refusal.DENIED),
+          out);
     }
   }
 
