@@ -135,7 +135,7 @@ record HttpCall(Request request, Response response, Callback callback, List<Stri
       case NotFound missing -> 404;
       case DurableException.NoSubscription missing -> 404;
       case DurableException.OutcomeUnknown unknown -> 504;
-      case DurableException unavailable -> 503;
+      case DurableException failed -> failed.isDenied() ? 403 : 503;
       case KaikuException.BacklogFull full -> 503;
       case KaikuException.Stopped stopped -> 503;
       case KaikuException known -> 400;

@@ -4,14 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.streams.Keys;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -227,6 +231,62 @@ class DurableApiTest {
               var parts = request.split(" ", 2);
               assertFails(node.send(parts[0], "/api/durable/" + parts[1], ""), 400, error);
             });
+  }
+
+  @Test
+  void aDenialIsForbidden(@TempDir Path directory) throws IOException {
+    var settings = "durable { keep = [orders], topic { publishers = [%1$s], managers = [%1$s] } }";
+    try (var denied =
+        new KeeperNode(directory, String.format(Locale.ROOT, settings, node.bus.id()), () -> "")) {
+      assertFails(
+          denied.send("POST", "/api/durable/orders/events", "one"),
+          403,
+          "\"outcome\":\"notStored\"");
+      assertFails(
+          denied.send("PUT", "/api/durable/orders/subscriptions/billing", ""), 403, "access list");
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void theBytesThatWaitForTheirKeepersAreLimited(@TempDir Path directory) throws IOException {
+    var events = "/api/durable/orders/events";
+    var homes = List.of(directory.resolve("first"), directory.resolve("second"));
+    var ids =
+        homes.stream()
+            .map(home -> Keys.plain(home.resolve("data/key")).loadOrCreate().peerId())
+            .toList();
+    var keepers = "durable.topics.orders.keepers = " + ids;
+    var event = "x".repeat(1_000_000);
+    try (var first = new KeeperNode(homes.getFirst(), keepers, () -> "");
+        var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      assertFails(first.send("POST", events, "x".repeat((1 << 20) + 1)), 413, "exceeds the limit");
+      var responses =
+          Stream.generate(
+                  () ->
+                      CompletableFuture.supplyAsync(
+                          () -> first.send("POST", events, event), threads))
+              .limit(34) // one more than fit into 32 MiB
+              .toList();
+      CompletableFuture.anyOf(responses.toArray(CompletableFuture[]::new)).join();
+      assertThat(responses)
+          .filteredOn(CompletableFuture::isDone)
+          .singleElement()
+          .satisfies(refused -> assertFails(refused.join(), 503, "too many events are waiting"));
+
+      try (var second = new KeeperNode(homes.getLast(), keepers, () -> "")) {
+        second
+            .bus
+            .peer()
+            .connect(first.bus.peer().addresses().getFirst())
+            .toCompletableFuture()
+            .join();
+        assertThat(responses)
+            .filteredOn(response -> response.join().statusCode() == 200)
+            .hasSize(33);
+        first.call("POST", events, event);
+      }
+    }
   }
 
   @Test
