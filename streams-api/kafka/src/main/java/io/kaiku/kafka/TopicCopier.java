@@ -169,11 +169,9 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
         partitionOf(record), new OffsetAndMetadata(record.offset() + 1, record.leaderEpoch(), ""));
   }
 
-  /** Only its text tells the refusal of a large event from that of a peer that may not publish. */
   private static boolean isFaultOfRecord(KaikuException failure) {
     return failure instanceof KaikuException.Misconfigured
-        || (failure instanceof KaikuException.PublishRefused
-            && failure.remedy().contains(" bytes, but "));
+        || failure instanceof KaikuException.PublishRefused;
   }
 
   private void reject(ConsumerRecord<byte[], byte[]> record, KaikuException failure) {

@@ -2,20 +2,15 @@ package io.kaiku.kafka;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.fail;
 
-import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.Message;
-import io.kaiku.streams.codec.Codec;
 import java.io.IOException;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -40,8 +35,6 @@ class BridgeFaultsTest extends BridgeFixture {
           "session.timeout.ms", 6_000,
           "heartbeat.interval.ms", 200,
           "max.poll.records", 50);
-
-  private final Map<String, Long> counts = new ConcurrentHashMap<>();
 
   /** Runs both directions of a bridge, given its name, the broker and a seed. */
   public static void main(String[] arguments) throws IOException {
@@ -199,23 +192,7 @@ class BridgeFaultsTest extends BridgeFixture {
     return sent.get();
   }
 
-  /** Starts a bridge whose counters the test can read. */
   private KafkaBridge fromKafka(EventBus bus) {
-    Counters counters = (counter, times) -> counts.merge(counter, times, Long::sum);
-    var route =
-        new Route(
-            name,
-            bus.topic(name, Codec.bytes()).durable(),
-            name,
-            counters,
-            missed -> fail("missed"),
-            (record, reason) -> fail(reason));
-    Map<String, Object> properties = new HashMap<>(SHORT_TIMEOUTS);
-    properties.put("bootstrap.servers", kafka.address);
-    return FromKafka.start(route, new KafkaClients(name, properties));
-  }
-
-  private long count(String counter) {
-    return counts.getOrDefault(counter, 0L);
+    return countedFromKafka(bus, SHORT_TIMEOUTS);
   }
 }

@@ -3,8 +3,10 @@ package io.kaiku.kafka;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.groupingBy;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.fail;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
@@ -18,8 +20,10 @@ import io.kaiku.testkit.TestNetwork;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -42,6 +46,7 @@ abstract class BridgeFixture {
   final TestNetwork network = new TestNetwork();
   private final List<KafkaBridge> bridges = new ArrayList<>();
 
+  private final Map<String, Long> counts = new ConcurrentHashMap<>();
   @TempDir private Path store;
   String name;
   EventBus keeper;
@@ -84,6 +89,26 @@ abstract class BridgeFixture {
     return KafkaBridge.builder(bus, name, name)
         .bootstrapServers(kafka.address)
         .properties(Map.of("fetch.max.wait.ms", 50, "heartbeat.interval.ms", 200));
+  }
+
+  /** Starts a bridge whose counters the test can read. */
+  KafkaBridge countedFromKafka(EventBus bus, Map<String, Object> timeouts) {
+    Counters counters = (counter, times) -> counts.merge(counter, times, Long::sum);
+    var route =
+        new Route(
+            name,
+            bus.topic(name, Codec.bytes()).durable(),
+            name,
+            counters,
+            missed -> fail("missed"),
+            (record, reason) -> fail(reason));
+    Map<String, Object> properties = new HashMap<>(timeouts);
+    properties.put("bootstrap.servers", kafka.address);
+    return FromKafka.start(route, new KafkaClients(name, properties));
+  }
+
+  long count(String counter) {
+    return counts.getOrDefault(counter, 0L);
   }
 
   KafkaBridge closedAfterTest(KafkaBridge bridge) {

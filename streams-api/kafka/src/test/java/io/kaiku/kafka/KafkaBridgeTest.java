@@ -17,6 +17,7 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
@@ -174,9 +175,12 @@ class KafkaBridgeTest extends BridgeFixture {
             bus ->
                 bus.config("kaiku.streams.topics." + name + ".publishers = [" + keeper.id() + "]"));
 
-    KafkaBridge bridge = bridge(stranger).onRejected((record, reason) -> {}).startFromKafka();
+    try (KafkaBridge bridge = countedFromKafka(stranger, Map.of())) {
+      Await.until("it has tried again", () -> count("from_kafka.failed") >= 2);
+      assertThat(bridge.ended().toCompletableFuture()).isNotDone();
+    }
 
-    assertThat(failureOf(bridge)).hasMessageContaining("not among the publishers");
+    assertThat(count("from_kafka.rejected")).isZero();
     assertThat(kafka.committed(name)).isZero();
   }
 
@@ -294,6 +298,26 @@ class KafkaBridgeTest extends BridgeFixture {
 
     assertThat(awaitEvents(3)).extracting(Message::value).isEqualTo(numbers(8, 10));
     assertThat(missed).hasValue(5);
+  }
+
+  /** The group's offset lies beyond the end of its leader epoch, as after an unclean election. */
+  @Test
+  void aTruncatedLogIsCopiedFromItsDivergence() {
+    kafka.create(name, 1, Map.of());
+    sendNumbers(1, 5, 1);
+    var beyond = new OffsetAndMetadata(8, Optional.of(0), "");
+    Await.result(
+        kafka
+            .admin
+            .alterConsumerGroupOffsets(name, Map.of(new TopicPartition(name, 0), beyond))
+            .all());
+
+    closedAfterTest(bridge(keeper).startFromKafka());
+    awaitCommitted(5);
+    sendNumbers(6, 10, 1);
+
+    awaitCommitted(10);
+    assertThat(events()).extracting(Message::value).isEqualTo(numbers(6, 10));
   }
 
   @Test

@@ -79,7 +79,8 @@ public final class DurableTopic<T> extends EventLog<T> {
    * @return a stage that completes once enough keepers have synced the event. That implies nothing
    *     for an earlier event whose stage has failed. It fails within 30 s with {@link
    *     DurableException.NotStored} or {@link DurableException.OutcomeUnknown}, or at once with
-   *     {@link KaikuException.CodecFailed} or {@link KaikuException.PublishRefused}.
+   *     {@link KaikuException.CodecFailed}, or with {@link KaikuException.PublishRefused} if the
+   *     event is too large.
    */
   public CompletionStage<Stored> publish(T event) {
     return publish(event, Meta.none());
@@ -161,6 +162,10 @@ public final class DurableTopic<T> extends EventLog<T> {
   /** Encodes an event, and checks that this peer can publish it. */
   Batch.Entry entryOf(T event, Meta meta) {
     TopicConfig rules = runtime.pubSub().publishConfig(name());
+    if (rules.refusalOf(peer.id(), 0) != null) {
+      throw new DurableException.NotStored(
+          name(), "this peer is not among the publishers of the topic", true);
+    }
     Batch.Entry given = live.encode(event, meta);
     String refusal =
         given.size() > Manifest.MAX_EVENT_BYTES

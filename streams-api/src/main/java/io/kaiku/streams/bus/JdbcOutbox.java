@@ -87,7 +87,7 @@ public final class JdbcOutbox<T> {
    * Starts a relay, which keeps one connection of the data source. Every replica of a service can
    * start one: one of them is active, and another takes over when it stops or fails.
    *
-   * @throws KaikuException.PublishRefused if this peer may not publish to the topic
+   * @throws io.kaiku.streams.DurableException.NotStored if this peer may not publish to the topic
    */
   public OutboxRelay startRelay() {
     DurableTopic<Bytes> encoded =
