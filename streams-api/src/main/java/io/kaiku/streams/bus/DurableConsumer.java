@@ -44,6 +44,9 @@ public final class DurableConsumer implements AutoCloseable {
    * the other consumers. No event is then repeated. After {@code kaiku.streams.shutdown-timeout},
    * it interrupts the handler and stops without that. Idempotent.
    *
+   * <p>After this call, a handler can leave its event to the next consumer by throwing a {@link
+   * java.util.concurrent.CancellationException}, which is not reported as a failure.
+   *
    * @return a stage that completes when the consumer has stopped; it never fails
    */
   public CompletionStage<Done> stop() {

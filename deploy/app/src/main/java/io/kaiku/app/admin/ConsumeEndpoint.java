@@ -92,7 +92,8 @@ final class ConsumeEndpoint {
     } finally {
       deliveries.remove(id);
     }
-    result.complete(Optional.of("its stream has ended"));
+    result.cancel(
+        false); // If the stream has ended first, this leaves the event to the next consumer.
     Optional<String> rejection = result.join();
     if (rejection.isPresent()) {
       throw new IOException("the HTTP client has not handled the event: " + rejection.get());

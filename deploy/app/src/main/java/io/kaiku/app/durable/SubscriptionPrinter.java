@@ -2,12 +2,12 @@ package io.kaiku.app.durable;
 
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.StdoutPipe;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
@@ -28,6 +28,9 @@ public final class SubscriptionPrinter {
   private final long limit;
   private final boolean metadata;
   private final StdoutPipe pipe = new StdoutPipe();
+
+  /** Completes once the start has been announced. */
+  private final CompletableFuture<DurableConsumer> started = new CompletableFuture<>();
 
   /** Completes when no more may be printed. */
   private final CompletableFuture<Void> done = new CompletableFuture<>();
@@ -64,13 +67,7 @@ public final class SubscriptionPrinter {
             .timeout(FOREVER)
             .onMissed(count -> printGap(topic.name(), count));
     subjects.forEach(builder::subject);
-    var announced = new CompletableFuture<Void>();
-    try (var consumer =
-        builder.start(
-            message -> {
-              announced.join();
-              print(message);
-            })) {
+    try (var consumer = builder.start(this::print)) {
       var unused = Blocking.join(consumer.ready());
       output.notice(
           JsonFields.event("consuming").put("topic", topic.name()).put("subscription", name),
@@ -83,7 +80,7 @@ public final class SubscriptionPrinter {
                       ? ""
                       : "; --from has no effect if it existed, but `kaiku subscription reset` moves"
                           + " it"));
-      announced.complete(null);
+      started.complete(consumer);
       Blocking.join(CompletableFuture.anyOf(done, consumer.ended().toCompletableFuture()));
     }
     StdoutPipe.requireWritten(output);
@@ -91,14 +88,15 @@ public final class SubscriptionPrinter {
   }
 
   private void print(Message<Bytes> message) {
+    DurableConsumer consumer = started.join();
     requireRunning();
     EventFormat.printStored(message, metadata, output);
     if (output.isBroken() || !pipe.awaitRead(live::isStopping)) {
-      finish();
+      finish(consumer);
     }
     requireRunning();
     if (++printed == limit) {
-      finish();
+      finish(consumer);
     }
   }
 
@@ -108,13 +106,12 @@ public final class SubscriptionPrinter {
     ReplayCommand.printGap(topic, count, output);
   }
 
-  private void finish() {
-    // The failures that follow are intended.
-    Logging.setLevel("io.kaiku.durable.actor.HandlerRunner", "ERROR");
+  private void finish(DurableConsumer consumer) {
+    var unused = consumer.stop();
     done.complete(null);
   }
 
-  /** Throws after the end, which is the only way to leave an event to the next consumer. */
+  /** Leaves an event to the next consumer after the end; see {@link DurableConsumer#stop}. */
   private void requireRunning() {
     if (done.isDone()) {
       throw new CancellationException("the command is ending");

@@ -7,6 +7,7 @@ import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -44,6 +45,7 @@ public final class HandlerRunner {
   private final LogThrottle timeoutLog = new LogThrottle();
   private final LogThrottle outageLog = new LogThrottle();
   private final AtomicLong pauseMs = new AtomicLong(MIN_PAUSE_MS);
+  private volatile boolean stopping;
 
   /** The code of a consumer. */
   public interface Application {
@@ -243,6 +245,9 @@ public final class HandlerRunner {
     } catch (PermanentException e) {
       return new SubscriptionMember.Failure(String.valueOf(e.getMessage()), true);
     } catch (Exception | Error e) {
+      if (stopping && e instanceof CancellationException) {
+        return new SubscriptionMember.Failure(e.toString(), false);
+      }
       tools.counters().count("handler.threw");
       long count = failureLog.record(1, tools.clock().nowMs());
       if (count > 0) {
@@ -266,6 +271,11 @@ public final class HandlerRunner {
           timeoutMs);
     }
     thread.interrupt();
+  }
+
+  /** From now on, a call that is cancelled is neither logged nor counted as a failure. */
+  void onStopping() {
+    stopping = true;
   }
 
   boolean runsOn(Thread thread) {

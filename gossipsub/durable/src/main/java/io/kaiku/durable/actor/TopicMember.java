@@ -71,6 +71,7 @@ public final class TopicMember
   /** Finishes the running calls, commits, and ends. */
   public void stop() {
     stopping = true;
+    runner.onStopping();
     actor().execute(() -> command(new SubscriptionMember.Stop()));
   }
 
