@@ -236,20 +236,30 @@ public final class DurableConsumerBuilder<T> {
     @Override
     public HandlerRunner.Handler newHandler(long expiredMs) {
       StoredEventDecoder<T> decoder = log.newDecoder();
-      decoder.onMissed(missed.getAndSet(0));
       return call -> {
-        var turn = new ReceivedMessage.Turn(call.bucket(), call.attempt(), call.token());
-        Message<T> message =
-            decoder.decode(
-                call.batch(), call.index(), call.attributes(), turn, Application::reject);
+        long gap = missed.get() == 0 ? 0 : missed.getAndSet(0);
+        decoder.onMissed(gap);
         try {
-          target.on(Objects.requireNonNull(message), call, expiredMs);
-        } catch (HandlerRunner.OutageException | HandlerRunner.PermanentException e) {
+          handle(call, decoder, expiredMs);
+        } catch (Exception | Error e) {
+          missed.addAndGet(gap); // The next call reports it again.
           throw e;
-        } catch (Exception e) {
-          throw isPermanent.test(e) ? new HandlerRunner.PermanentException(e.toString()) : e;
         }
       };
+    }
+
+    private void handle(MemberEvent.Call call, StoredEventDecoder<T> decoder, long expiredMs)
+        throws Exception {
+      var turn = new ReceivedMessage.Turn(call.bucket(), call.attempt(), call.token());
+      Message<T> message =
+          decoder.decode(call.batch(), call.index(), call.attributes(), turn, Application::reject);
+      try {
+        target.on(Objects.requireNonNull(message), call, expiredMs);
+      } catch (HandlerRunner.OutageException | HandlerRunner.PermanentException e) {
+        throw e;
+      } catch (Exception e) {
+        throw isPermanent.test(e) ? new HandlerRunner.PermanentException(e.toString()) : e;
+      }
     }
 
     @Override

@@ -75,7 +75,8 @@ public interface Message<T> {
 
   /**
    * Returns the number of events that this consumer has missed since the previous message. It
-   * counts the events of all publishers and subjects.
+   * counts the events of all publishers and subjects. A named subscription reports the number again
+   * if the call of its handler fails.
    */
   long missed();
 

@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -10,12 +11,15 @@ import io.kaiku.streams.DurableException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -294,6 +298,67 @@ class DurableConsumerTest {
 
     assertThat(handled).containsExactly(1);
     assertThat(Poll.done(Orders.of(keeper).status()).subscriptions().getFirst().lag()).isZero();
+  }
+
+  @Test
+  void aStoppingHandlerCanLeaveItsEventToTheNextConsumer() {
+    var consumer = new CompletableFuture<DurableConsumer>();
+    Orders.publish(keeper, 1, 1);
+    consumer.complete(
+        Orders.of(keeper)
+            .consumer("billing")
+            .retry(1, Duration.ZERO)
+            .start(
+                message -> {
+                  consumer.join().close();
+                  throw new CancellationException();
+                }));
+    Poll.done(consumer.join().ended());
+
+    bill(keeper);
+
+    awaitHandled(1);
+    assertThat(Orders.valuesOf(Orders.of(keeper).deadLetters().replay(Start.beginning())))
+        .isEmpty();
+  }
+
+  @Test
+  void aGapIsReportedUntilACallHasSucceeded() throws IOException {
+    Poll.done(Orders.of(keeper).publish(111_111_111));
+    Poll.done(Orders.of(keeper).publish(2));
+    assertThat(Orders.replay(keeper)).hasSize(2);
+    Poll.done(keeper.stop());
+    try (var files = Files.walk(directory)) {
+      Path segment =
+          files.filter(file -> file.toString().endsWith(".segment")).findFirst().orElseThrow();
+      Files.writeString(
+          segment,
+          Files.readString(segment, ISO_8859_1).replace("111111111", "111111112"),
+          ISO_8859_1);
+    }
+    startKeeper();
+    List<Long> gaps = new CopyOnWriteArrayList<>();
+
+    Orders.of(keeper)
+        .consumer("billing")
+        .retry(2, Duration.ZERO)
+        .start(
+            message -> {
+              gaps.add(message.missed());
+              if (gaps.size() == 1) {
+                throw new IllegalStateException("down");
+              }
+            });
+    Poll.until(
+        "the event after the gap is retried",
+        () -> {
+          Poll.done(Orders.of(keeper).giveUpUnavailable());
+          return gaps.size() == 2;
+        });
+    Orders.publish(keeper, 3, 3);
+
+    Poll.until("the next event is handled", () -> gaps.size() == 3);
+    assertThat(gaps).containsExactly(1L, 1L, 0L);
   }
 
   @Test
