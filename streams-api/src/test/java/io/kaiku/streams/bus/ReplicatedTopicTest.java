@@ -16,6 +16,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -100,14 +101,44 @@ class ReplicatedTopicTest {
         () ->
             Orders.failureOf(shop.peer().connect(idOf("eu"))).toString().contains("/memory/7355"));
 
-    EventBusBuilder keeper =
-        EventBus.builder()
-            .listen("/memory/7355")
-            .config(keepers + Orders.keptIn(directory.resolve("eu")));
-    keeper.peer().system(BUSES.system());
-    try (EventBus returned = keeper.startBlocking()) {
+    try (EventBus returned = loneKeeper("/memory/7355", keepers)) {
       Poll.done(waiting);
       assertThat(Orders.replay(returned)).containsExactly(1);
     }
+  }
+
+  @Test
+  @Tag("long")
+  void aKeeperThatIsListedByItsPeerIdIsDialedDespiteTheBackOffToo() {
+    String keepers = "durable.topic.keepers = [" + idOf("eu") + "]\n";
+    EventBus shop =
+        BUSES.start("eu", keepers + "swarm.dial { min-backoff = 1h, max-backoff = 1h }");
+    try (EventBus before = loneKeeper("/memory/7356", keepers)) {
+      Poll.done(shop.peer().connect(before.peer().addresses().getFirst()));
+      Orders.publish(shop, 1, 1);
+    }
+    Poll.until(
+        "a dial has failed",
+        () ->
+            Poll.done(shop.peer().connect(idOf("eu")).handle((done, failure) -> failure != null)));
+
+    try (EventBus returned = loneKeeper("/memory/7356", keepers)) {
+      Orders.publish(shop, 2, 2);
+      assertThat(Orders.replay(returned)).containsExactly(1, 2);
+    }
+  }
+
+  /** Starts a keeper that has no peerstore on disk, and so does not dial its clients. */
+  private EventBus loneKeeper(String address, String keepers) {
+    EventBusBuilder keeper =
+        EventBus.builder()
+            .listen(address)
+            .keyFile(directory.resolve("eu/key"))
+            .config(
+                keepers
+                    + "durable.keep = [orders], durable.directory = "
+                    + ConfigUtil.quoteString(directory.resolve("events").toString()));
+    keeper.peer().system(BUSES.system());
+    return keeper.startBlocking();
   }
 }

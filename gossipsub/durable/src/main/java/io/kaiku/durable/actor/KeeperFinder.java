@@ -5,10 +5,13 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.swarm.peers.PeerInfo;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
@@ -23,8 +26,8 @@ final class KeeperFinder {
   private final DurableModule.Announcements announcements;
   private final List<String> kept;
 
-  /** When each configured address was last dialed. */
-  private final Map<Multiaddr, Long> dialedNanos = new HashMap<>();
+  /** When each listed keeper was last dialed. */
+  private final Map<PeerId, Long> dialedNanos = new HashMap<>();
 
   KeeperFinder(
       DurableSettings settings, DurableModule.Announcements announcements, List<String> kept) {
@@ -45,13 +48,10 @@ final class KeeperFinder {
         .forEach(entry -> introduce(entry.getKey(), entry.getValue(), context));
     if (!manifest.keepers().isEmpty()) {
       manifest.keepers().keySet().stream()
-          .filter(keeper -> isAbsent(keeper, context))
+          .filter(keeper -> isAbsent(keeper, context) && takeTurn(keeper))
           .forEach(
               keeper ->
-                  manifest
-                      .addresses()
-                      .getOrDefault(keeper, List.of())
-                      .forEach(address -> redial(address.withPeerId(keeper), context)));
+                  redial(keeper, manifest.addresses().getOrDefault(keeper, List.of()), context));
       return List.copyOf(manifest.keepers().keySet());
     }
     Stream<PeerId> local =
@@ -62,17 +62,39 @@ final class KeeperFinder {
         .toList();
   }
 
-  /**
-   * Dials an address regardless of its back-off. That grows to minutes in a long outage, and would
-   * prolong the outage by as much.
-   */
-  private synchronized void redial(Multiaddr address, ProtocolContext context) {
+  /** Returns whether a keeper is due to be dialed again, and if so records that it is dialed. */
+  private synchronized boolean takeTurn(PeerId keeper) {
     long nowNanos = System.nanoTime();
-    Long lastNanos = dialedNanos.get(address);
-    if (lastNanos == null || nowNanos - lastNanos >= REDIAL_NANOS) {
-      dialedNanos.put(address, nowNanos);
-      var unused = context.swarm().dial(address);
+    Long lastNanos = dialedNanos.get(keeper);
+    boolean isDue = lastNanos == null || nowNanos - lastNanos >= REDIAL_NANOS;
+    if (isDue) {
+      dialedNanos.put(keeper, nowNanos);
     }
+    return isDue;
+  }
+
+  /**
+   * Dials a listed keeper regardless of the back-off, which grows to minutes in a long outage and
+   * would prolong the outage by as much. Addresses that only a third party has reported stay
+   * subject to it, so that no other peer can direct these dials.
+   */
+  private static void redial(PeerId keeper, List<Multiaddr> configured, ProtocolContext context) {
+    var unused =
+        context
+            .peerstore()
+            .ask(
+                (store, nowMs) ->
+                    store.info(keeper, nowMs).map(PeerInfo::addresses).orElse(List.of()))
+            .thenAccept(
+                known -> {
+                  Set<Multiaddr> addresses = new LinkedHashSet<>(configured);
+                  known.stream()
+                      .filter(entry -> entry.provenance() != Provenance.PEER_EXCHANGE)
+                      .forEach(entry -> addresses.add(entry.address()));
+                  for (Multiaddr address : addresses) {
+                    var unusedDial = context.swarm().dial(address.withPeerId(keeper));
+                  }
+                });
   }
 
   private static boolean isAbsent(PeerId peer, ProtocolContext context) {
