@@ -20,6 +20,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the commands against a keeper in a child process. */
@@ -108,23 +110,44 @@ class DurableCommandsTest {
 
   @Test
   @Tag("long")
-  void reportsAnUnknownOutcomeWhileItsInputIsOpen() throws Exception {
-    try (var replay = KaikuProcess.start("replay", "orders", "--follow", "--seed", seed);
-        var pub = KaikuProcess.start("pub", "orders", "--durable", "--seed", seed)) {
-      pub.write("first\n".getBytes(StandardCharsets.UTF_8));
-      replay.awaitLine("first"::equals);
-      assertThat(
-              new ProcessBuilder("sh", "-c", "kill -STOP " + keeper.handle().pid())
-                  .start()
-                  .waitFor())
-          .isZero();
-      pub.write("second\n".getBytes(StandardCharsets.UTF_8));
+  void reportsAnUnknownOutcomeWhileItsInputIsOpen() throws IOException {
+    // The keeper finds out that its store has failed only when it has received the event.
+    Files.move(directory.resolve("data/events"), directory.resolve("unmounted"));
 
-      // On a busy machine, the publisher can notice the silence before it sends the event.
-      assertThat(pub.exitCode()).isIn(ExitCode.OUTCOME_UNKNOWN, ExitCode.NOT_STORED);
-      assertThat(pub.stderr())
-          .contains(pub.exitCode() == ExitCode.NOT_STORED ? "were not" : "may or may not be");
+    try (var pub = KaikuProcess.start("pub", "orders", "--durable", "--seed", seed)) {
+      pub.write("first\n".getBytes(StandardCharsets.UTF_8));
+
+      assertThat(pub.exitCode()).isEqualTo(ExitCode.OUTCOME_UNKNOWN);
+      assertThat(pub.stderr()).contains("may or may not be stored", "its store has failed");
     }
+  }
+
+  @Test
+  @Tag("long")
+  @EnabledOnOs(OS.LINUX)
+  void noEventIsAcknowledgedIfStdoutIsFullOrClosed() throws IOException {
+    assertThat(publish(lines(1, 20)).exitCode()).isZero();
+    String[] sub = {"sub", "orders", "--subscription", "audit", "--seed", seed};
+    String[] replay = {"replay", "orders", "--follow", "--seed", seed};
+
+    for (String[] command : List.of(sub, replay)) {
+      try (var full = KaikuProcess.startInto(Path.of("/dev/full"), command);
+          var closed = KaikuProcess.startRaw(command)) {
+        closed.bytes().close();
+
+        assertThat(full.exitCode()).isEqualTo(ExitCode.FAILED);
+        assertThat(full.stderr()).contains("cannot write to stdout").doesNotContain("Exception");
+        assertThat(closed.exitCode()).isZero();
+        assertThat(closed.stderr()).doesNotContain("Exception");
+      }
+    }
+
+    assertThat(
+            client("subscription", "list", "orders", "--json")
+                .event("subscription")
+                .path("lag")
+                .asLong())
+        .isEqualTo(20);
   }
 
   @Test
@@ -212,6 +235,16 @@ class DurableCommandsTest {
     var verify = KaikuProcess.run("store", "verify", path("data"), "--json");
     assertThat(verify.exitCode()).isEqualTo(ExitCode.FAILED);
     assertThat(verify.event("damagedStream").path("events").asLong()).isOne();
+
+    var backup = KaikuProcess.run("store", "backup", path("data"), path("backup"));
+    assertThat(backup.exitCode()).isEqualTo(ExitCode.FAILED);
+    assertThat(backup.stderr()).contains("has only what is intact");
+    assertThat(
+            KaikuProcess.run("topic", "list", path("backup"), "--json")
+                .event("storedTopic")
+                .path("events")
+                .asLong())
+        .isOne();
 
     restartKeeper("data");
     assertThat(keeper.await("ready").path("peerId").asText()).isEqualTo(peerId);

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.lang.ProcessBuilder.Redirect;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -48,14 +49,19 @@ public final class KaikuProcess implements AutoCloseable {
    * go to the JVM.
    */
   public static KaikuProcess start(String... arguments) {
-    var started = launch(arguments);
+    var started = launch(Redirect.PIPE, arguments);
     readInBackground(started.out, started.process.getInputStream());
     return started;
   }
 
   /** Starts a command whose output the caller reads from {@link #bytes}. */
   public static KaikuProcess startRaw(String... arguments) {
-    return launch(arguments);
+    return launch(Redirect.PIPE, arguments);
+  }
+
+  /** Starts a command whose stdout is a file. */
+  public static KaikuProcess startInto(Path stdout, String... arguments) {
+    return launch(Redirect.to(stdout.toFile()), arguments);
   }
 
   /** Runs a command with empty input and waits for it to exit. */
@@ -72,13 +78,13 @@ public final class KaikuProcess implements AutoCloseable {
     return process;
   }
 
-  private static KaikuProcess launch(String... arguments) {
+  private static KaikuProcess launch(Redirect stdout, String... arguments) {
     var options = new ArrayList<>(JVM_OPTIONS);
     options.addAll(Arrays.stream(arguments).filter(KaikuProcess::isSetting).toList());
     var builder = LAUNCHER.isEmpty() ? fromClassPath(options) : fromLauncher(options);
     builder.command().addAll(Arrays.stream(arguments).filter(word -> !isSetting(word)).toList());
     try {
-      var started = new KaikuProcess(List.of(arguments), builder.start());
+      var started = new KaikuProcess(List.of(arguments), builder.redirectOutput(stdout).start());
       readInBackground(started.err, started.process.getErrorStream());
       return started;
     } catch (IOException e) {
