@@ -7,6 +7,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.durable.DurablePublication;
+import io.kaiku.app.durable.KeeperClientCommand;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.app.peer.PeerOptions;
@@ -17,6 +18,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Published;
@@ -129,7 +131,9 @@ public final class PublishCommand implements Callable<Integer> {
     if (waitSeconds < 1) {
       throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
     }
-    if (!options.canFindPeers()) {
+    if (durable) {
+      KeeperClientCommand.requireSeed(options);
+    } else if (!options.canFindPeers()) {
       throw new CommandException(
           ExitCode.USAGE,
           "no peer could receive the events; specify one with --seed, or accept connections with"
@@ -183,7 +187,15 @@ public final class PublishCommand implements Callable<Integer> {
       return Optional.empty();
     } catch (KaikuException.NotReady notReady) {
       throwIfSeedsAreDown(peer);
-      return Optional.of(notReady);
+      return Optional.of(
+          EventBus.of(peer).isDurable(topic)
+              ? new CommandException(
+                  ExitCode.FAILED,
+                  "no peer subscribes to the durable topic "
+                      + topic
+                      + "; add --durable to store the events",
+                  notReady)
+              : notReady);
     }
   }
 

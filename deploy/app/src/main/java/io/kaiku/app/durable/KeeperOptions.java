@@ -24,6 +24,7 @@ public final class KeeperOptions {
       names = "--keep",
       paramLabel = "TOPIC",
       arity = "1..*",
+      split = ",",
       description =
           "Store the events of these durable topics. The data directory then defaults to ./"
               + DEFAULT_DIRECTORY

@@ -169,7 +169,7 @@ public final class StoreCommand extends CommandGroup {
           () ->
               "copied and verified "
                   + Output.count(eventsIn(report), "event")
-                  + "; to restore them, start a keeper with "
+                  + "; to restore them, start `kaiku node --keep TOPIC` with "
                   + (target.startsWith("jdbc:") ? "kaiku.durable.jdbc.url = " : "--data-dir ")
                   + target);
       return ExitCode.OK;

@@ -241,7 +241,7 @@ class DurableCommandsTest {
     assertThat(backup.stderr()).contains("has only what is intact");
     assertThat(
             KaikuProcess.run("topic", "list", path("backup"), "--json")
-                .event("storedTopic")
+                .await("storedTopic")
                 .path("events")
                 .asLong())
         .isOne();
@@ -256,11 +256,25 @@ class DurableCommandsTest {
     assertThat(client("replay", "orders").lines()).containsExactly("intact");
   }
 
+  @Test
+  @Tag("long")
+  void explainsAForgottenOption() {
+    assertThat(KaikuProcess.run("pub", "orders", "x", "--durable").stderr())
+        .contains("specify a keeper");
+    assertThat(client("pub", "orders", "x", "--wait", "10").stderr()).contains("add --durable");
+    stopKeeper();
+
+    keeper =
+        KaikuProcess.start("node", "--data-dir", path("data"), "--listen", KaikuProcess.LOOPBACK);
+
+    assertThat(keeper.awaitStderrLine(line -> line.contains("keeps no topic"))).contains("--keep");
+  }
+
   private KaikuProcess startKeeper(String data) {
     return KaikuProcess.start(
         "node",
         "--keep",
-        "orders",
+        "orders,refunds",
         "--data-dir",
         path(data),
         "--listen",

@@ -11,6 +11,7 @@ import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.durable.file.FileSnapshot;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishWindow;
@@ -37,6 +38,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.Behavior;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The durable topics of one peer: its keeper, if it has one, and its clients. They are kept here,
@@ -48,6 +51,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   /** Runs callbacks and handlers, each on a thread of its own. */
   static final Executor CALLBACKS = task -> Thread.ofVirtual().name("kaiku-callback").start(task);
 
+  private static final Logger LOG = LoggerFactory.getLogger(DurableModule.class);
   private static final int MAX_CLIENTS = 4_096;
 
   final String dataCentre;
@@ -135,6 +139,16 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
    */
   public void open(Function<String, TopicAccess> liveAccess) {
     if (kept.isEmpty()) {
+      settings
+          .store
+          .directory()
+          .filter(FileSnapshot::isStore)
+          .ifPresent(
+              store ->
+                  LOG.warn(
+                      "the event store in {} is not in use, because this peer keeps no topic; name"
+                          + " its topics with --keep or kaiku.durable.keep",
+                      store));
       return;
     }
     var verifier = new MessageVerifier();
