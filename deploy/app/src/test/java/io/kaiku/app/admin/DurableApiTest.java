@@ -235,9 +235,12 @@ class DurableApiTest {
 
   @Test
   void aDenialIsForbidden(@TempDir Path directory) throws IOException {
-    var settings = "durable { keep = [orders], topic { publishers = [%1$s], managers = [%1$s] } }";
-    try (var denied =
-        new KeeperNode(directory, String.format(Locale.ROOT, settings, node.bus.id()), () -> "")) {
+    String settings =
+        String.format(
+            Locale.ROOT,
+            "durable { keep = [orders], topic { publishers = [%1$s], managers = [%1$s] } }",
+            node.bus.id());
+    try (var denied = new KeeperNode(directory, settings, () -> "")) {
       assertFails(
           denied.send("POST", "/api/durable/orders/events", "one"),
           403,
