@@ -246,6 +246,21 @@ class ClientSimTest {
   }
 
   @Test
+  void theOnlyEventAfterALoneKeeperHasLostItsStoreIsReadable() {
+    var world = new DurableWorld(1, 1);
+    SimPublisher publisher = world.addPublisher();
+    world.publishFor(1_000).settle();
+    world.keeper(0).wipe();
+    world.keeper(0).start();
+    world.run(2_000);
+
+    publisher.publish(1);
+    world.run(2_000);
+
+    assertThat(world.replay(SubscriptionChange.BEGINNING)).hasSize(1);
+  }
+
+  @Test
   void aReplayOfUnavailableEventsFailsAfterAMinute() {
     var world = new DurableWorld(1, 3);
     world.addPublisher();

@@ -119,6 +119,9 @@ final class Appender {
         refuse(id, events, refusal);
       }
     }
+    if (known == null && streams.get(id) instanceof StreamIndex.KeptStream created) {
+      onStable(created, request.stable());
+    }
   }
 
   /**
