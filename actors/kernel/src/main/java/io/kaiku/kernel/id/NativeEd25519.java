@@ -22,6 +22,9 @@ final class NativeEd25519 {
   /** The size of the longest message for the native provider. Corretto's throws on a longer one. */
   private static final int MAX_MESSAGE_BYTES = 1 << 20;
 
+  /** A verifier retains a buffer of its message's size, and there is one for each cached key. */
+  private static final int MAX_SPARE_BYTES = 16 << 10;
+
   private NativeEd25519() {}
 
   /** Returns whether a message is short enough for the native providers. */
@@ -80,7 +83,7 @@ final class NativeEd25519 {
       verifier.update(message.array(), message.offset(), message.size());
       boolean valid = verifier.verify(signature.array(), signature.offset(), signature.size());
       // A rejection may leave the message in the verifier.
-      spare.set(valid ? verifier : null);
+      spare.set(valid && message.size() <= MAX_SPARE_BYTES ? verifier : null);
       return valid;
     } catch (GeneralSecurityException malformed) {
       return false;
