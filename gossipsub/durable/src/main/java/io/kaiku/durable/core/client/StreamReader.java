@@ -7,6 +7,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.SignedBatches;
 import io.kaiku.durable.core.rpc.StreamState;
@@ -99,6 +100,9 @@ final class StreamReader {
 
     /** Whether a part of the awaited page has moved a position. */
     boolean progressed;
+
+    /** The size of the parts of the awaited page so far. */
+    long partBytes;
 
     /** Until when it is not trusted to deliver what it has announced. */
     long suspectUntilMs = Long.MIN_VALUE;
@@ -195,6 +199,7 @@ final class StreamReader {
         }
         source.sentMs = nowMs;
         source.progressed = false;
+        source.partBytes = 0;
         boolean waits = keeper.equals(primary);
         List<Want> wants = wantsFrom(source, waits ? null : sources.get(primary), nowMs);
         source.expecting = !wants.isEmpty();
@@ -267,7 +272,12 @@ final class StreamReader {
 
   void onPart(PeerId from, PagePart part, long nowMs) {
     Source source = awaiting(from, part.client(), part.request());
-    if (source != null && deliver(part.batches())) {
+    if (source == null) {
+      return;
+    }
+    // Without a limit, a keeper could send parts although the destination has no room.
+    source.partBytes += part.batches().stream().mapToLong(Bytes::size).sum();
+    if (source.partBytes <= Envelope.MAX_BYTES && deliver(part.batches())) {
       source.progressed = true;
       source.dueMs = Math.max(source.dueMs, nowMs + source.timeoutMs);
     }
