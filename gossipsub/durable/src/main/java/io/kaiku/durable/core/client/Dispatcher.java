@@ -185,7 +185,7 @@ final class Dispatcher implements StreamReader.Destination {
       Map<StreamId, Item> previous = new HashMap<>();
       while (!queue.isEmpty()) {
         Item item = remove(queue);
-        item.droppedUpTo = queuedOf(item.stream).get(bucket);
+        item.droppedUpTo = Math.max(item.last, queuedOf(item.stream).get(bucket));
         Item earlier = previous.put(item.stream, item);
         if (earlier != null) {
           earlier.droppedUpTo = item.first - 1;
