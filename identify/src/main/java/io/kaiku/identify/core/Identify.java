@@ -220,12 +220,14 @@ public final class Identify
     retryPending = false;
     peers.forEach(
         (peer, remote) -> {
-          if ((remote.queryFailed || remote.pushFailed) && remote.retries < MAX_RETRIES) {
+          boolean queries = remote.queryFailed && remote.queryExchange == NONE;
+          boolean pushes = remote.pushFailed && remote.pushExchange == NONE;
+          if ((queries || pushes) && remote.retries < MAX_RETRIES) {
             remote.retries++;
-            if (remote.queryFailed) {
+            if (queries) {
               query(peer, remote, out);
             }
-            if (remote.pushFailed) {
+            if (pushes) {
               remote.sentVersion = UNKNOWN;
               push(peer, remote, out);
             }

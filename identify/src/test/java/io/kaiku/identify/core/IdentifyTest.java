@@ -193,6 +193,22 @@ class IdentifyTest {
   }
 
   @Test
+  void aRetryInFlightUsesUpNoFurtherRetries() {
+    connect(remote);
+    int queries = 0;
+    for (; pendingQueries.containsKey(remote.id()) && queries < 10; queries++) {
+      handle(
+          new In.Failed<>(
+              pendingQueries.remove(remote.id()), new Reason(ErrorCode.NO_ERROR, "timeout")));
+      handle(new In.Fired<>(Timer.RETRY_DUE));
+      // Another peer's failure starts the same timer.
+      handle(new In.Fired<>(Timer.RETRY_DUE));
+    }
+
+    assertThat(queries).isEqualTo(4);
+  }
+
+  @Test
   void repeatsAFailedPush() throws MalformedException {
     connect(remote);
     respond(remote.message(1));
