@@ -186,11 +186,18 @@ public final class DurablePublisher
       tokens.add(dequeue().token);
     }
     if (!tokens.isEmpty()) {
-      boolean isDenied =
-          view.keepers().stream()
-              .anyMatch(keeper -> view.refusalOf(keeper, nowMs) == Refusal.DENIED);
-      out.emit(new NotStored(tokens, view.explain(nowMs), isDenied));
+      out.emit(new NotStored(tokens, view.explain(nowMs), isDenied(nowMs)));
     }
+  }
+
+  /** One keeper with an outdated publisher list does not turn an outage into a denial. */
+  private boolean isDenied(long nowMs) {
+    List<PeerId> denying =
+        view.keepers().stream()
+            .filter(keeper -> view.refusalOf(keeper, nowMs) == Refusal.DENIED)
+            .toList();
+    Manifest manifest = view.manifest();
+    return !denying.isEmpty() && (manifest == null || !manifest.canBeMetWithout(denying));
   }
 
   private Queued dequeue() {
