@@ -2,6 +2,7 @@ package io.kaiku.streams;
 
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.protocol.SwarmException;
 import java.nio.file.AccessDeniedException;
@@ -149,6 +150,14 @@ public abstract sealed class KaikuException extends RuntimeException {
   public static final class SubstreamFailed extends KaikuException {
     /** Creates the exception for a remote peer and the protocols proposed to it. */
     public SubstreamFailed(PeerId peer, List<String> protocols, Throwable cause) {
+      this(
+          peer,
+          protocols,
+          cause,
+          "check that the peer serves one of these protocols, under exactly this name");
+    }
+
+    SubstreamFailed(PeerId peer, List<String> protocols, Throwable cause, String remedy) {
       super(
           "protocols",
           "cannot open a substream for "
@@ -157,11 +166,7 @@ public abstract sealed class KaikuException extends RuntimeException {
               + peer
               + ": "
               + Unreachable.problem(cause),
-          Unreachable.hasRemedy(cause)
-              ? Unreachable.remedy(cause)
-              : remedyOf(
-                  cause,
-                  "check that the peer serves one of these protocols, under exactly this name"),
+          Unreachable.hasRemedy(cause) ? Unreachable.remedy(cause) : remedyOf(cause, remedy),
           cause);
     }
   }
@@ -348,7 +353,9 @@ public abstract sealed class KaikuException extends RuntimeException {
   /** Returns the remedy for the error code that the remote peer sent, or the fallback. */
   private static String remedyOf(Throwable cause, String fallback) {
     ErrorCode code =
-        cause instanceof TransportException transport ? transport.code() : ErrorCode.NO_ERROR;
+        cause instanceof TransportException transport
+            ? transport.code()
+            : SubstreamResetException.codeOf(cause);
     return switch (code.name()) {
       case "GATED" -> "the remote peer denies this peer access; its log names the rule";
       case "RESOURCE_LIMIT_EXCEEDED", "RATE_LIMITED" ->

@@ -198,6 +198,16 @@ public final class Peer implements AutoCloseable {
   }
 
   /**
+   * Reports that the host has changed networks. Connections that no longer work are closed within
+   * about a second, instead of at their keep-alive timeout, and {@linkplain #openResumable
+   * resumable substreams} continue on new ones. While there are such substreams, the peer detects a
+   * new local address by itself.
+   */
+  public void networkChanged() {
+    runtime.resumption().networkChanged();
+  }
+
+  /**
    * Exempts a peer from connection pruning ({@code kaiku.swarm.connections}) until the registration
    * is closed. Seeds are protected automatically.
    */
@@ -294,6 +304,27 @@ public final class Peer implements AutoCloseable {
   }
 
   /**
+   * Opens a substream that outlives its connection, to a peer that has called {@link
+   * #acceptResumable}. It moves from a relayed connection to a direct one, and continues after a
+   * change of network or a lost connection without losing or repeating a byte. It fails if there is
+   * no connection for {@code kaiku.resume.timeout}, or if either peer restarts.
+   *
+   * @return a stage that completes when the remote peer has accepted the substream, or fails with
+   *     {@link KaikuException.SubstreamFailed}
+   * @throws IllegalArgumentException if the protocol ID is empty or has more than 1,024 bytes
+   */
+  public CompletionStage<PeerSubstream> openResumable(PeerId peer, String protocol) {
+    return ApiFutures.translated(
+        runtime.resumption().streams().open(peer, protocol).thenApply(PeerSubstream::new),
+        cause ->
+            new KaikuException.SubstreamFailed(
+                peer,
+                List.of(protocol),
+                cause,
+                "check that the peer serves exactly this protocol with acceptResumable"));
+  }
+
+  /**
    * Returns a flow that {@linkplain #open opens} a new substream each time it is run, and then
    * behaves like {@link PeerSubstream#flow()}. It materialises to that substream.
    */
@@ -350,6 +381,25 @@ public final class Peer implements AutoCloseable {
     try {
       return handle
               .swarm()
+              .handle(served, substream -> ApiFutures.runCallback(() -> serve(handler, substream)))
+          ::close;
+    } catch (IllegalStateException e) {
+      throw new KaikuException.AlreadyServed(served, e);
+    }
+  }
+
+  /**
+   * Serves protocols like {@link #accept}, but to peers that call {@link #openResumable}. A
+   * protocol can have a handler of each kind.
+   *
+   * @throws KaikuException.AlreadyServed if one of the protocols already has a handler of this kind
+   */
+  public Registration acceptResumable(Consumer<PeerSubstream> handler, String... protocols) {
+    List<String> served = List.of(protocols);
+    try {
+      return runtime
+              .resumption()
+              .streams()
               .handle(served, substream -> ApiFutures.runCallback(() -> serve(handler, substream)))
           ::close;
     } catch (IllegalStateException e) {

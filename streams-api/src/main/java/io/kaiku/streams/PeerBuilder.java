@@ -12,6 +12,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.node.resume.ResumeSettings;
 import io.kaiku.services.ServicesSettings;
 import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.BuilderConfig;
@@ -419,6 +420,7 @@ public final class PeerBuilder {
             listen == null ? node : node.withListen(listen),
             streams,
             ServicesSettings.parse(kaiku.getConfig("services")),
+            ResumeSettings.parse(kaiku.getConfig("resume")),
             PeerProtocols.create(
                 kaiku,
                 keyPair.peerId(),

@@ -263,6 +263,7 @@ public final class QueueGroup<E> {
             true,
             Deadline.inMs(EXCHANGE_TIMEOUT_MS),
             true,
+            false,
             members,
             List.of(other));
     try {

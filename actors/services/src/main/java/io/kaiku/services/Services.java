@@ -5,6 +5,7 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.node.carrier.ByteBudget;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.protocol.Registration;
+import io.kaiku.node.resume.PeerResumption;
 import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.services.call.CallEnvironment;
 import io.kaiku.services.call.CallLimits;
@@ -61,12 +62,17 @@ public final class Services {
     private final String protocol;
     private final Endpoint endpoint;
     private final Registration handler;
+    private final Registration resumableHandler;
     private @Nullable CompletionStage<Void> closed;
 
     private Served(String protocol, Endpoint endpoint) {
       this.protocol = protocol;
       this.endpoint = endpoint;
       this.handler = peer.swarm().handle(List.of(protocol), endpoint::accept);
+      this.resumableHandler =
+          ServiceProtocols.isFramed(protocol) && !ServiceProtocols.isGroup(protocol)
+              ? environment.resumption().streams().handle(List.of(protocol), endpoint::accept)
+              : () -> {};
     }
 
     /**
@@ -78,6 +84,7 @@ public final class Services {
         if (closed == null) {
           environment.endpoints().remove(protocol);
           handler.close();
+          resumableHandler.close();
           CompletionStage<Void> withdrawn = environment.directory().offer(peer, protocol, null);
           closed =
               withdrawn
@@ -99,6 +106,7 @@ public final class Services {
   public Services(
       ServicesSettings settings,
       PeerHandle peer,
+      PeerResumption resumption,
       DirectoryModule directory,
       Counters counters,
       Function<PeerId, CompletionStage<?>> dial,
@@ -110,6 +118,7 @@ public final class Services {
     this.environment =
         new CallEnvironment(
             peer,
+            resumption,
             directory,
             new ReplicaDialer(peer.peerstore(), dial),
             new ConcurrentHashMap<>(),

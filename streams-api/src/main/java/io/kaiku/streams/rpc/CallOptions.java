@@ -16,12 +16,14 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  */
 public final class CallOptions {
-  private static final CallOptions DEFAULTS = new CallOptions(null, Map.of(), Map.of(), false, "");
+  private static final CallOptions DEFAULTS =
+      new CallOptions(null, Map.of(), Map.of(), false, false, "");
 
   final @Nullable Duration timeout;
   final Map<String, String> headers;
   final Map<String, String> context;
   final boolean idempotent;
+  final boolean resumable;
   final String target;
 
   private CallOptions(
@@ -29,11 +31,13 @@ public final class CallOptions {
       Map<String, String> headers,
       Map<String, String> context,
       boolean idempotent,
+      boolean resumable,
       String target) {
     this.timeout = timeout;
     this.headers = headers;
     this.context = context;
     this.idempotent = idempotent;
+    this.resumable = resumable;
     this.target = target;
   }
 
@@ -54,7 +58,7 @@ public final class CallOptions {
       throw new KaikuException.Misconfigured(
           "timeout", "the timeout is " + limit, "use a positive one");
     }
-    return new CallOptions(limit, headers, context, idempotent, target);
+    return new CallOptions(limit, headers, context, idempotent, resumable, target);
   }
 
   /**
@@ -65,7 +69,12 @@ public final class CallOptions {
    */
   public CallOptions withHeader(String name, String value) {
     return new CallOptions(
-        timeout, Headers.merge(headers, Map.of(name, value)), context, idempotent, target);
+        timeout,
+        Headers.merge(headers, Map.of(name, value)),
+        context,
+        idempotent,
+        resumable,
+        target);
   }
 
   /**
@@ -74,7 +83,12 @@ public final class CallOptions {
    */
   public CallOptions withContext(String name, String value) {
     return new CallOptions(
-        timeout, headers, Headers.merge(context, Map.of(name, value)), idempotent, target);
+        timeout,
+        headers,
+        Headers.merge(context, Map.of(name, value)),
+        idempotent,
+        resumable,
+        target);
   }
 
   /**
@@ -82,7 +96,17 @@ public final class CallOptions {
    * response.
    */
   public CallOptions withIdempotent(boolean mayRepeat) {
-    return new CallOptions(timeout, headers, context, mayRepeat, target);
+    return new CallOptions(timeout, headers, context, mayRepeat, resumable, target);
+  }
+
+  /**
+   * Returns a copy whose calls continue when their connection is lost or replaced, which suits long
+   * streams. Each call takes two more round trips to start, and a server that has crashed is
+   * noticed only at the deadline or after {@code kaiku.resume.timeout}. Servers of earlier releases
+   * get plain calls.
+   */
+  public CallOptions withResumable(boolean outlivesConnection) {
+    return new CallOptions(timeout, headers, context, idempotent, outlivesConnection, target);
   }
 
   /**
@@ -91,7 +115,12 @@ public final class CallOptions {
    */
   public CallOptions withTarget(String nameOrPeer) {
     return new CallOptions(
-        timeout, headers, context, idempotent, Objects.requireNonNull(nameOrPeer, "nameOrPeer"));
+        timeout,
+        headers,
+        context,
+        idempotent,
+        resumable,
+        Objects.requireNonNull(nameOrPeer, "nameOrPeer"));
   }
 
   /** Returns a copy whose context also has the entries that it does not set itself. */
@@ -101,6 +130,7 @@ public final class CallOptions {
         headers,
         context.isEmpty() ? defaults : Headers.merge(defaults, context),
         idempotent,
+        resumable,
         target);
   }
 }

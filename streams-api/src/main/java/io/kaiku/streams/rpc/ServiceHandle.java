@@ -174,6 +174,7 @@ final class ServiceHandle {
         end,
         outer == null ? deadline : deadline.min(outer.call.deadline()),
         options.idempotent,
+        options.resumable,
         permitted,
         targets);
   }

@@ -28,6 +28,11 @@ public final class SubstreamResetException extends Exception {
     this(new End(End.By.US, code, detail));
   }
 
+  /** Returns how the substream ended. */
+  public End end() {
+    return end;
+  }
+
   /** Returns the libp2p error code of the reset. */
   public ErrorCode code() {
     return end.code();

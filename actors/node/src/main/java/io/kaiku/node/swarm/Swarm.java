@@ -242,6 +242,24 @@ public final class Swarm {
     return state.beliefs;
   }
 
+  /** Opens a substream on a particular connection, and waits for the remote peer's response. */
+  public CompletionStage<Substream> openOn(Connection connection, String protocol) {
+    return connection.open(List.of(protocol)).thenApply(admission::admitOutbound);
+  }
+
+  /** Lets the next dial of a peer try the addresses that have recently failed. */
+  public void clearBackoff(PeerId peer) {
+    state.clearBackoff(peer);
+  }
+
+  /**
+   * Closes the connections whose local address no longer exists, and those that do not respond to a
+   * ping within a second plus four round trips.
+   */
+  public void checkConnections() {
+    ConnectionCheck.run(connections, state.tools.alarms());
+  }
+
   /** Returns the resolver for DNS multiaddrs. */
   public NameResolver names() {
     return state.settings.names();

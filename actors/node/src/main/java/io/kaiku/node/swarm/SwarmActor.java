@@ -62,6 +62,8 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   /** A message to the actor. */
   public sealed interface Command {}
 
+  record ClearBackoff(PeerId peer) implements Command {}
+
   /**
    * A request for a connection.
    *
@@ -139,6 +141,8 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   public Behavior<Command> onMessage(Command command) {
     switch (command) {
       case DialRequest request -> onDialRequest(request);
+      case ClearBackoff(PeerId peer) ->
+          command(new DialCommand.ClearBackoff(new DialTarget.Peer(peer)));
       case Task(SwarmActor incarnation, Runnable action) -> {
         if (incarnation == this) {
           action.run();

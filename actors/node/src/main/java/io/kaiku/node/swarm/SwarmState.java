@@ -302,4 +302,8 @@ public final class SwarmState {
             .map(item -> operation.apply(item).toCompletableFuture())
             .toArray(CompletableFuture[]::new));
   }
+
+  void clearBackoff(PeerId peer) {
+    actor.accept(new SwarmActor.ClearBackoff(peer));
+  }
 }

@@ -14,6 +14,7 @@ import java.util.function.Predicate;
  *     substream
  * @param end whether {@code messages} are all that the caller sends
  * @param idempotent whether another replica may be tried although one may have taken the call
+ * @param resumable whether the call outlives its connection
  * @param servers the peers that may be called; it must not block
  * @param targets the peers to call whether or not they are known to offer the service; empty for
  *     any
@@ -27,6 +28,7 @@ public record CallRequest(
     boolean end,
     Deadline deadline,
     boolean idempotent,
+    boolean resumable,
     Predicate<PeerId> servers,
     List<PeerId> targets) {
   /** Returns this request for one peer. */
@@ -40,6 +42,7 @@ public record CallRequest(
         end,
         deadline,
         idempotent,
+        resumable,
         servers,
         List.of(peer));
   }

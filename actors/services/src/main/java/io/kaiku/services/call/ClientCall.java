@@ -194,7 +194,13 @@ public final class ClientCall {
       channel.enqueue(new CallFrame(context, call, request.messages(), request.end(), null));
       CallFrame first = read(channel);
       Status result = first.status();
-      accept(first, request.end() && result != null && !result.notTaken() && channel.isReusable());
+      accept(
+          first,
+          request.end()
+              && !request.resumable()
+              && result != null
+              && !result.notTaken()
+              && channel.isReusable());
       if (result == null) {
         // The permit must be returned at the deadline, even if no thread is in receive() then.
         channel.at(
@@ -219,7 +225,7 @@ public final class ClientCall {
         acquired = replica.tryAcquire(request.deadline());
         requireNotCancelled();
       }
-      return client.open(replica, request.deadline());
+      return client.open(replica, request);
     } catch (CallFailure failure) {
       if (acquired) {
         replica.release(null);

@@ -4,6 +4,8 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
+import io.kaiku.kernel.net.Substream;
+import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.swarm.Swarm;
@@ -21,6 +23,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -161,8 +164,9 @@ public final class ServiceClient {
   }
 
   /** Returns an idle channel to a replica, or a new one. Nothing has been sent if this fails. */
-  CallChannel open(Replica replica, Deadline deadline) throws CallFailure {
-    CallChannel idle = replica.pollIdle();
+  CallChannel open(Replica replica, CallRequest request) throws CallFailure {
+    Deadline deadline = request.deadline();
+    CallChannel idle = request.resumable() ? null : replica.pollIdle();
     if (idle != null) {
       return idle;
     }
@@ -174,8 +178,7 @@ public final class ServiceClient {
       return local.connectLocally(self);
     }
     CompletableFuture<CallChannel> opened =
-        swarm
-            .open(replica.peer, List.of(protocol))
+        openSubstream(replica.peer, request.resumable())
             .thenApply(
                 substream ->
                     NetworkChannel.start(substream, limits.maxMessageBytes(), replica.budget))
@@ -203,6 +206,21 @@ public final class ServiceClient {
               String.valueOf(SwarmException.causeOf(opened.exceptionNow()).getMessage())));
     }
     return opened.resultNow();
+  }
+
+  /**
+   * Falls back to a plain substream if the server has no resumable ones, as in earlier releases.
+   */
+  private CompletionStage<Substream> openSubstream(PeerId peer, boolean resumable) {
+    if (!resumable || !ServiceProtocols.isFramed(protocol)) {
+      return swarm.open(peer, List.of(protocol));
+    }
+    CompletionStage<Substream> first = environment.resumption().streams().open(peer, protocol);
+    return first.exceptionallyCompose(
+        cause ->
+            SwarmException.causeOf(cause) instanceof TransportException.NegotiationFailed
+                ? swarm.open(peer, List.of(protocol))
+                : first);
   }
 
   /** Explains why a request has no replica. */

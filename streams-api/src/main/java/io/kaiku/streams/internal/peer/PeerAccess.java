@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.peer;
 
+import io.kaiku.node.resume.PeerResumption;
 import io.kaiku.services.Services;
 import java.util.Objects;
 import java.util.function.Function;
@@ -24,5 +25,10 @@ public final class PeerAccess {
   /** Returns the durable topics of a {@code Peer}. */
   public static DurableRuntime durableOf(Object peer) {
     return Objects.requireNonNull(runtimes).apply(peer).durable();
+  }
+
+  /** Returns the resumable substreams of a {@code Peer}. */
+  public static PeerResumption resumptionOf(Object peer) {
+    return Objects.requireNonNull(runtimes).apply(peer).resumption();
   }
 }

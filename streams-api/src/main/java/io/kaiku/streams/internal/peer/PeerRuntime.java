@@ -16,6 +16,8 @@ import io.kaiku.node.StreamThreads;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
+import io.kaiku.node.resume.PeerResumption;
+import io.kaiku.node.resume.ResumeSettings;
 import io.kaiku.overlay.OverlayService;
 import io.kaiku.services.Services;
 import io.kaiku.services.ServicesSettings;
@@ -68,7 +70,9 @@ public final class PeerRuntime {
   private final DurableRuntime durable;
   private final long closeTimeoutMs;
   private final ServicesSettings servicesSettings;
+  private final ResumeSettings resumeSettings;
   private volatile @Nullable Services services;
+  private volatile @Nullable PeerResumption resumption;
   private final Map<String, Counters> counters = new ConcurrentHashMap<>();
 
   /** The actions that unregister this peer's metrics. */
@@ -89,6 +93,7 @@ public final class PeerRuntime {
       PeerConfig node,
       StreamsConfig streams,
       ServicesSettings services,
+      ResumeSettings resume,
       PeerProtocols protocols,
       Identity identity,
       DialPolicy dialPolicy,
@@ -143,6 +148,7 @@ public final class PeerRuntime {
     this.handle = handle;
     this.protocols = options.protocols;
     this.servicesSettings = options.services;
+    this.resumeSettings = options.resume;
     this.closeTimeoutMs = config.closeTimeoutMs();
     this.seeds = SeedDialer.start(handle, config, options.seeds);
     this.dataCentres =
@@ -242,6 +248,10 @@ public final class PeerRuntime {
     return Objects.requireNonNull(services);
   }
 
+  public PeerResumption resumption() {
+    return Objects.requireNonNull(resumption);
+  }
+
   public OverlayMonitor overlay() {
     return overlay;
   }
@@ -252,10 +262,16 @@ public final class PeerRuntime {
    */
   public void startServices(
       Function<PeerId, CompletionStage<?>> dial, Supplier<CompletionStage<?>> bootstrap) {
+    resumption =
+        new PeerResumption(
+            resumeSettings, handle.swarm(), handle.tools(), counters("resume"), dial);
+    // Substreams may end during the shutdown, so they fail only after it.
+    var unused = handle.stopped().whenComplete((done, failure) -> resumption().stop());
     services =
         new Services(
             servicesSettings,
             handle,
+            resumption(),
             protocols.directory(),
             counters("calls_and_groups"),
             dial,
