@@ -42,7 +42,8 @@ import picocli.CommandLine.Command;
       DurableCase.class,
       ThirdPartyCases.Stun.class,
       ThirdPartyCases.Mapping.class,
-      DialRankingCase.class
+      DialRankingCase.class,
+      RoamingCase.class
     })
 public final class Lab {
   private static final JsonMapper JSON = new JsonMapper();
