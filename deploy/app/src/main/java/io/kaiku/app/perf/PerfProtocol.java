@@ -25,6 +25,11 @@ public final class PerfProtocol {
     var unused = peer.accept(substream -> handle(substream, served), PROTOCOL);
   }
 
+  /** Serves the protocol on resumable substreams. */
+  public static void serveResumable(Peer peer) {
+    var unused = peer.acceptResumable(substream -> handle(substream, received -> {}), PROTOCOL);
+  }
+
   /** Runs a transfer as {@link #start} does, and waits for it. */
   static long run(PeerSubstream substream, long up, long down) {
     return CommandFutures.await(start(substream, up, down), "the transfer", TIMEOUT_S);

@@ -26,7 +26,8 @@ import picocli.CommandLine.Spec;
       PublishBenchmark.class,
       BusBenchmark.class,
       DurableBenchmark.class,
-      RpcBenchmark.class
+      RpcBenchmark.class,
+      BenchmarkWorkloads.Resume.class
     })
 public final class BenchCommand implements Runnable {
   @Spec private CommandSpec spec = CommandSpec.create();

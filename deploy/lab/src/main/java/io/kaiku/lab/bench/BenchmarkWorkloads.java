@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import kamon.metric.Metric;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -43,6 +44,41 @@ final class BenchmarkWorkloads {
     @Override
     String transport() {
       return "quic";
+    }
+  }
+
+  /** Compares a resumable substream with a plain one. */
+  @Command(
+      name = "resume",
+      description = "Like noise, but on a resumable substream, compared with a plain one.")
+  static final class Resume extends Transfer {
+    private static final String PLAIN = "plain";
+
+    @Override
+    List<String> supportedContenders() {
+      return List.of();
+    }
+
+    @Override
+    List<Contender> otherContenders() {
+      return List.of(new Contender(PLAIN, Contender.kaiku().command()));
+    }
+
+    @Override
+    Map<Metric, Double> warmUp(Participant participant) {
+      if (isResumable(participant)) {
+        participant.server.execute("serve-resumable");
+      }
+      return super.warmUp(participant);
+    }
+
+    @Override
+    String command(Participant participant) {
+      return isResumable(participant) ? "perf-resumable" : "perf";
+    }
+
+    private static boolean isResumable(Participant participant) {
+      return !participant.contender.name().equals(PLAIN);
     }
   }
 
@@ -110,7 +146,12 @@ final class BenchmarkWorkloads {
 
     private double gbps(Participant participant) {
       long bytes = (long) size.mib << 20;
-      return 2 * Byte.SIZE * bytes / participant.seconds("perf", bytes) / 1e9;
+      return 2 * Byte.SIZE * bytes / participant.seconds(command(participant), bytes) / 1e9;
+    }
+
+    /** Returns the worker's command for one transfer. */
+    String command(Participant participant) {
+      return "perf";
     }
   }
 

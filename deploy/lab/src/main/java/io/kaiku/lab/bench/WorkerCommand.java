@@ -84,6 +84,18 @@ public final class WorkerCommand implements Callable<Integer> {
         int substreams = words.size() > 3 ? Integer.parseInt(words.get(3)) : 1;
         yield perf(peer, words.get(1), Long.parseLong(words.get(2)), substreams);
       }
+      case "serve-resumable" -> {
+        PerfProtocol.serveResumable(peer);
+        yield JsonFields.event("serving");
+      }
+      case "perf-resumable" -> {
+        var opening = peer.openResumable(connect(peer, words.get(1)), PerfProtocol.PROTOCOL);
+        long bytes = Long.parseLong(words.get(2));
+        var transfer =
+            PerfProtocol.start(
+                CommandFutures.await(opening, "opening a substream", TIMEOUT_S), bytes, bytes);
+        yield took(CommandFutures.await(transfer, "the transfer", TRANSFER_TIMEOUT_S));
+      }
       case "dialers" -> {
         dialers().prepareDialers(Integer.parseInt(words.getLast()));
         yield JsonFields.event("prepared");
