@@ -3,12 +3,17 @@ package io.kaiku.examples;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -19,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Runs every example. */
 class ExamplesTest {
@@ -37,6 +43,25 @@ class ExamplesTest {
                   && printed.toString(StandardCharsets.UTF_8).contains("received by 1 peer in eu"));
     } finally {
       System.setOut(stdout);
+    }
+  }
+
+  @Test
+  void aFileIsUploadedOnlyByItsSender(@TempDir Path directory) throws IOException {
+    Path sent = Files.writeString(directory.resolve("sent"), "content");
+    Path received = directory.resolve("received");
+    try (Peer receiver = Peer.builder().listen("127.0.0.1:0").startBlocking();
+        Peer sender = Peer.builder().listen().startBlocking()) {
+      await(sender.connect(address(receiver)));
+      Registration other = FileUpload.receive(receiver, receiver.id(), received);
+      assertThat(await(FileUpload.send(sender, receiver.id(), sent)).code())
+          .isEqualTo(ErrorCode.GATED);
+      other.close();
+
+      var unused = FileUpload.receive(receiver, sender.id(), received);
+      assertThat(await(FileUpload.send(sender, receiver.id(), sent)).finished()).isTrue();
+      awaitCondition(() -> received.toFile().length() == "content".length());
+      assertThat(received).hasContent("content");
     }
   }
 
