@@ -4,6 +4,7 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TckAdapter;
+import io.kaiku.streams.testing.TckEnvironment;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import java.util.concurrent.Flow;
@@ -14,7 +15,6 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
-import org.reactivestreams.tck.TestEnvironment;
 import org.reactivestreams.tck.flow.FlowPublisherVerification;
 
 /** Runs the Reactive Streams TCK on the publishers of a topic. */
@@ -54,7 +54,7 @@ class EventPublisherTckTest {
     private final BiFunction<EventTopic<String>, Buffer, Flow.Publisher<T>> publisherOf;
 
     Verification(BiFunction<EventTopic<String>, Buffer, Flow.Publisher<T>> publisherOf) {
-      super(new TestEnvironment(10_000, 30, 10));
+      super(new TckEnvironment());
       this.publisherOf = publisherOf;
     }
 

@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TckAdapter;
+import io.kaiku.streams.testing.TckEnvironment;
 import java.nio.file.Path;
 import java.util.concurrent.Flow;
 import java.util.stream.Stream;
@@ -11,7 +12,6 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
-import org.reactivestreams.tck.TestEnvironment;
 import org.reactivestreams.tck.flow.FlowPublisherVerification;
 
 /** Runs the Reactive Streams TCK on replays. */
@@ -42,7 +42,7 @@ class EventReplayTckTest {
     private final DurableTopic<Integer> orders;
 
     Verification(DurableTopic<Integer> orders) {
-      super(new TestEnvironment(10_000, 30, 10));
+      super(new TckEnvironment());
       this.orders = orders;
     }
 

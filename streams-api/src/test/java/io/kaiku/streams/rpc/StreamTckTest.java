@@ -6,6 +6,7 @@ import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
 import io.kaiku.streams.testing.TckAdapter;
+import io.kaiku.streams.testing.TckEnvironment;
 import java.util.ArrayList;
 import java.util.Map;
 import java.util.Objects;
@@ -23,7 +24,6 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 import org.reactivestreams.FlowAdapters;
 import org.reactivestreams.example.unicast.RangePublisher;
-import org.reactivestreams.tck.TestEnvironment;
 import org.reactivestreams.tck.flow.FlowPublisherVerification;
 import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 
@@ -93,7 +93,7 @@ class StreamTckTest {
 
   public static class ResponseVerification extends FlowPublisherVerification<Integer> {
     public ResponseVerification() {
-      super(new TestEnvironment(10_000, 30, 10));
+      super(new TckEnvironment());
     }
 
     @Override
@@ -142,7 +142,7 @@ class StreamTckTest {
   public static final class SubscriberVerification
       extends FlowSubscriberBlackboxVerification<Integer> {
     public SubscriberVerification() {
-      super(new TestEnvironment(10_000, 30, 10));
+      super(new TckEnvironment());
     }
 
     @Override
