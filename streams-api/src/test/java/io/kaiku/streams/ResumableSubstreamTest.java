@@ -159,6 +159,21 @@ class ResumableSubstreamTest {
   }
 
   @Test
+  void aStoppingPeerStillResumesWhatItServes() {
+    Peer server =
+        echoServer(builder().config("kaiku.node.shutdown { flush-timeout = 1m, timeout = 2m }"));
+    Peer client = clientOf(server, builder());
+    var echo = new Echo(Poll.done(client.openResumable(server.id(), ECHO)));
+
+    var stopped = server.stop();
+    client.disconnect(server.id());
+
+    echo.assertEchoes("in time");
+    echo.finish();
+    Poll.done(stopped);
+  }
+
+  @Test
   void aProtocolWithoutAResumableHandlerIsExplained() {
     Peer server = start(builder());
     server.accept(accepted::add, "/test/plain");
@@ -218,28 +233,32 @@ class ResumableSubstreamTest {
   }
 
   @Test
-  void aResumableCallOutlivesItsConnection() {
+  void aServerWithoutResumableCallsGetsPlainOnes() {
     Peer server = start(builder());
-    var unused =
-        EventBus.of(server)
-            .rpc()
-            .serve(
-                Numbers.class,
-                elements -> FlowAdapters.toFlowPublisher(new RangePublisher(0, elements)));
+    Numbers numbers = numbersOf(server, clientOf(server, builder()));
+
+    assertThat(
+            Poll.done(
+                Source.fromPublisher(FlowAdapters.toPublisher(numbers.count(2)))
+                    .runWith(Sink.seq(), system)))
+        .containsExactly(0, 1);
+    assertThat(PeerAccess.resumptionOf(server).streams().owners()).isEmpty();
+  }
+
+  /** The stream is larger than the buffers, so it is still being sent at the first disconnect. */
+  @Test
+  void aResumableCallOutlivesItsConnection() {
+    Peer server = start(builder().config("kaiku.services.resumable = on"));
     Peer client = clientOf(server, builder());
-    Numbers numbers =
-        EventBus.of(client)
-            .rpc()
-            .service(Numbers.class)
-            .client(CallOptions.defaults().withResumable(true));
-    int count = 100_000;
+    Numbers numbers = numbersOf(server, client);
+    int count = 60_000;
 
     List<Integer> received =
         Poll.done(
             Source.fromPublisher(FlowAdapters.toPublisher(numbers.count(count)))
                 .map(
                     number -> {
-                      if (number % 25_000 == 0) {
+                      if (number % 30_000 == 0) {
                         client.disconnect(server.id());
                       }
                       return number;
@@ -247,6 +266,19 @@ class ResumableSubstreamTest {
                 .runWith(Sink.seq(), system));
 
     assertThat(received).isEqualTo(IntStream.range(0, count).boxed().toList());
+  }
+
+  private static Numbers numbersOf(Peer server, Peer client) {
+    var unused =
+        EventBus.of(server)
+            .rpc()
+            .serve(
+                Numbers.class,
+                elements -> FlowAdapters.toFlowPublisher(new RangePublisher(0, elements)));
+    return EventBus.of(client)
+        .rpc()
+        .service(Numbers.class)
+        .client(CallOptions.defaults().withResumable(true));
   }
 
   /** The client's side of an echo. */

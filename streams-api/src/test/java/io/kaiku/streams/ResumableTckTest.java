@@ -6,6 +6,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TckAdapter;
+import io.kaiku.streams.testing.TckEnvironment;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -18,7 +19,6 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
-import org.reactivestreams.tck.TestEnvironment;
 import org.reactivestreams.tck.flow.FlowPublisherVerification;
 import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 
@@ -57,7 +57,7 @@ class ResumableTckTest {
 
   public static final class PublisherVerification extends FlowPublisherVerification<Bytes> {
     public PublisherVerification() {
-      super(new TestEnvironment(10_000, 30, 10));
+      super(new TckEnvironment());
     }
 
     /**
@@ -122,7 +122,7 @@ class ResumableTckTest {
   public static final class SubscriberVerification
       extends FlowSubscriberBlackboxVerification<Bytes> {
     public SubscriberVerification() {
-      super(new TestEnvironment(10_000, 30, 10));
+      super(new TckEnvironment());
     }
 
     @Override

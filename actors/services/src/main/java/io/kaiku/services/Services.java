@@ -70,7 +70,9 @@ public final class Services {
       this.endpoint = endpoint;
       this.handler = peer.swarm().handle(List.of(protocol), endpoint::accept);
       this.resumableHandler =
-          ServiceProtocols.isFramed(protocol) && !ServiceProtocols.isGroup(protocol)
+          settings.resumable()
+                  && ServiceProtocols.isFramed(protocol)
+                  && !ServiceProtocols.isGroup(protocol)
               ? environment.resumption().streams().handle(List.of(protocol), endpoint::accept)
               : () -> {};
     }

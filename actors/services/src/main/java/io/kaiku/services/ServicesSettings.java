@@ -16,6 +16,7 @@ import java.util.Map;
  */
 public record ServicesSettings(
     long timeoutMs,
+    boolean resumable,
     CallLimits limits,
     long maxBacklogBytes,
     Map<String, List<String>> addressBook,
@@ -41,6 +42,7 @@ public record ServicesSettings(
     var settings =
         new ServicesSettings(
             inRange("timeout", services.getDuration("timeout").toMillis(), 1, Long.MAX_VALUE),
+            services.getBoolean("resumable"),
             limits,
             Math.min(
                 heap / 8,

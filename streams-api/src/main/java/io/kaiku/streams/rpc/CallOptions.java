@@ -102,8 +102,8 @@ public final class CallOptions {
   /**
    * Returns a copy whose calls continue when their connection is lost or replaced, which suits long
    * streams. Each call takes two more round trips to start, and a server that has crashed is
-   * noticed only at the deadline or after {@code kaiku.resume.timeout}. Servers of earlier releases
-   * get plain calls.
+   * noticed only at the deadline or after {@code kaiku.resume.timeout}. A server without {@code
+   * kaiku.services.resumable} gets plain calls.
    */
   public CallOptions withResumable(boolean outlivesConnection) {
     return new CallOptions(timeout, headers, context, idempotent, outlivesConnection, target);

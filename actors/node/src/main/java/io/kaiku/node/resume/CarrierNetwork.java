@@ -21,7 +21,9 @@ public interface CarrierNetwork {
 
   /**
    * Connects to an owner. If that gives a limited connection, the stage also waits for a hole punch
-   * in progress, because a transfer would exhaust the circuit on which the punch depends.
+   * in progress, because a transfer would exhaust the circuit on which the punch depends. Each
+   * substream repeats the call without waiting for the result, so concurrent calls should share
+   * their work.
    *
    * @param direction that of the substream; an inbound one should cause less effort, since the
    *     remote peer controls when it is lost

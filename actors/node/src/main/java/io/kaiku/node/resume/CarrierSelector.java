@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +32,10 @@ final class CarrierSelector {
   private final Executor executor;
   private final Consumer<Substream> onOpened;
   private final Set<Long> opening = new HashSet<>();
-  private boolean connecting;
+
+  /** The connection on which a carrier has last failed before it was confirmed, or null. */
+  private @Nullable Connection avoided;
+
   private String failure = "";
 
   CarrierSelector(
@@ -59,6 +63,11 @@ final class CarrierSelector {
     return connection.limited() ? 0 : connection.relayed() ? 1 : 2;
   }
 
+  /** Prefers other connections from now on, because a carrier on this one was refused. */
+  void avoid(Connection connection) {
+    avoided = connection;
+  }
+
   /** Returns why the last attempt has failed, or an empty string. */
   String failure() {
     return failure;
@@ -67,11 +76,14 @@ final class CarrierSelector {
   /** Opens a carrier in place of one that was lost on a connection, and connects if necessary. */
   void replace(Connection lost) {
     Optional<Connection> unlimited =
-        best(network.connections(owner)).filter(best -> !best.limited());
+        network.connections(owner).stream()
+            .filter(Predicate.not(Connection::limited))
+            .max(
+                Comparator.<Connection, Boolean>comparing(each -> !each.equals(avoided))
+                    .thenComparing(PREFERENCE));
     if (unlimited.isPresent()) {
       open(unlimited.get());
-    } else if (!connecting) {
-      connecting = true;
+    } else {
       var unused =
           network
               .connect(owner, direction)
@@ -81,11 +93,13 @@ final class CarrierSelector {
 
   /** Opens a carrier on a connection that is better than the current one, if there is one. */
   void improve(Connection current) {
-    best(network.connections(owner)).filter(best -> isBetter(best, current)).ifPresent(this::open);
+    best(network.connections(owner))
+        .filter(best -> isBetter(best, current) && !best.equals(avoided))
+        .ifPresent(this::open);
   }
 
   private void onConnected(Connection lost, @Nullable Throwable cause) {
-    connecting = false;
+
     Connection best = best(network.connections(owner)).orElse(null);
     if (best == null) {
       failure = cause == null ? failure : messageOf(cause);
@@ -110,6 +124,8 @@ final class CarrierSelector {
                             failure = cause == null ? "" : messageOf(cause);
                             if (cause == null) {
                               onOpened.accept(carrier);
+                            } else {
+                              avoid(connection);
                             }
                           }));
     }

@@ -11,6 +11,7 @@ import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.protocol.PeerFeed;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.Tools;
+import io.kaiku.node.swarm.RouteWatcher;
 import io.kaiku.node.swarm.Swarm;
 import java.util.List;
 import java.util.Map;
@@ -20,6 +21,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,29 +30,30 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PeerResumption {
   private final Swarm swarm;
-  private final Function<PeerId, CompletionStage<?>> dial;
+  private final Function<PeerId, CompletionStage<?>> lookUp;
   private final ResumableStreams streams;
   private final RouteWatcher routes = new RouteWatcher();
   private final DrainLoop changes = new DrainLoop(this::onPeersChanged);
 
-  /** The lookups in progress, which the substreams of one peer share. */
+  // The substreams of one peer share these. A slow lookup must not hold up further dials.
   private final Map<PeerId, CompletableFuture<Object>> dials = new ConcurrentHashMap<>();
+  private final Map<PeerId, CompletableFuture<Object>> lookups = new ConcurrentHashMap<>();
 
   private volatile @Nullable PeerFeed feed;
 
   /**
    * Creates the idle service.
    *
-   * @param dial connects to a peer, and looks it up if its known addresses fail
+   * @param lookUp connects to a peer, and looks it up if its known addresses fail
    */
   public PeerResumption(
       ResumeSettings settings,
       Swarm swarm,
       Tools tools,
       Counters counters,
-      Function<PeerId, CompletionStage<?>> dial) {
+      Function<PeerId, CompletionStage<?>> lookUp) {
     this.swarm = swarm;
-    this.dial = dial;
+    this.lookUp = lookUp;
     this.streams =
         new ResumableStreams(settings, new SwarmNetwork(), tools, counters, this::watchRoutes);
   }
@@ -72,8 +75,14 @@ public final class PeerResumption {
   public void networkChanged() {
     List<PeerId> owners = streams.owners();
     owners.forEach(swarm::clearBackoff);
+    owners.forEach(swarm::restartDial);
     swarm.checkConnections();
     owners.forEach(streams::onConnectionsChanged);
+  }
+
+  /** See {@link ResumableStreams#drain}. */
+  public CompletableFuture<Void> drain(long timeoutMs) {
+    return streams.drain(timeoutMs);
   }
 
   /** Fails all substreams. */
@@ -104,13 +113,29 @@ public final class PeerResumption {
   private final class SwarmNetwork implements CarrierNetwork {
     @Override
     public List<Connection> connections(PeerId peer) {
-      return swarm.peer(peer).map(PeerState::connections).orElse(List.of());
+      return swarm.connections(peer);
     }
 
     @Override
     public CompletionStage<?> connect(PeerId peer, Direction direction) {
-      CompletionStage<?> dialed =
-          direction == Direction.OUTBOUND ? dialOrLookUp(peer) : swarm.dial(peer);
+      if (direction == Direction.INBOUND) {
+        return shared(dials, peer, () -> awaitUpgrade(peer, swarm.dial(peer)));
+      }
+      CompletionStage<Object> dialed =
+          shared(
+              dials,
+              peer,
+              () -> {
+                swarm.clearBackoff(peer);
+                return awaitUpgrade(peer, swarm.dial(peer));
+              });
+      return dialed.exceptionallyCompose(
+          failure ->
+              shared(lookups, peer, () -> awaitUpgrade(peer, lookUp.apply(peer)))
+                  .exceptionallyCompose(notFound -> dialed));
+    }
+
+    private CompletionStage<?> awaitUpgrade(PeerId peer, CompletionStage<?> dialed) {
       return dialed.thenCompose(
           done ->
               connections(peer).stream().anyMatch(Predicate.not(Connection::limited))
@@ -121,20 +146,23 @@ public final class PeerResumption {
                       .thenApply(connection -> peer));
     }
 
-    private CompletionStage<?> dialOrLookUp(PeerId peer) {
+    private static CompletionStage<Object> shared(
+        Map<PeerId, CompletableFuture<Object>> running,
+        PeerId peer,
+        Supplier<CompletionStage<?>> operation) {
       var result = new CompletableFuture<Object>();
-      CompletableFuture<Object> running = dials.putIfAbsent(peer, result);
-      if (running != null) {
-        return running;
+      CompletableFuture<Object> earlier = running.putIfAbsent(peer, result);
+      if (earlier != null) {
+        return earlier;
       }
-      swarm.clearBackoff(peer);
       var unused =
-          dial.apply(peer)
+          operation
+              .get()
               .whenComplete(
-                  (connection, cause) -> {
-                    dials.remove(peer);
+                  (done, cause) -> {
+                    running.remove(peer);
                     if (cause == null) {
-                      result.complete(connection);
+                      result.complete(peer);
                     } else {
                       result.completeExceptionally(cause);
                     }

@@ -23,6 +23,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -46,6 +47,7 @@ public final class ResumableStreams {
   // The following fields, and those of each owner, are guarded by this object.
   private final Map<PeerId, Owner> owners = new HashMap<>();
   private boolean ticking;
+  private boolean draining;
   private boolean stopped;
 
   private static final class Owner {
@@ -116,7 +118,7 @@ public final class ResumableStreams {
     }
     carrier.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
     return CompletableFuture.failedStage(
-        stopped
+        draining
             ? new SwarmException.Interrupted("opening a resumable substream")
             : new SubstreamResetException(
                 ErrorCode.RESOURCE_LIMIT_EXCEEDED,
@@ -172,9 +174,28 @@ public final class ResumableStreams {
     return List.copyOf(owners.keySet());
   }
 
+  /**
+   * Refuses new substreams, gives those that remote peers have opened some time to end, and then
+   * resets all with {@code SHUTDOWN}.
+   */
+  public CompletableFuture<Void> drain(long timeoutMs) {
+    synchronized (this) {
+      draining = true;
+    }
+    List<ResumableSubstream> open = all();
+    return CompletableFuture.allOf(
+            open.stream()
+                .filter(each -> each.direction() == Direction.INBOUND)
+                .map(each -> each.closed().toCompletableFuture())
+                .toArray(CompletableFuture[]::new))
+        .completeOnTimeout(null, timeoutMs, TimeUnit.MILLISECONDS)
+        .thenRun(() -> open.forEach(each -> each.reset(ErrorCode.SHUTDOWN)));
+  }
+
   /** Fails all substreams, and refuses new ones. */
   public void stop() {
     synchronized (this) {
+      draining = true;
       stopped = true;
     }
     owners()
@@ -211,7 +232,7 @@ public final class ResumableStreams {
       }
       substream = add(owner, open, Direction.INBOUND, carrier.connection());
       if (substream == null) {
-        return stopped ? ErrorCode.SHUTDOWN : ErrorCode.RESOURCE_LIMIT_EXCEEDED;
+        return draining ? ErrorCode.SHUTDOWN : ErrorCode.RESOURCE_LIMIT_EXCEEDED;
       }
       // A substream must have its first carrier before another thread can find it.
       substream.adopt(carrier, open);
@@ -225,6 +246,10 @@ public final class ResumableStreams {
     return known == null ? null : known.substreams.get(id);
   }
 
+  private synchronized List<ResumableSubstream> all() {
+    return owners.values().stream().flatMap(owner -> owner.substreams.values().stream()).toList();
+  }
+
   private synchronized List<ResumableSubstream> substreamsOf(PeerId owner) {
     Owner known = owners.get(owner);
     return known == null ? List.of() : List.copyOf(known.substreams.values());
@@ -234,7 +259,7 @@ public final class ResumableStreams {
   private @Nullable ResumableSubstream add(
       PeerId peer, ResumeFrame.Open open, Direction direction, Connection connection) {
     Owner owner = Objects.requireNonNullElseGet(owners.get(peer), Owner::new);
-    if (stopped || !budget.reserve(ResumeSession.BASE_BYTES, owner.reservedBytes)) {
+    if (draining || !budget.reserve(ResumeSession.BASE_BYTES, owner.reservedBytes)) {
       return null;
     }
     owner.reservedBytes += ResumeSession.BASE_BYTES;
@@ -258,7 +283,7 @@ public final class ResumableStreams {
   private void tick() {
     List<ResumableSubstream> all;
     synchronized (this) {
-      all = owners.values().stream().flatMap(owner -> owner.substreams.values().stream()).toList();
+      all = all();
       ticking = !all.isEmpty() && !stopped;
       if (!ticking) {
         return;

@@ -215,6 +215,9 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
   public void onEnded(CarrierStream carrier, End end) {
     execute(
         () -> {
+          if (carrier.equals(session.carrier()) && !session.isRunning()) {
+            selector.avoid(carrier.connection());
+          }
           session.onCarrierEnded(carrier, end, nowMs());
           carrier.finish();
         });

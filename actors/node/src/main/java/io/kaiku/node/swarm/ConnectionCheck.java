@@ -36,7 +36,7 @@ final class ConnectionCheck {
     }
   }
 
-  private static boolean isGone(InetAddress local) {
+  static boolean isGone(InetAddress local) {
     try {
       return !local.isAnyLocalAddress() && NetworkInterface.getByInetAddress(local) == null;
     } catch (SocketException unknown) {

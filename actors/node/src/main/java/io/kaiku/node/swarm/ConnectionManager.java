@@ -208,6 +208,11 @@ public final class ConnectionManager {
         .toList();
   }
 
+  synchronized List<Connection> connections(PeerId peer) {
+    RemotePeer remote = remotes.get(peer);
+    return remote == null ? List.of() : remote.entries.stream().map(Entry::connection).toList();
+  }
+
   /** Returns all open connections. */
   public synchronized List<Connection> all() {
     return remotes.values().stream()

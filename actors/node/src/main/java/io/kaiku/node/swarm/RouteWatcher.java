@@ -1,6 +1,5 @@
-package io.kaiku.node.resume;
+package io.kaiku.node.swarm;
 
-import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -16,7 +15,7 @@ import java.util.Optional;
  * Detects a change of network by the source address that the operating system would use towards
  * remote peers. Connecting a UDP socket finds it without sending a packet. Not thread-safe.
  */
-final class RouteWatcher {
+public final class RouteWatcher {
   private static final int MAX_DESTINATIONS = 16;
 
   /** Any port will do. This is that of the discard service. */
@@ -29,7 +28,7 @@ final class RouteWatcher {
    * Returns whether the route to one of these connections has changed or returned since the last
    * call.
    */
-  boolean poll(List<Connection> connections) {
+  public boolean poll(List<Connection> connections) {
     Map<InetAddress, Optional<InetAddress>> current = new HashMap<>();
     boolean changed = false;
     for (Connection connection : connections) {
@@ -41,14 +40,19 @@ final class RouteWatcher {
         continue;
       }
       Optional<InetAddress> source = sourceFor(destination);
-      // A remote peer may have connected to another address of a multi-homed host.
-      Optional<InetAddress> first =
-          connection.direction() == Direction.OUTBOUND
-              ? connection.facts().localAddress().ip()
-              : source;
-      Optional<InetAddress> before = sources.getOrDefault(destination, first);
       // Without a route, nothing can be dialed, and the old connections may yet recover.
-      changed |= source.isPresent() && !source.equals(before);
+      if (source.isPresent()) {
+        // A socket may be bound to another address than the route's source.
+        changed |=
+            sources.containsKey(destination)
+                ? !source.equals(sources.get(destination))
+                : connection
+                    .facts()
+                    .localAddress()
+                    .ip()
+                    .filter(ConnectionCheck::isGone)
+                    .isPresent();
+      }
       current.put(destination, source);
     }
     sources = current;

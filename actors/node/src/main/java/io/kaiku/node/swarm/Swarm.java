@@ -21,6 +21,8 @@ import io.kaiku.node.protocol.PeerFeed;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
+import io.kaiku.swarm.dial.DialCommand;
+import io.kaiku.swarm.dial.DialTarget;
 import io.kaiku.swarm.limits.Gater;
 import io.kaiku.swarm.limits.RefusedException;
 import java.util.List;
@@ -249,7 +251,19 @@ public final class Swarm {
 
   /** Lets the next dial of a peer try the addresses that have recently failed. */
   public void clearBackoff(PeerId peer) {
-    state.clearBackoff(peer);
+    state.tellDialer(new DialCommand.ClearBackoff(new DialTarget.Peer(peer)));
+  }
+
+  /** Starts the running connection attempts to a peer anew, as a change of network requires. */
+  public void restartDial(PeerId peer) {
+    state.tellDialer(new DialCommand.RestartAttempts(new DialTarget.Peer(peer)));
+  }
+
+  /**
+   * Returns the connections to a peer, the preferred one first. It is cheaper than {@link #peer}.
+   */
+  public List<Connection> connections(PeerId peer) {
+    return connections.connections(peer);
   }
 
   /**

@@ -62,7 +62,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   /** A message to the actor. */
   public sealed interface Command {}
 
-  record ClearBackoff(PeerId peer) implements Command {}
+  record ToDialer(DialCommand command) implements Command {}
 
   /**
    * A request for a connection.
@@ -141,8 +141,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   public Behavior<Command> onMessage(Command command) {
     switch (command) {
       case DialRequest request -> onDialRequest(request);
-      case ClearBackoff(PeerId peer) ->
-          command(new DialCommand.ClearBackoff(new DialTarget.Peer(peer)));
+      case ToDialer(DialCommand forwarded) -> command(forwarded);
       case Task(SwarmActor incarnation, Runnable action) -> {
         if (incarnation == this) {
           action.run();

@@ -16,6 +16,7 @@ import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.protocol.Tools;
+import io.kaiku.swarm.dial.DialCommand;
 import io.kaiku.swarm.limits.RefusedException;
 import java.time.Duration;
 import java.util.List;
@@ -303,7 +304,7 @@ public final class SwarmState {
             .toArray(CompletableFuture[]::new));
   }
 
-  void clearBackoff(PeerId peer) {
-    actor.accept(new SwarmActor.ClearBackoff(peer));
+  void tellDialer(DialCommand command) {
+    actor.accept(new SwarmActor.ToDialer(command));
   }
 }

@@ -5,6 +5,7 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
+import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.SwarmException;
@@ -200,27 +201,34 @@ public final class ServiceClient {
               Status.DEADLINE_EXCEEDED, "no substream could be opened before the deadline"));
     }
     if (opened.isCompletedExceptionally()) {
+      Throwable cause = SwarmException.causeOf(opened.exceptionNow());
+      boolean exhausted =
+          SubstreamResetException.codeOf(cause).equals(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
       throw new CallFailure(
           Status.refusal(
-              Status.UNAVAILABLE,
-              String.valueOf(SwarmException.causeOf(opened.exceptionNow()).getMessage())));
+              exhausted ? Status.RESOURCE_EXHAUSTED : Status.UNAVAILABLE,
+              String.valueOf(cause.getMessage())));
     }
     return opened.resultNow();
   }
 
-  /**
-   * Falls back to a plain substream if the server has no resumable ones, as in earlier releases.
-   */
+  /** Falls back to a plain substream if the server does not accept resumable calls. */
   private CompletionStage<Substream> openSubstream(PeerId peer, boolean resumable) {
     if (!resumable || !ServiceProtocols.isFramed(protocol)) {
       return swarm.open(peer, List.of(protocol));
     }
     CompletionStage<Substream> first = environment.resumption().streams().open(peer, protocol);
     return first.exceptionallyCompose(
-        cause ->
-            SwarmException.causeOf(cause) instanceof TransportException.NegotiationFailed
-                ? swarm.open(peer, List.of(protocol))
-                : first);
+        failure -> {
+          Throwable cause = SwarmException.causeOf(failure);
+          if (!(cause instanceof TransportException.NegotiationFailed)
+              && !SubstreamResetException.codeOf(cause)
+                  .equals(ErrorCode.PROTOCOL_NEGOTIATION_FAILED)) {
+            return first;
+          }
+          environment.counters().count("call.not_resumable");
+          return swarm.open(peer, List.of(protocol));
+        });
   }
 
   /** Explains why a request has no replica. */

@@ -83,4 +83,9 @@ public sealed interface DialCommand {
 
   /** Clears the back-off of a target's addresses, for example after a network change. */
   record ClearBackoff(DialTarget target) implements DialCommand {}
+
+  /**
+   * Starts the running attempts for a target anew, because they began on a network that is gone.
+   */
+  record RestartAttempts(DialTarget target) implements DialCommand {}
 }

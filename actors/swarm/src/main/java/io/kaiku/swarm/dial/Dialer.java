@@ -133,6 +133,18 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
       case Established(long attempt, PeerId remote) -> onEstablished(attempt, remote);
       case AttemptFailed failed -> onAttemptFailed(failed);
       case DialCommand.ClearBackoff(DialTarget target) -> backoff.clear(target);
+      case DialCommand.RestartAttempts(DialTarget target) -> restartAttempts(target);
+    }
+  }
+
+  private void restartAttempts(DialTarget target) {
+    ActiveDial dial = dials.get(target);
+    if (dial != null) {
+      for (long id : List.copyOf(dial.attempts.keySet())) {
+        attempts.remove(id);
+        out.emit(new DialEvent.StopAttempt(id));
+        start(dial, Objects.requireNonNull(dial.attempts.remove(id)));
+      }
     }
   }
 
@@ -465,16 +477,15 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
         waitingForSlot.add(dial);
         return;
       }
-      start(dial);
+      start(dial, dial.takeNext());
     }
     if (dial.hasNext() && dial.needsTimer(dial.nextAtMs(), nowMs)) {
       out.after(dial.nextAtMs() - nowMs, new DialTimer.NextAddress(dial.id));
     }
   }
 
-  private void start(ActiveDial dial) {
+  private void start(ActiveDial dial, Multiaddr address) {
     long id = ++lastId;
-    Multiaddr address = dial.takeNext();
     attempts.put(id, new Attempt(dial, address, nowMs));
     dial.attempts.put(id, address);
     dial.attempted = true;

@@ -146,6 +146,24 @@ class DialBackoffTest {
   }
 
   @Test
+  void aRestartedAttemptIsNoFailure() {
+    DialerDriver driver = new DialerDriver();
+    driver.command(Dial.peer(1, BOB, List.of(ONE)));
+    driver.command(new DialCommand.RestartAttempts(new DialTarget.Peer(BOB)));
+    List<StartAttempt> started = driver.eventsOf(StartAttempt.class);
+    assertThat(started).extracting(StartAttempt::address).containsExactly(ONE, ONE);
+
+    driver.command(
+        DialCommand.AttemptFailed.of(
+            started.getFirst().attemptId(), AttemptError.UNREACHABLE, "cancelled"));
+    driver.command(new Established(started.getLast().attemptId(), BOB));
+
+    assertThat(driver.eventsOf(DialEvent.StopAttempt.class)).hasSize(1);
+    assertThat(driver.eventsOf(Failed.class)).isEmpty();
+    assertThat(driver.eventsOf(DialEvent.Succeeded.class)).hasSize(1);
+  }
+
+  @Test
   void localRefusalCausesNoBackoff() {
     DialerDriver driver = new DialerDriver();
     driver.command(Dial.peer(1, BOB, List.of(ONE)));

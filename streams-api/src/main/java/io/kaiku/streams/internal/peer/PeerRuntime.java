@@ -69,6 +69,7 @@ public final class PeerRuntime {
   private final OverlayMonitor overlay;
   private final DurableRuntime durable;
   private final long closeTimeoutMs;
+  private final long flushTimeoutMs;
   private final ServicesSettings servicesSettings;
   private final ResumeSettings resumeSettings;
   private volatile @Nullable Services services;
@@ -150,6 +151,7 @@ public final class PeerRuntime {
     this.servicesSettings = options.services;
     this.resumeSettings = options.resume;
     this.closeTimeoutMs = config.closeTimeoutMs();
+    this.flushTimeoutMs = options.node.shutdown().flush().toMillis();
     this.seeds = SeedDialer.start(handle, config, options.seeds);
     this.dataCentres =
         new DataCentreResolver(handle, protocols.peerExchange(), config.dataCentreTimeoutMs());
@@ -265,7 +267,7 @@ public final class PeerRuntime {
     resumption =
         new PeerResumption(
             resumeSettings, handle.swarm(), handle.tools(), counters("resume"), dial);
-    // Substreams may end during the shutdown, so they fail only after it.
+    // The actors can also end without a stop.
     var unused = handle.stopped().whenComplete((done, failure) -> resumption().stop());
     services =
         new Services(
@@ -320,6 +322,10 @@ public final class PeerRuntime {
               .thenCompose(
                   drained -> {
                     calls.stop();
+                    return resumption().drain(flushTimeoutMs);
+                  })
+              .thenCompose(
+                  drained -> {
                     seeds.stop();
                     directPeers.stop();
                     datagrams.stop();

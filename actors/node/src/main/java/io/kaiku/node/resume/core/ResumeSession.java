@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
  * generation wins. Both stop reading the old carrier when they send their RESUME, so the offset in
  * it is exactly where the other side must continue.
  *
- * <p>A side that has ended closes its direction of the carrier. It keeps answering RESUME until it
- * has read the end of the other direction, because its last acknowledgement or RESET may be lost.
+ * <p>A side that has ended closes its direction of the carrier. It keeps resuming until it has read
+ * the end of the other direction, because its last acknowledgement or RESET may be lost.
  *
  * @param <C> the type of carriers
  */
@@ -121,9 +121,9 @@ public final class ResumeSession<C> {
     return confirmed && end == null;
   }
 
-  /** Returns whether the substream is open and has no carrier. */
+  /** Returns whether there is no carrier, and the remote peer may not have received everything. */
   public boolean needsCarrier() {
-    return carrier == null && end == null;
+    return carrier == null && !released && (end == null || end.by() != End.By.PEER);
   }
 
   /** Returns the bytes that wait for credit or for a carrier. */
@@ -148,7 +148,7 @@ public final class ResumeSession<C> {
     inbound.onConsumed(bytes);
   }
 
-  /** Aborts both directions, and notifies the remote peer now or when it resumes. */
+  /** Aborts both directions, and notifies the remote peer now or on the next carrier. */
   public void reset(ErrorCode code, String detail, long nowMs) {
     if (end == null) {
       output.add(new ResumeFrame.Reset(code).encode());
@@ -167,7 +167,7 @@ public final class ResumeSession<C> {
 
   /** Proposes a carrier that this side has opened, in place of a lost or a worse one. */
   public void resumeOn(C proposed, long nowMs) {
-    if (end != null) {
+    if (end != null && !needsCarrier()) {
       host.drop(proposed);
       return;
     }
@@ -178,21 +178,19 @@ public final class ResumeSession<C> {
     clearConfirmed(nowMs);
     generation += (generation % 2 == 0) == (direction == Direction.OUTBOUND) ? 2 : 1;
     sendResume();
+    repeatReset();
   }
 
   /** Handles the RESUME with which a carrier of the remote peer begins. */
   public void onProposal(C proposed, ResumeFrame.Resume resume, long nowMs) {
-    if (released || (end == null && resume.generation() <= generation)) {
+    if (released || resume.generation() <= generation) {
       host.drop(proposed);
       return;
     }
     replaceCarrier(proposed);
     generation = resume.generation();
-    if (end != null && !end.finished()) {
-      output.add(new ResumeFrame.Reset(end.code()).encode());
-      return;
-    }
     sendResume();
+    repeatReset();
     clearConfirmed(nowMs);
     onFrame(proposed, resume, nowMs);
   }
@@ -322,6 +320,12 @@ public final class ResumeSession<C> {
 
   private void sendResume() {
     output.add(new ResumeFrame.Resume(id, generation, inbound.ack()).encode());
+  }
+
+  private void repeatReset() {
+    if (end != null && !end.finished()) {
+      output.add(new ResumeFrame.Reset(end.code()).encode());
+    }
   }
 
   private void setConfirmed() {

@@ -73,10 +73,6 @@ final class SendBuffer {
     }
     acknowledged = ack.received();
     limit = Math.max(limit, ack.limit());
-    while (capacity < Math.min(limit - acknowledged, ReceiveWindow.MAX_BYTES)
-        && reserve.test(capacity)) {
-      capacity *= 2;
-    }
   }
 
   /**
@@ -127,8 +123,14 @@ final class SendBuffer {
     }
   }
 
+  /** Returns how much may be added to a frame. The buffer grows only when it is full. */
   private int room(int frameBytes) {
     long retained = sent - acknowledged + (long) CHUNK_OVERHEAD_BYTES * inFlight.size();
+    if (retained >= capacity
+        && capacity < Math.min(limit - acknowledged, ReceiveWindow.MAX_BYTES)
+        && reserve.test(capacity)) {
+      capacity *= 2;
+    }
     return (int)
         Math.min(MAX_FRAME_BYTES - frameBytes, Math.min(limit - sent, capacity - retained));
   }

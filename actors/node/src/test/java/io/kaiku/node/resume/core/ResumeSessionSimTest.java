@@ -184,9 +184,35 @@ class ResumeSessionSimTest {
     world.carrierOf(opener).notifyOfCut();
     opener.session.reset(APPLICATION, "", world.nowMs);
 
-    world.runToTheEnd();
+    world.settle();
 
     assertThat(acceptor.end).isEqualTo(new End(End.By.PEER, APPLICATION, ""));
+  }
+
+  @Test
+  void aSideThatHasEndedResumesToDeliverItsLastAcknowledgement() throws MalformedException {
+    opener.finish();
+    world.settle();
+    acceptor.finish();
+    acceptor.flush();
+    world.carrierOf(opener).deliver(Integer.MAX_VALUE);
+    assertThat(opener.end).isEqualTo(End.FINISHED);
+
+    world.carrierOf(opener).cut();
+    world.carrierOf(opener).notifyOfCut();
+    world.settle();
+
+    assertThat(acceptor.end).isEqualTo(End.FINISHED);
+    assertThat(acceptor.connects).isZero();
+  }
+
+  @Test
+  void creditAloneReservesNoMemory() {
+    opener.session.onFrame(world.carrierOf(opener), new ResumeFrame.Ack(0, 1L << 62), 0);
+    opener.write(10);
+    opener.flush();
+
+    assertThat(opener.reserved).isZero();
   }
 
   @Test
