@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Injects faults into a real demo through its web console, and checks that the mesh recovers. */
-@Tag("system")
+@Tag("long")
 class DemoConsoleTest {
   /** An input line that is so large that only a few fit into the pipe's buffer. */
   private static final byte[] EVENT = ("x".repeat(4_000) + "\n").getBytes(UTF_8);
