@@ -612,7 +612,7 @@ public final class Peer implements AutoCloseable {
 
   /**
    * Returns the effective settings under {@code kaiku} by key, each value rendered as JSON. A
-   * renamed setting is listed under its old key too.
+   * renamed setting is listed under its old key too. The credentials of a proxy are masked.
    */
   public SortedMap<String, String> settings() {
     return settings.effective();

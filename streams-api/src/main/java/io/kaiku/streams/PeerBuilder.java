@@ -9,6 +9,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.ProtocolModule;
@@ -16,6 +17,7 @@ import io.kaiku.node.resume.ResumeSettings;
 import io.kaiku.services.ServicesSettings;
 import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.BuilderConfig;
+import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.flow.Blocking;
@@ -152,6 +154,34 @@ public final class PeerBuilder {
   public PeerBuilder listen(String... addresses) {
     listen = Arrays.stream(addresses).map(text -> AddressParser.parse("listen", text)).toList();
     return this;
+  }
+
+  /**
+   * Sets the addresses that the peer advertises in place of its listen addresses, for use behind
+   * port forwarding, a load balancer or an onion service.
+   *
+   * @param addresses multiaddrs, or {@code host:port} for TCP
+   */
+  public PeerBuilder announce(String... addresses) {
+    return set(
+        "kaiku.node.announce",
+        Arrays.stream(addresses)
+            .map(text -> AddressParser.parse("kaiku.node.announce", text).toString())
+            .toList());
+  }
+
+  /**
+   * Makes all connections through a SOCKS5 proxy, such as Tor. The peer then sends no DNS query and
+   * never dials directly, even if the proxy is down. It can dial {@code /onion3} and {@code
+   * /garlic32} addresses, and by default does not listen. {@link #start} fails if another setting
+   * would bypass the proxy.
+   *
+   * @param url {@code socks5://host:port} or {@code socks5://user:password@host:port}, where the
+   *     host is an IP address or {@code localhost}
+   */
+  public PeerBuilder proxy(String url) {
+    var unused = ProxySettings.parse(url);
+    return set(ProxyUrl.SETTING, url);
   }
 
   /**
@@ -412,12 +442,18 @@ public final class PeerBuilder {
     Config all = settings.initial();
     Config kaiku = all.getConfig("kaiku");
     PeerConfig node = PeerConfig.parse(all);
+    if (listen != null) {
+      node = node.withListen(listen);
+    }
+    if (ProxySettings.proxy(all).isPresent()) {
+      ProxySettings.checkAddresses(node, seeds);
+    }
     StreamsConfig streams = StreamsConfig.parse(kaiku.getConfig("streams"));
     Identity keyPair = identity == null ? defaultIdentity(node.dataFolder()) : identity.get();
     var options =
         new PeerRuntime.Options(
             all,
-            listen == null ? node : node.withListen(listen),
+            node,
             streams,
             ServicesSettings.parse(kaiku.getConfig("services")),
             ResumeSettings.parse(kaiku.getConfig("resume")),

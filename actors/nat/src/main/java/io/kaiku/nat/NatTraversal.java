@@ -52,7 +52,7 @@ public final class NatTraversal {
     boolean allowPrivate = settings.allowPrivate();
     address =
         addIf(
-            true,
+            kaiku.getString("proxy.url").isEmpty(), // peers would observe the proxy's address
             new AddressModule(
                 settings.minObservers(), allowPrivate, settings.stunServers(), identify));
     dcutr =

@@ -5,6 +5,7 @@ import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.net.Circuits;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.kernel.net.Transport;
+import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.Security;
@@ -13,12 +14,14 @@ import io.kaiku.netty.connection.QuicTls;
 import io.kaiku.netty.connection.SharedConnectionState;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.dns.DnsResolver;
+import io.kaiku.netty.dns.RefusingResolver;
 import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.engine.NativeLibrary;
 import io.kaiku.netty.socket.ByteStreamTransport;
 import io.kaiku.netty.socket.MemoryChannelType;
 import io.kaiku.netty.socket.NettyCircuitUpgrader;
 import io.kaiku.netty.socket.QuicTransport;
+import io.kaiku.netty.socket.Socks5ChannelType;
 import io.kaiku.netty.socket.TcpChannelType;
 import io.kaiku.netty.websocket.WebSocketInitializer;
 import io.kaiku.wire.pnet.NetworkKey;
@@ -113,6 +116,29 @@ public final class NettyTransports {
   }
 
   /**
+   * Creates the TCP and WebSocket transport of a peer that dials only through a SOCKS5 proxy. See
+   * {@link #tcp} for the other parameters.
+   *
+   * @param minTimeoutMs see {@link NettyConfig#withTimeoutsOfAtLeast}
+   */
+  public Transport socks5(
+      Identity identity,
+      String network,
+      Supplier<List<NetworkKey>> keys,
+      ProxyUrl proxy,
+      long minTimeoutMs) {
+    NettyConfig slow = config.withTimeoutsOfAtLeast(minTimeoutMs);
+    return new ByteStreamTransport(
+        new Socks5ChannelType(
+            new TcpChannelType(engine, slow, RefusingResolver.INSTANCE), proxy, slow.timeouts()),
+        socketLoops,
+        () -> new SharedConnectionState(identity, network, slow, observer, memory),
+        keys,
+        // A shared TLS session cache would let a server link this peer to others in the process.
+        new WebSocketInitializer(config.webSocket()));
+  }
+
+  /**
    * Creates the QUIC transport of a peer.
    *
    * @param network the peer's network name, or empty if it has none
@@ -148,6 +174,17 @@ public final class NettyTransports {
    */
   public Circuits circuits(Identity identity, String network) {
     return new NettyCircuitUpgrader(() -> context(identity, network));
+  }
+
+  /**
+   * Creates the upgrader for the relayed connections of a peer whose paths are slow.
+   *
+   * @param minTimeoutMs see {@link NettyConfig#withTimeoutsOfAtLeast}
+   */
+  public Circuits circuits(Identity identity, String network, long minTimeoutMs) {
+    NettyConfig slow = config.withTimeoutsOfAtLeast(minTimeoutMs);
+    return new NettyCircuitUpgrader(
+        () -> new SharedConnectionState(identity, network, slow, observer, memory));
   }
 
   /**

@@ -5,9 +5,11 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Circuits;
+import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.connection.TransportObserver;
+import io.kaiku.netty.dns.RefusingResolver;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.node.config.TransportConfigParser;
 import io.kaiku.node.metrics.Counters;
@@ -16,6 +18,7 @@ import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.metrics.RateLimitedLog;
 import io.kaiku.swarm.limits.Limits;
 import io.kaiku.wire.pnet.NetworkKey;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -82,6 +85,34 @@ public final class NodeTransports implements TransportFactory {
   @Override
   public Optional<Limits.Use> memory() {
     return Optional.of(new Limits.Use("memory", netty.bufferedBytes(), maxHeldBytes));
+  }
+
+  /**
+   * Returns a factory for a peer that dials only through a proxy. The peer gets no other transport
+   * and no resolver, so it cannot fall back to a direct dial.
+   *
+   * @param attemptTimeout the time that one dial may take, to which shorter timeouts are raised
+   */
+  public TransportFactory through(ProxyUrl proxy, Duration attemptTimeout) {
+    long minTimeoutMs = attemptTimeout.toMillis();
+    return new TransportFactory() {
+      @Override
+      public Transports create(Identity identity, String network, Supplier<List<NetworkKey>> keys) {
+        return new Transports(
+            List.of(netty.socks5(identity, network, keys, proxy, minTimeoutMs)),
+            RefusingResolver.INSTANCE);
+      }
+
+      @Override
+      public Optional<Circuits> circuits(Identity identity, String network) {
+        return Optional.of(netty.circuits(identity, network, minTimeoutMs));
+      }
+
+      @Override
+      public Optional<Limits.Use> memory() {
+        return NodeTransports.this.memory();
+      }
+    };
   }
 
   /** Shuts down the event loops, and aborts any remaining connections. */

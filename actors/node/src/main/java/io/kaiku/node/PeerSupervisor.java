@@ -247,8 +247,10 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
     boolean wildcard =
         config.listen().stream().anyMatch(at -> at.scope() == AddressScope.UNSPECIFIED);
     log().info("peer {} listens on {}", peer.id(), addresses);
-    if (external && config.swarm().access().isOpen()) {
-      log().warn(OPEN_NETWORK_WARNING, addresses);
+    // An onion service forwards connections from anywhere to a loopback listener.
+    boolean hidden = config.announce().stream().anyMatch(at -> at.scope() == AddressScope.OVERLAY);
+    if ((external || hidden) && config.swarm().access().isOpen()) {
+      log().warn(OPEN_NETWORK_WARNING, external ? addresses : config.announce());
     }
     if (!external && wildcard && config.announce().isEmpty()) {
       log().warn(UNDIALABLE_WARNING, config.listen());

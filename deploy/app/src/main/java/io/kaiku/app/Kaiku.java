@@ -36,6 +36,7 @@ import io.kaiku.app.durable.ReplayCommand;
 import io.kaiku.app.durable.StoreCommand;
 import io.kaiku.app.durable.SubscriptionCommand;
 import io.kaiku.app.durable.TopicCommand;
+import io.kaiku.app.peer.ProxyMode;
 import io.kaiku.app.perf.PerfCommand;
 import io.kaiku.app.perf.TrainCommand;
 import java.util.LinkedHashMap;
@@ -139,6 +140,7 @@ public final class Kaiku {
         .registerConverter(String.class, ProcessInput::text)
         .setExecutionStrategy(
             parsed -> {
+              ProxyMode.prepare(parsed);
               defaults.logWarnings();
               return new CommandLine.RunLast().execute(parsed);
             });

@@ -45,6 +45,9 @@ public class KaikuProperties {
   /** File with the peer IDs that may connect. */
   private @Nullable String membersFile;
 
+  /** SOCKS5 proxy through which all connections are made, such as socks5://127.0.0.1:9050. */
+  private @Nullable String proxy;
+
   /**
    * Further settings by their key below "kaiku" in reference.conf, such as services.timeout. The
    * values are HOCON.
@@ -117,6 +120,14 @@ public class KaikuProperties {
     this.membersFile = membersFile;
   }
 
+  public @Nullable String getProxy() {
+    return proxy;
+  }
+
+  public void setProxy(@Nullable String proxy) {
+    this.proxy = proxy;
+  }
+
   public Map<String, String> getSettings() {
     return settings;
   }
@@ -141,6 +152,7 @@ public class KaikuProperties {
     given(dataDirectory).map(Path::of).ifPresent(builder::dataFolder);
     given(networkKeyFile).map(Path::of).ifPresent(builder::networkKeyFile);
     given(membersFile).map(Path::of).ifPresent(builder::membersFile);
+    given(proxy).ifPresent(builder::proxy);
     durable.applyTo(builder);
     settings.forEach((key, value) -> builder.config("kaiku." + key + " = " + value));
     return builder;

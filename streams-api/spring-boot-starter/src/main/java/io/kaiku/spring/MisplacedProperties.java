@@ -44,7 +44,9 @@ final class MisplacedProperties {
 
   private static void check(ConfigurationPropertyName name, Set<String> sections) {
     String first = name.getElement(1, Form.UNIFORM);
-    boolean isSetting = sections.contains(first);
+    // The name "proxy" is both a section of the settings and a property of the bus.
+    boolean isSetting =
+        sections.contains(first) && (name.getNumberOfElements() > 2 || !isBusProperty(first));
     if (isSetting || isBusProperty(first)) {
       throw new KaikuException.Misconfigured(
           name.toString(),

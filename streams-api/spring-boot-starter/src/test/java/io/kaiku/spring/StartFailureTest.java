@@ -208,6 +208,8 @@ class StartFailureTest {
     "kaiku.bus.durable.keep=orders, no place to store them, data directory",
     "kaiku.bus.durable.keepers.eu=nobody, keepers.eu: not a peer id, correct",
     "kaiku.bus.durable.outbox=orders, no DataSource, starter-jdbc",
+    "kaiku.proxy=socks5://127.0.0.1:1, kaiku.proxy has no effect, kaiku.bus.proxy",
+    "kaiku.bus.proxy=socks5://127.0.0.1:1, with a proxy cannot listen on /memory/0, do not listen",
     "kaiku.bus.seeds=orders, \"orders\" is not a valid address, host:port",
     "kaiku.bus.settings.services.timout=1s, did you mean kaiku.services.timeout, correct"
   })

@@ -71,6 +71,12 @@ public final class EventBusBuilder {
     return this;
   }
 
+  /** Makes all connections through a SOCKS5 proxy; see {@link PeerBuilder#proxy}. */
+  public EventBusBuilder proxy(String url) {
+    peer.proxy(url);
+    return this;
+  }
+
   /**
    * Sets the file of the private key, which gives this service a stable ID. It is created at the
    * first start.

@@ -2,6 +2,7 @@ package io.kaiku.streams.internal;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.streams.KaikuException;
 import java.net.IDN;
 import java.util.List;
@@ -32,7 +33,7 @@ public final class AddressParser {
     } catch (MalformedException | IllegalArgumentException malformed) {
       throw new KaikuException.Misconfigured(
           setting,
-          "\"" + text + "\" is not a valid address: " + malformed.getMessage(),
+          "\"" + ProxyUrl.redact(text) + "\" is not a valid address: " + malformed.getMessage(),
           "write host:port, or a multiaddr such as /ip4/192.0.2.1/tcp/4001");
     }
   }

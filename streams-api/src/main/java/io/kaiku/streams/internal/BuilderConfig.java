@@ -3,7 +3,9 @@ package io.kaiku.streams.internal;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigObject;
+import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.config.ApplicationClassLoader;
+import io.kaiku.streams.KaikuException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -56,6 +58,10 @@ public final class BuilderConfig {
     for (var entry : config.root().withoutKey(ROOT).entrySet()) {
       if (sections.contains(entry.getKey()) && entry.getValue() instanceof ConfigObject section) {
         result = result.withFallback(section.atKey(entry.getKey()).atKey(ROOT));
+      } else if (sections.contains(entry.getKey()) && entry.getKey().equals("proxy")) {
+        // A mere warning would let the peer dial directly.
+        throw new KaikuException.Misconfigured(
+            "config", "proxy is not a setting", "set " + ProxyUrl.SETTING);
       } else {
         ignored.add(entry.getKey());
       }

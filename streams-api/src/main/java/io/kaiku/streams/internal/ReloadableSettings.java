@@ -5,6 +5,7 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigRenderOptions;
 import com.typesafe.config.ConfigValue;
+import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
@@ -67,6 +68,7 @@ public final class ReloadableSettings {
             all.put("kaiku." + key, value.render(ConfigRenderOptions.concise()));
           }
         });
+    all.computeIfPresent(ProxyUrl.SETTING, (key, url) -> ProxyUrl.redact(url));
     for (var entry : DeprecatedSettings.table()) {
       if (entry.isAlias() && known.hasPath(entry.key())) {
         all.put(entry.key(), all.get(entry.successors().getFirst()));
@@ -120,7 +122,7 @@ public final class ReloadableSettings {
         aliasesInUse.put(entry.successors().getFirst(), entry.key());
       }
     }
-    return DeprecatedSettings.translate(all, sources, LOG::warn);
+    return ProxySettings.apply(DeprecatedSettings.translate(all, sources, LOG::warn));
   }
 
   private static Map<String, ConfigValue> values(Config all) {

@@ -27,7 +27,10 @@ public enum AddressScope {
   RESERVED,
   /** A DNS name, whose scope is unknown until it has been resolved. */
   NAME,
-  /** An address in an overlay network: Tor (onion) or I2P (garlic). */
+  /**
+   * An address in an overlay network: Tor (onion) or I2P (garlic). Names under {@code .onion} and
+   * {@code .i2p} count too.
+   */
   OVERLAY,
   /** The address contains no network location, for example a bare {@code /p2p/…}. */
   NONE;

@@ -108,6 +108,9 @@ final class ScopeClassifier {
     if (relative.equals("localhost") || relative.endsWith(".localhost")) {
       return AddressScope.LOOPBACK;
     }
+    if (relative.endsWith(".onion") || relative.endsWith(".i2p")) {
+      return AddressScope.OVERLAY;
+    }
     return relative.endsWith(".local") ? AddressScope.LINK_LOCAL : AddressScope.NAME;
   }
 }

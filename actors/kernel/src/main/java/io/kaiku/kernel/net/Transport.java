@@ -22,7 +22,7 @@ public interface Transport {
 
   /**
    * Returns whether {@link #dial} supports the address. A {@link NameResolver} has already resolved
-   * its DNS names.
+   * its DNS names, unless the transport {@linkplain #isProxied is proxied}.
    */
   boolean dials(Multiaddr address);
 
@@ -51,6 +51,14 @@ public interface Transport {
    * Dial#hops}.
    */
   default boolean limitsHops() {
+    return false;
+  }
+
+  /**
+   * Returns whether this transport dials through a proxy. The proxy resolves DNS names, so they are
+   * passed to {@link #dial} unresolved.
+   */
+  default boolean isProxied() {
     return false;
   }
 

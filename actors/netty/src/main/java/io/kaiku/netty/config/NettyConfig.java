@@ -55,6 +55,21 @@ public record NettyConfig(
         WebSocketConfig.defaults());
   }
 
+  /**
+   * Returns these settings for a slow path, such as a Tor circuit. The upgrade timeout and the
+   * keep-alive time are raised to the given minimum.
+   */
+  public NettyConfig withTimeoutsOfAtLeast(long minMs) {
+    var raised =
+        new TimeoutConfig(
+            timeouts.connectMs(),
+            Math.max(timeouts.upgradeMs(), minMs),
+            timeouts.negotiationMs(),
+            timeouts.lingerMs(),
+            Math.max(timeouts.keepAliveMs(), minMs));
+    return new NettyConfig(security, threads, sockets, raised, substreams, yamux, webSocket);
+  }
+
   static void require(boolean condition, String rule) {
     if (!condition) {
       throw new IllegalArgumentException("transport settings: " + rule);

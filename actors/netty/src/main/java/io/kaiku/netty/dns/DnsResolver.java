@@ -1,5 +1,6 @@
 package io.kaiku.netty.dns;
 
+import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Component;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
@@ -7,6 +8,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.kernel.net.TransportException;
+import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.engine.IoEngine;
 import io.netty.buffer.ByteBuf;
@@ -119,6 +121,14 @@ public final class DnsResolver implements NameResolver {
   @Override
   public CompletionStage<List<Multiaddr>> resolve(Multiaddr name, int maxAddresses) {
     CompletableFuture<List<Multiaddr>> result = new CompletableFuture<>();
+    // A query would reveal the hidden service to the DNS server (RFC 7686, section 2).
+    if (name.decapsulate(Protocol.P2P_CIRCUIT).scope() == AddressScope.OVERLAY) {
+      fail(
+          result,
+          name,
+          "Tor and I2P names are reachable only through a proxy; set " + ProxyUrl.SETTING);
+      return result;
+    }
     try {
       loop.execute(() -> startLookup(name, maxAddresses, result));
     } catch (RejectedExecutionException loopTerminated) {

@@ -39,8 +39,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A transport over byte streams of one {@link ChannelType}, TCP or in-memory, which it upgrades
- * with a security protocol and Yamux. TCP connections may carry WebSockets.
+ * A transport over byte streams of one {@link ChannelType}, TCP, SOCKS5 or in-memory, which it
+ * upgrades with a security protocol and Yamux. TCP connections may carry WebSockets.
  */
 public final class ByteStreamTransport extends AbstractTransport {
   private final ChannelType channelType;
@@ -81,6 +81,11 @@ public final class ByteStreamTransport extends AbstractTransport {
   @Override
   public boolean limitsHops() {
     return channelType.limitsHops();
+  }
+
+  @Override
+  public boolean isProxied() {
+    return channelType.isProxied();
   }
 
   @Override
@@ -284,7 +289,7 @@ public final class ByteStreamTransport extends AbstractTransport {
           done -> {
             if (!connected.isSuccess()) {
               channels().remove(connected.channel());
-              connectFailed(connected.cause());
+              connectFailed(channelType.connectFailure(connected.cause()));
             }
           });
     }

@@ -49,6 +49,16 @@ public interface ChannelType {
     return false;
   }
 
+  /** Returns whether channels connect through a proxy, which resolves DNS names. */
+  default boolean isProxied() {
+    return false;
+  }
+
+  /** Returns the cause to report for a channel that could not connect. */
+  default Throwable connectFailure(Throwable cause) {
+    return cause;
+  }
+
   /** Runs {@code connect}, which sends the first packet of a dial. */
   default void connect(Channel channel, Dial dial, Runnable connect) {
     connect.run();

@@ -54,17 +54,21 @@ public final class WebSocketInitializer {
     if (encapsulation == Encapsulation.NONE) {
       return;
     }
-    InetAddress ip = address.ip().orElseThrow();
+    Optional<InetAddress> ip = address.ip(); // empty for a name that a proxy resolves
     int port = address.port(Protocol.TCP).orElseThrow();
-    Optional<String> name = address.first(Protocol.SNI).map(Component::text);
-    String host = name.orElse(ip.getHostAddress());
+    Optional<String> name =
+        address
+            .first(Protocol.SNI)
+            .or(() -> address.components().stream().findFirst().filter(first -> ip.isEmpty()))
+            .map(Component::text);
+    String host = name.orElseGet(() -> ip.orElseThrow().getHostAddress());
     if (encapsulation == Encapsulation.SECURE_WEB_SOCKET) {
       SslHandler tls =
           certificates.clientContext().newHandler(pipeline.channel().alloc(), host, port);
       name.ifPresent(known -> setSni(tls.engine(), known));
       pipeline.addLast(withoutHandshakeTimeout(tls));
     }
-    boolean ip6 = name.isEmpty() && ip instanceof Inet6Address;
+    boolean ip6 = name.isEmpty() && ip.orElseThrow() instanceof Inet6Address;
     pipeline.addLast(new WebSocketHandshake.Client((ip6 ? "[" + host + "]" : host) + ":" + port));
   }
 

@@ -63,6 +63,20 @@ class DnsResolverTest {
             Multiaddr.of("/ip4/10.0.0.2/tcp/4001/p2p/" + PEER));
   }
 
+  @Test
+  void torAndI2pNamesAreNeverLookedUp() {
+    server.add("hidden.onion", DnsRecordType.A, new byte[] {10, 0, 0, 1});
+    for (String name :
+        List.of(
+            "/dns4/hidden.onion/tcp/1",
+            "/dns/Hidden.ONION./tcp/1/p2p/" + PEER + "/p2p-circuit",
+            "/dnsaddr/hidden.b32.i2p",
+            "/dns/_kaiku._tcp.hidden.onion")) {
+      assertThat(Wait.failure(resolver.resolve(Multiaddr.of(name), 1)))
+          .hasMessageContaining("only through a proxy");
+    }
+  }
+
   /** The certificate must be verified against the name, which the IP address alone would lose. */
   @Test
   void hostNameIsKeptAsSni() {

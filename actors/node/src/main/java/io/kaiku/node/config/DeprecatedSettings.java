@@ -246,7 +246,8 @@ public final class DeprecatedSettings {
     return strip(translated);
   }
 
-  private static boolean isDefault(Config settings, String key) {
+  /** Returns whether a key has no value, or the one from {@code reference.conf}. */
+  public static boolean isDefault(Config settings, String key) {
     return !settings.hasPath(key)
         || "reference.conf".equals(settings.getValue(key).origin().resource());
   }

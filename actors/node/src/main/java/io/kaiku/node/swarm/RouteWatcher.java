@@ -35,6 +35,7 @@ public final class RouteWatcher {
       InetAddress destination = connection.remoteAddress().ip().orElse(null);
       if (destination == null
           || destination.isLoopbackAddress()
+          || connection.facts().localAddress().ip().isEmpty() // the route is the proxy's
           || current.containsKey(destination)
           || current.size() == MAX_DESTINATIONS) {
         continue;

@@ -279,6 +279,14 @@ public final class Swarm {
     return state.settings.names();
   }
 
+  /**
+   * Returns whether this peer dials through a proxy. A module must then send no packets of its own,
+   * and {@link #names} fails every lookup.
+   */
+  public boolean isProxied() {
+    return state.settings.isProxied();
+  }
+
   /** Returns access to STUN on the UDP sockets of QUIC, or empty if the peer has no QUIC. */
   public Optional<StunPorts> stunPorts() {
     return state.transports.stream().flatMap(one -> one.stunPorts().stream()).findFirst();

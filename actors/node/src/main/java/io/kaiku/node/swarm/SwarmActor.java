@@ -15,6 +15,7 @@ import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.PendingDial;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
+import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.protocol.PeerFeed;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.SwarmException;
@@ -130,7 +131,12 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     this.self = actor.getSelf();
     SwarmSettings settings = swarm.settings;
     this.dialer =
-        new Dialer(swarm.self().id(), settings.dial(), settings.dialPolicy(), swarm.beliefs);
+        new Dialer(
+            swarm.self().id(),
+            settings.dial(),
+            settings.dialPolicy(),
+            swarm.beliefs,
+            settings.isProxied());
     timers.startTimerWithFixedDelay(new Task(this, swarm::saveBeliefs), SAVE_INTERVAL);
     timers.startTimerWithFixedDelay(new Task(this, this::prune), settings.pruning().silence());
     swarm.pendingDials.forEach(self::tell);
@@ -365,11 +371,21 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
             .thenAccept(this::submit);
   }
 
+  private String unsupportedReason(Multiaddr address) {
+    if (swarm.settings.isProxied()) {
+      return "a proxy carries only TCP, and cannot look up dnsaddr or SRV records; use a TCP,"
+          + " WebSocket, /onion3 or /garlic32 address";
+    }
+    return address.scope() == AddressScope.OVERLAY
+        ? "Tor and I2P addresses are reachable only through a proxy; set " + ProxyUrl.SETTING
+        : DialFailure.AddressFailure.UNSUPPORTED;
+  }
+
   private void startAttempt(long attempt, Multiaddr address, Optional<PeerId> expected) {
     Optional<Transport> transport =
         swarm.transports.stream().filter(candidate -> candidate.dials(address)).findFirst();
     if (transport.isEmpty()) {
-      String detail = DialFailure.AddressFailure.UNSUPPORTED;
+      String detail = unsupportedReason(address);
       submit(DialCommand.AttemptFailed.of(attempt, AttemptError.UNSUPPORTED, detail));
       return;
     }

@@ -38,4 +38,10 @@ public record SwarmSettings(
     List<Transport> transports,
     Supplier<List<Transport>> newTransports,
     NameResolver names,
-    Optional<Circuits> circuits) {}
+    Optional<Circuits> circuits) {
+
+  /** Returns whether the peer dials through a proxy. */
+  boolean isProxied() {
+    return transports.stream().anyMatch(Transport::isProxied);
+  }
+}

@@ -87,6 +87,13 @@ final class ActiveDial {
     failures.add(new AddressFailure(address, reason));
   }
 
+  /** Adds a failure, unless it is a duplicate or there are {@code maxFailures} already. */
+  void addFailureOnce(Multiaddr address, String reason, int maxFailures) {
+    if (failures.size() < maxFailures && !failures.contains(new AddressFailure(address, reason))) {
+      addFailure(address, reason);
+    }
+  }
+
   void skipForBackoff(Multiaddr address, long remainingMs) {
     skipped.add(address);
     addFailure(address, "failed recently, in back-off for " + remainingMs + " ms");

@@ -97,7 +97,8 @@ public record DialConfig(
    * @param maxAddresses maximum addresses in one dial, whether supplied or resolved
    * @param maxDepth maximum length of a chain of names that resolve to further names
    * @param allowPrivate whether a name learned from a remote peer may resolve to a private or
-   *     loopback address; a name from the local user always may
+   *     loopback address; a name from the local user always may. With a proxy, this applies to
+   *     every address from a remote peer.
    */
   public record Names(int maxAddresses, int maxDepth, boolean allowPrivate) {
     public Names {

@@ -43,6 +43,9 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   private static final String PRIVATE_ADDRESS_REFUSED =
       "this name came from a remote peer and resolves only to private addresses;"
           + " set kaiku.swarm.dial.dns.allow-private to allow that";
+  private static final String INTERNAL_HOST_REFUSED =
+      "this address came from a remote peer and leads into the proxy's own network (set"
+          + " kaiku.swarm.dial.dns.allow-private to allow that)";
 
   /**
    * The maximum number of addresses per dial whose ranking is recorded for diagnostics ({@code
@@ -51,6 +54,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
   private static final int MAX_EXPLAINED_ADDRESSES = 8;
 
   private final PeerId self;
+  private final boolean proxied;
   private final DialConfig config;
   private final DialPolicy policy;
   private final Beliefs beliefs;
@@ -78,8 +82,15 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
 
   private Outbox<Void, DialTimer, DialEvent> out = new Outbox<>();
 
-  /** Creates the dialer of the local peer {@code self}. */
-  public Dialer(PeerId self, DialConfig config, DialPolicy policy, Beliefs beliefs) {
+  /**
+   * Creates the dialer of the local peer {@code self}.
+   *
+   * @param proxied whether the peer dials through a proxy. DNS names are then not resolved, but
+   *     dialed as they are.
+   */
+  public Dialer(
+      PeerId self, DialConfig config, DialPolicy policy, Beliefs beliefs, boolean proxied) {
+    this.proxied = proxied;
     this.policy = policy;
     this.beliefs = beliefs;
     this.estimator = new DialSuccessEstimator(beliefs);
@@ -375,7 +386,12 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     List<Multiaddr> addresses = new ArrayList<>();
     List<Multiaddr> names = new ArrayList<>();
     for (Multiaddr candidate : candidates) {
-      boolean isName = DialableAddresses.hasDnsName(candidate);
+      if (isInternalToProxy(dial, candidate)) {
+        // It is not marked as seen, because the user may still join the dial with this address.
+        dial.addFailureOnce(candidate, INTERNAL_HOST_REFUSED, config.maxAddresses());
+        continue;
+      }
+      boolean isName = !proxied && DialableAddresses.hasDnsName(candidate);
       Multiaddr address = isName ? candidate : candidate.withoutPeerId();
       if (isOfAnotherPeer(dial, candidate, depth)
           || !dial.markSeen(address, config.maxAddresses())) {
@@ -407,6 +423,15 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     if (!addresses.isEmpty()) {
       dial.plan(addresses, nowMs, waiting -> rank(dial.target, waiting));
     }
+  }
+
+  /** Returns whether a remote peer has named a host that the proxy must not be asked to reach. */
+  private boolean isInternalToProxy(ActiveDial dial, Multiaddr address) {
+    Multiaddr host = DialableAddresses.firstHop(address);
+    return proxied
+        && !config.names().allowPrivate()
+        && !dial.userAddresses.contains(address)
+        && (DialPlan.isLocal(host) || DialableAddresses.hasInternalName(host));
   }
 
   private List<DialPlan.Step> rank(DialTarget target, List<Multiaddr> addresses) {

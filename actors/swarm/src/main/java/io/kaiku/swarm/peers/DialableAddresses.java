@@ -1,12 +1,22 @@
 package io.kaiku.swarm.peers;
 
+import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /** Checks whether addresses are worth storing and dialing. */
 public final class DialableAddresses {
+  /**
+   * Matches a name with at least two labels whose last one starts with a letter and is not meant
+   * for private networks. This also excludes IP addresses in any notation, such as {@code 0x7f.1}.
+   */
+  private static final Pattern PUBLIC_NAME =
+      Pattern.compile(
+          "(?i)[\\w.-]+\\.(?!(arpa|corp|home|internal|lan|localdomain|svc)\\.?$)[a-z][\\w-]*\\.?");
+
   private DialableAddresses() {}
 
   /**
@@ -55,6 +65,12 @@ public final class DialableAddresses {
         || address.has(Protocol.DNS4)
         || address.has(Protocol.DNS6)
         || address.has(Protocol.DNSADDR);
+  }
+
+  /** Returns whether an address starts with a DNS name that cannot be one of a public host. */
+  public static boolean hasInternalName(Multiaddr address) {
+    return address.scope() == AddressScope.NAME
+        && !PUBLIC_NAME.matcher(address.components().getFirst().text()).matches();
   }
 
   /** Returns the address that is actually dialed, which for a relayed address is the relay's. */

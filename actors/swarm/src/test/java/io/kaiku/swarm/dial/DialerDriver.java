@@ -36,7 +36,11 @@ final class DialerDriver {
   }
 
   DialerDriver(DialConfig config, DialPolicy policy) {
-    this.dialer = new Dialer(SELF, config, policy, beliefs);
+    this(config, policy, false);
+  }
+
+  DialerDriver(DialConfig config, DialPolicy policy, boolean proxied) {
+    this.dialer = new Dialer(SELF, config, policy, beliefs, proxied);
   }
 
   DialerDriver() {

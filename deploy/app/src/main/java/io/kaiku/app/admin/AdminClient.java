@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.peer.ProxyMode;
 import io.kaiku.streams.overlay.Overlay;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -18,6 +19,7 @@ import java.net.URI;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.BiPredicate;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -35,6 +37,10 @@ final class AdminClient {
       JsonMapper.builder().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES).build();
 
   private static final String DATA = "data: ";
+  private static final Pattern HIDDEN_URL =
+      Pattern.compile("(?i)https?://[^/]*\\.(onion|i2p)\\.?([:/].*)?");
+  private static final Pattern LOOPBACK_URL =
+      Pattern.compile("(?i)https?://(localhost|127(\\.\\d+){3}|\\[::1])(:\\d+)?(/.*)?");
 
   @Option(
       names = "--admin",
@@ -47,8 +53,12 @@ final class AdminClient {
 
   private TokenFile readToken = new TokenFile(null);
 
-  static AdminClient at(String address) {
+  private boolean proxied = ProxyMode.isInEnvironment();
+
+  /** Creates a client for a command that has its own options, including {@code --proxy}. */
+  static AdminClient at(String address, boolean proxied) {
     AdminClient node = new AdminClient();
+    node.proxied = proxied;
     node.address = address;
     return node;
   }
@@ -58,7 +68,20 @@ final class AdminClient {
     readToken = token;
   }
 
+  /** Returns the URL of a path, unless a direct request to it would bypass a proxy or Tor. */
   String url(String path) {
+    String url = uncheckedUrl(path);
+    if (HIDDEN_URL.matcher(url).matches() || (proxied && !LOOPBACK_URL.matcher(url).matches())) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "admin requests do not use a SOCKS5 proxy, so "
+              + address
+              + " would be contacted directly; forward a loopback port to it");
+    }
+    return url;
+  }
+
+  private String uncheckedUrl(String path) {
     if (!address.contains("://")) {
       return AdminAddress.parse(address).forClient().url(path);
     }

@@ -24,8 +24,9 @@ public final class ReachabilityReport {
   private ReachabilityReport() {}
 
   /** Fetches the decisions that a running node has made on how to reach a peer. */
-  public static List<JsonNode> decisions(String admin, @Nullable Path tokenFile, PeerId peer) {
-    AdminClient node = AdminClient.at(admin);
+  public static List<JsonNode> decisions(
+      String admin, boolean proxied, @Nullable Path tokenFile, PeerId peer) {
+    AdminClient node = AdminClient.at(admin, proxied);
     node.setReadToken(new TokenFile(tokenFile));
     return node.json(node.get("/api/peers/" + peer + "/why"))
         .path("decisions")

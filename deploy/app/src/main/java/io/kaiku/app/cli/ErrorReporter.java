@@ -1,6 +1,7 @@
 package io.kaiku.app.cli;
 
 import io.kaiku.kernel.error.Spelling;
+import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import java.io.PrintStream;
@@ -58,7 +59,7 @@ public final class ErrorReporter {
   }
 
   private int usageError(ParameterException e) {
-    var message = new StringBuilder(e.getMessage());
+    var message = new StringBuilder(ProxyUrl.redact(String.valueOf(e.getMessage())));
     if (e instanceof UnmatchedArgumentException unmatched) {
       var suggestions = unmatched.getSuggestions();
       if (!suggestions.isEmpty()) {
@@ -199,6 +200,8 @@ public final class ErrorReporter {
     private static String option(String setting) {
       return switch (setting) {
         case "listen", "kaiku.node.listen" -> "--listen";
+        case "kaiku.node.announce" -> "--announce";
+        case ProxyUrl.SETTING -> "--proxy";
         case "seeds" -> "--seed";
         case "keyFile" -> "--key";
         case "kaiku.node.data-folder" -> "--data-dir";

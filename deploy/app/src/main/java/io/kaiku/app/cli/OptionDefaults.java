@@ -5,6 +5,7 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueType;
 import io.kaiku.kernel.error.Spelling;
+import io.kaiku.kernel.proxy.ProxyUrl;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -167,7 +168,7 @@ public final class OptionDefaults implements IDefaultValueProvider {
           "The quotes in "
               + variable
               + "="
-              + value
+              + ProxyUrl.redact(value)
               + " are part of the value; remove them unless that is intended"
               + " (docker --env-file does not remove quotes)");
     }

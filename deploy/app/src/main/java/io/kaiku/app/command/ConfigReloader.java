@@ -6,6 +6,7 @@ import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.ProcessInput;
+import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.Peer;
 import java.lang.reflect.Proxy;
@@ -83,7 +84,9 @@ final class ConfigReloader implements Supplier<SortedMap<String, Boolean>> {
     effective.forEach(
         (name, value) -> {
           if (value != null) {
-            all.put(key(name), value.toString());
+            all.put(
+                key(name),
+                name.equals("proxy") ? ProxyUrl.redact(value.toString()) : value.toString());
           }
         });
     return all.entrySet().stream().map(entry -> entry.getKey() + " = " + entry.getValue()).toList();

@@ -65,7 +65,10 @@ public final class DiscoverCommand implements Callable<Integer> {
       throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
     }
     var output = outputOptions.output();
-    var builder = options.builder(CommandPeer.LOOPBACK).lan(true);
+    var builder = options.builder(CommandPeer.LOOPBACK);
+    if (target == null || !options.hasProxy()) {
+      builder.lan(true);
+    }
     if (options.hasSeeds() && !options.hasDhtMode()) {
       builder.dhtClient();
     }
@@ -74,7 +77,9 @@ public final class DiscoverCommand implements Callable<Integer> {
         live.announce(output, true);
       }
       if (options.hasSeeds()) {
-        var unused = CommandFutures.await(live.peer().seeded(), "connecting to a seed", TIMEOUT_S);
+        var unused =
+            CommandFutures.await(
+                live.peer().seeded(), "connecting to a seed", live.dialTimeoutS(TIMEOUT_S));
       }
       int count =
           CommandFutures.await(

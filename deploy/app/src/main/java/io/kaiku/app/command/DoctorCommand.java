@@ -7,6 +7,7 @@ import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
+import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Component;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
@@ -90,36 +91,50 @@ public final class DoctorCommand implements Callable<Integer> {
   }
 
   private boolean failed;
+  private long stepTimeoutS = CHECK_TIMEOUT_S;
 
   @Override
   public Integer call() {
     Optional<Multiaddr> target =
         Optional.ofNullable(address).map(text -> AddressParser.parse("ADDR", text));
     checkClock();
-    checkUdpBuffers();
-    boolean quic = hasQuic();
+    boolean direct = !options.hasProxy();
+    if (direct) {
+      checkUdpBuffers();
+    } else {
+      report(
+          Status.NOTE,
+          "proxy",
+          "the checks of UDP, DNS and the NAT are skipped, because they would bypass the proxy");
+    }
+    boolean quic = direct && hasQuic();
     try (var live =
         CommandPeer.start(
             quic
                 ? options.builder(options.wildcardAddresses(0))
                 : options.builder(CommandPeer.ALL_INTERFACES))) {
       Peer peer = live.peer();
+      stepTimeoutS = live.dialTimeoutS(CHECK_TIMEOUT_S);
       report(
           Status.OK,
           "addresses",
-          peer.addresses().stream()
-              .map(at -> at.withoutPeerId().toString())
-              .collect(Collectors.joining(" ")));
+          peer.addresses().isEmpty()
+              ? "none"
+              : peer.addresses().stream()
+                  .map(at -> at.withoutPeerId().toString())
+                  .collect(Collectors.joining(" ")));
       if (options.hasSeeds()) {
         step("seeds", peer.seeded(), seed -> seed + " is reachable");
       }
-      if (checkDns(target) && address != null) {
+      if ((!direct || checkDns(target)) && address != null) {
         step("connect", peer.connect(address), remote -> remote + " is connected and authenticated")
             .ifPresent(remote -> checkConnection(peer, remote));
       }
-      checkNat(peer);
-      checkStun(peer);
-      checkPortMapping(peer);
+      if (direct) {
+        checkNat(peer);
+        checkStun(peer);
+        checkPortMapping(peer);
+      }
     }
     return failed ? ExitCode.FAILED : ExitCode.OK;
   }
@@ -194,6 +209,7 @@ public final class DoctorCommand implements Callable<Integer> {
   private boolean checkDns(Optional<Multiaddr> target) {
     String name =
         target
+            .filter(at -> at.decapsulate(Protocol.P2P_CIRCUIT).scope() != AddressScope.OVERLAY)
             .map(at -> at.components().getFirst())
             .filter(
                 first ->
@@ -235,7 +251,7 @@ public final class DoctorCommand implements Callable<Integer> {
             .map(Object::toString)
             .orElse(
                 direct
-                    ? "direct"
+                    ? (options.hasProxy() ? "through the proxy" : "direct")
                     : "relayed, because the remote peer offered no public address for hole"
                         + " punching");
     report(direct ? Status.OK : Status.WARN, "path", path);
@@ -377,7 +393,7 @@ public final class DoctorCommand implements Callable<Integer> {
   private <T> Optional<T> attempt(String check, CompletionStage<T> future) {
     try {
       return Optional.of(
-          CommandFutures.await(future, check, CHECK_TIMEOUT_S + Math.max(0, lifetimeSeconds)));
+          CommandFutures.await(future, check, stepTimeoutS + Math.max(0, lifetimeSeconds)));
     } catch (KaikuException | CommandException e) {
       report(Status.FAIL, check, String.valueOf(e.getMessage()));
       return Optional.empty();

@@ -78,7 +78,7 @@ public final class PeersCommand implements Callable<Integer> {
   public Integer call() {
     PeerId target = explainPeer == null ? null : peerId(explainPeer);
     if (target != null && admin != null) {
-      return explain(ReachabilityReport.decisions(admin, tokenFile, target));
+      return explain(ReachabilityReport.decisions(admin, options.hasProxy(), tokenFile, target));
     }
     if (!options.hasSeeds()) {
       throw new CommandException(
@@ -94,7 +94,9 @@ public final class PeersCommand implements Callable<Integer> {
       if (output.isJson()) {
         live.announce(output, true);
       }
-      var unused = CommandFutures.await(live.peer().seeded(), "connecting to a seed", TIMEOUT_S);
+      var unused =
+          CommandFutures.await(
+              live.peer().seeded(), "connecting to a seed", live.dialTimeoutS(TIMEOUT_S));
       var peers = discoverPeers(live.peer());
       if (target != null) {
         var reach = live.peer().reach();

@@ -51,7 +51,8 @@ public abstract class KeeperClientCommand implements Callable<Integer> {
       var durable = EventBus.of(live.peer()).topic(topic, Codec.bytes()).durable();
       if (options.hasSeeds()) {
         var unused =
-            CommandFutures.await(live.peer().seeded(), "dialing the seeds", SEED_TIMEOUT_S);
+            CommandFutures.await(
+                live.peer().seeded(), "dialing the seeds", live.dialTimeoutS(SEED_TIMEOUT_S));
       }
       int exitCode = run(durable, output);
       StdoutPipe.requireWritten(output);

@@ -43,6 +43,7 @@ public final class KeeperOptions {
       builder.dataFolder(dataDirectory(options, settings));
     }
     if (!options.hasListenAddresses()
+        && !options.hasProxy()
         && settings.getValue(LISTEN).equals(ConfigFactory.defaultReference().getValue(LISTEN))
         && ConfigFactory.defaultOverrides().withOnlyPath(LISTEN).isEmpty()) {
       builder.listen(options.wildcardAddresses(DEFAULT_PORT));

@@ -7,6 +7,7 @@ import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.Output;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
@@ -31,6 +32,7 @@ public final class CommandPeer implements AutoCloseable {
   private static final long START_TIMEOUT_S = 30;
   private static final long OPEN_TIMEOUT_S = 30;
   private static final long STOP_TIMEOUT_S = 8;
+  private static final long PROXY_DIAL_TIMEOUT_S = 60;
 
   private final Peer peer;
   private final Thread hook = new Thread(this::stop, "kaiku-shutdown");
@@ -88,7 +90,14 @@ public final class CommandPeer implements AutoCloseable {
 
   /** Dials an address and returns the PeerId of the remote peer. */
   public PeerId connect(String address) {
-    return CommandFutures.await(peer.connect(address), "dialing " + address, START_TIMEOUT_S);
+    return CommandFutures.await(
+        peer.connect(address), "dialing " + address, dialTimeoutS(START_TIMEOUT_S));
+  }
+
+  /** Returns how many seconds to wait for a dial, which takes longer through a proxy. */
+  public long dialTimeoutS(long directS) {
+    boolean direct = "\"\"".equals(peer.settings().get(ProxyUrl.SETTING));
+    return direct ? directS : directS + PROXY_DIAL_TIMEOUT_S;
   }
 
   /** Opens a substream, and explains in terms of the CLI if only a limited relay is available. */

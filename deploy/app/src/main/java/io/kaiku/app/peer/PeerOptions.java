@@ -28,6 +28,24 @@ public final class PeerOptions {
   private List<String> listen = new ArrayList<>();
 
   @Option(
+      names = "--announce",
+      paramLabel = "MULTIADDR",
+      arity = "1..*",
+      parameterConsumer = AddressListConsumer.class,
+      description =
+          "Advertise these addresses instead of the listen addresses, as behind port forwarding or"
+              + " an onion service.")
+  private List<String> announce = new ArrayList<>();
+
+  @Option(
+      names = "--proxy",
+      paramLabel = "URL",
+      description =
+          "Make all connections through this SOCKS5 proxy, such as socks5://127.0.0.1:9050 for Tor."
+              + " The peer then sends no DNS query and never dials directly.")
+  private @Nullable String proxy;
+
+  @Option(
       names = "--seed",
       paramLabel = "ADDR",
       arity = "1..*",
@@ -171,11 +189,14 @@ public final class PeerOptions {
 
   /**
    * Returns a builder with these options applied, which listens on {@code defaultListen} unless
-   * {@code --listen} is given.
+   * {@code --listen} is given or the peer has a proxy.
    */
   public PeerBuilder builder(String... defaultListen) {
     var builder = builderWithoutDefaults();
-    return listen.isEmpty() ? builder.listen(defaultListen) : builder;
+    if (!listen.isEmpty()) {
+      return builder;
+    }
+    return defaultListen.length > 0 && hasProxy() ? builder : builder.listen(defaultListen);
   }
 
   /** Returns a builder as {@link #builder(String...)} does. */
@@ -219,6 +240,12 @@ public final class PeerOptions {
     var builder = Peer.builder().seeds(seeds.toArray(String[]::new));
     if (!listen.isEmpty()) {
       builder.listen(listen.toArray(String[]::new));
+    }
+    if (!announce.isEmpty()) {
+      builder.announce(announce.toArray(String[]::new));
+    }
+    if (proxy != null) {
+      builder.proxy(proxy);
     }
     if (dataDirectory != null) {
       builder.dataFolder(dataDirectory);
@@ -284,6 +311,11 @@ public final class PeerOptions {
   /** Returns the directory given by {@code --data-dir}. */
   public Optional<Path> dataDirectory() {
     return Optional.ofNullable(dataDirectory);
+  }
+
+  /** Returns whether {@code --proxy} or the settings name a proxy. */
+  public boolean hasProxy() {
+    return ProxyMode.isOn(proxy);
   }
 
   public boolean hasKey() {

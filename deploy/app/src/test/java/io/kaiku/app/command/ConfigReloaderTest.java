@@ -25,6 +25,19 @@ class ConfigReloaderTest {
   }
 
   @Test
+  void hidesThePasswordOfTheProxy() {
+    var url = "socks5://me:secret@127.0.0.1:1";
+    var arguments = new String[] {"node", "--proxy", url};
+    var node = Kaiku.commandLine(arguments).parseArgs(arguments).asCommandLineList().getLast();
+
+    try (var peer = Peer.builder().proxy(url).startBlocking()) {
+      assertThat(new ConfigReloader(peer, node.getCommandSpec()).settings())
+          .contains("kaiku.options.proxy = socks5://***@127.0.0.1:1")
+          .noneMatch(line -> line.contains("secret"));
+    }
+  }
+
+  @Test
   void reportsARenamedOptionUnderTheKeyThatTheFileUses() throws IOException {
     var file = directory.resolve("kaiku.conf");
     Files.writeString(file, "kaiku.options { folder = removed, relay-service = false }");

@@ -88,7 +88,9 @@ final class KeeperFinder {
             .thenAccept(
                 known -> {
                   Set<Multiaddr> addresses = new LinkedHashSet<>(configured);
+                  // A proxy would dial these as the user's own, even into its private network.
                   known.stream()
+                      .filter(entry -> !context.swarm().isProxied())
                       .filter(entry -> entry.provenance() != Provenance.PEER_EXCHANGE)
                       .forEach(entry -> addresses.add(entry.address()));
                   for (Multiaddr address : addresses) {

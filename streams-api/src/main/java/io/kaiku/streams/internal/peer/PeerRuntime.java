@@ -8,11 +8,13 @@ import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.NodeTransports;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
 import io.kaiku.node.StreamThreads;
+import io.kaiku.node.TransportFactory;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
@@ -23,6 +25,7 @@ import io.kaiku.services.Services;
 import io.kaiku.services.ServicesSettings;
 import io.kaiku.services.call.Deadline;
 import io.kaiku.streams.datagram.DatagramProtocols;
+import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.overlay.OverlayMonitor;
@@ -126,7 +129,7 @@ public final class PeerRuntime {
                 new PeerSettings(
                     options.identity,
                     options.node,
-                    transports,
+                    throughProxy(transports, options),
                     options.protocols.all(),
                     options.dialPolicy))
         .thenCompose(settings -> PeerSupervisor.start(shared.system(), settings))
@@ -135,6 +138,13 @@ public final class PeerRuntime {
             failure ->
                 release(durable, shared)
                     .thenCompose(done -> CompletableFuture.failedStage(failure)));
+  }
+
+  /** Restricts the transports to the peer's proxy, if it has one. */
+  private static TransportFactory throughProxy(NodeTransports transports, Options options) {
+    return ProxySettings.proxy(options.config)
+        .map(proxy -> transports.through(proxy, options.node.swarm().dial().attemptTimeout()))
+        .orElse(transports);
   }
 
   /** Closes the store, which blocks, and then releases the threads. */

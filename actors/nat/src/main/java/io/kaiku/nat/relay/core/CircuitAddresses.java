@@ -30,7 +30,9 @@ final class CircuitAddresses {
         Stream.concat(dialed.stream(), reported.stream().map(Multiaddr::withoutPeerId))
             .filter(
                 address ->
-                    address.scope() == AddressScope.NAME || Port.isOutside(address, !isPublic))
+                    address.scope() == AddressScope.NAME
+                        || (address.scope() == AddressScope.OVERLAY && dialed.contains(address))
+                        || Port.isOutside(address, !isPublic))
             .filter(
                 address ->
                     address.bytes().size() < Multiaddr.MAX_SIZE / 2
