@@ -43,7 +43,9 @@ import picocli.CommandLine.Command;
       ThirdPartyCases.Stun.class,
       ThirdPartyCases.Mapping.class,
       DialRankingCase.class,
-      RoamingCase.class
+      RoamingCase.class,
+      ProxyCases.Socks.class,
+      ProxyCases.Tor.class
     })
 public final class Lab {
   private static final JsonMapper JSON = new JsonMapper();
