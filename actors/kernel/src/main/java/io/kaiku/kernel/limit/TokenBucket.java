@@ -44,6 +44,18 @@ public final class TokenBucket {
     return tokens >= count;
   }
 
+  /** Takes tokens even if fewer are available. The bucket is then in debt until it has refilled. */
+  public void borrow(long count, long nowMs) {
+    refill(nowMs);
+    tokens -= (double) count;
+  }
+
+  /** Returns the time until the bucket is out of debt, which is 0 if it has none. */
+  public long debtMs(long nowMs) {
+    refill(nowMs);
+    return tokens >= 0 ? 0 : (long) Math.ceil(-tokens / tokensPerMs);
+  }
+
   private void refill(long nowMs) {
     tokens = Math.min(burst, tokens + Math.max(0, nowMs - lastMs) * tokensPerMs);
     lastMs = nowMs;

@@ -31,6 +31,15 @@ class TokenBucketTest {
   }
 
   @Test
+  void aDebtIsRepaidAtTheRate() {
+    var bucket = new TokenBucket(5, 10, 0);
+    bucket.borrow(25, 0);
+    assertThat(bucket.debtMs(500)).isEqualTo(1_500);
+    assertThat(bucket.take(1_999)).isFalse();
+    assertThat(bucket.debtMs(2_001)).isZero();
+  }
+
+  @Test
   void aClockThatGoesBackGrantsNothing() {
     var bucket = new TokenBucket(1, 1, 10_000);
 
