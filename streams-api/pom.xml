@@ -49,6 +49,10 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-uplink</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
       <artifactId>kaiku-overlay</artifactId>
     </dependency>
     <dependency>
@@ -230,6 +234,7 @@
             <include>io/kaiku/node/swarm/Peerbook.java</include>
             <include>io/kaiku/node/swarm/Swarm.java</include>
             <include>io/kaiku/node/swarm/package-info.java</include>
+            <include>io/kaiku/node/traffic/*.java</include>
             <include>io/kaiku/reach/*.java</include>
             <include>io/kaiku/reach/nat/*.java</include>
             <include>io/kaiku/simkit/Latency.java</include>

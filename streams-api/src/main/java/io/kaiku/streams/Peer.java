@@ -13,6 +13,7 @@ import io.kaiku.node.Slot;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.node.shaping.MeteredSubstream;
 import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.internal.AddressParser;
@@ -381,7 +382,14 @@ public final class Peer implements AutoCloseable {
     try {
       return handle
               .swarm()
-              .handle(served, substream -> ApiFutures.runCallback(() -> serve(handler, substream)))
+              .handle(
+                  served,
+                  substream ->
+                      MeteredSubstream.admit(
+                          runtime.protocols().traffic(),
+                          handle.tools(),
+                          substream,
+                          admitted -> ApiFutures.runCallback(() -> serve(handler, admitted))))
           ::close;
     } catch (IllegalStateException e) {
       throw new KaikuException.AlreadyServed(served, e);

@@ -14,6 +14,10 @@ import io.kaiku.node.PeerConfig;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.resume.ResumeSettings;
+import io.kaiku.node.shaping.TrafficControl;
+import io.kaiku.node.shaping.TrafficSettings;
+import io.kaiku.node.traffic.Accounting;
+import io.kaiku.node.traffic.Admission;
 import io.kaiku.services.ServicesSettings;
 import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.BuilderConfig;
@@ -26,6 +30,7 @@ import io.kaiku.streams.internal.peer.PeerProtocols;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.internal.peer.Startup;
 import io.kaiku.swarm.dial.DialPolicy;
+import io.kaiku.uplink.actor.UplinkSettings;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.ArrayList;
@@ -72,6 +77,8 @@ public final class PeerBuilder {
   private UnaryOperator<Routing<PeerId>> routing = UnaryOperator.identity();
   private DialPolicy dialPolicy = DialPolicy.DEFAULT;
   private @Nullable String dataCentre;
+  private @Nullable Admission admission;
+  private @Nullable Accounting accounting;
   private Optional<ActorSystem<?>> system = Optional.empty();
 
   PeerBuilder() {}
@@ -284,6 +291,51 @@ public final class PeerBuilder {
   }
 
   /**
+   * Makes the peer a device that sends each published message once, to a relay that passes it on to
+   * the subscribers. A publish completes when a neighbour of the relay has the message. If the
+   * relay fails, the unconfirmed messages go to the next one.
+   *
+   * <p>A device joins no mesh, so it cannot subscribe. It publishes plain signed messages, without
+   * keys, subjects, headers or repair.
+   *
+   * @param relays the relay and its standbys, as multiaddrs or {@code host:port}. They need {@link
+   *     #uplinkRelay}.
+   */
+  public PeerBuilder uplink(String... relays) {
+    if (relays.length == 0) {
+      throw new KaikuException.Misconfigured("uplink", "no relay is given", "name at least one");
+    }
+    for (String relay : relays) {
+      var unused = AddressParser.parse("uplink", relay);
+    }
+    return set("kaiku.uplink.relays", Arrays.asList(relays));
+  }
+
+  /**
+   * Sets whether the peer publishes the messages of devices that name it in {@link #uplink}. That
+   * is independent of {@link #relay}.
+   */
+  public PeerBuilder uplinkRelay(boolean enabled) {
+    return set("kaiku.uplink.serve.enabled", enabled);
+  }
+
+  /**
+   * Sets the hook that admits each circuit of a {@link #relay}, each uplink of an {@link
+   * #uplinkRelay}, and each substream that {@link Peer#accept} or {@link Peer#handle} serves. By
+   * default, all get an unlimited grant.
+   */
+  public PeerBuilder admission(Admission hook) {
+    admission = Objects.requireNonNull(hook, "hook");
+    return this;
+  }
+
+  /** Sets the hook that receives the usage of each {@linkplain #admission grant}. */
+  public PeerBuilder accounting(Accounting hook) {
+    accounting = Objects.requireNonNull(hook, "hook");
+    return this;
+  }
+
+  /**
    * Sets whether the peer requests port mappings from the gateway with PCP, NAT-PMP or UPnP. This
    * exposes its listen ports to the internet.
    */
@@ -448,7 +500,7 @@ public final class PeerBuilder {
     if (ProxySettings.proxy(all).isPresent()) {
       ProxySettings.checkAddresses(node, seeds);
     }
-    StreamsConfig streams = StreamsConfig.parse(kaiku.getConfig("streams"));
+    StreamsConfig streams = StreamsConfig.parse(streamsSection(kaiku));
     Identity keyPair = identity == null ? defaultIdentity(node.dataFolder()) : identity.get();
     var options =
         new PeerRuntime.Options(
@@ -464,12 +516,26 @@ public final class PeerBuilder {
                 streams,
                 dataCentre,
                 namespaces,
+                new TrafficControl(
+                    TrafficSettings.parse(kaiku.getConfig("traffic")), admission, accounting),
                 customProtocols.values()),
             keyPair,
             dialPolicy,
             List.copyOf(seeds),
             system);
     return PeerRuntime.start(options, runtime -> new Peer(runtime, settings, routing));
+  }
+
+  /**
+   * A device can neither join the topic of the overlay monitor nor learn the data centres of its
+   * relays.
+   */
+  private static Config streamsSection(Config kaiku) {
+    Config streams = kaiku.getConfig("streams");
+    return UplinkSettings.parse(kaiku.getConfig("uplink")).isDevice()
+        ? ConfigFactory.parseString("overlay = off, publish.data-centre-timeout = 0")
+            .withFallback(streams)
+        : streams;
   }
 
   /** Returns the identity in the data directory, or a new one if there is no data directory. */

@@ -47,6 +47,7 @@ class ActorTreeTest {
   void runningActorsMatchTheDocumentInBothDirections(@TempDir Path data) throws IOException {
     List<String> documented = documentedPaths();
     Set<String> actual = new TreeSet<>(pathsOfABusyPeer(data));
+    actual.addAll(pathsOfADevice());
     // mDNS is not started, because it would send multicast packets to the local network.
     var mdns = MdnsSettings.parse(ConfigFactory.load().getConfig("kaiku.mdns"));
     actual.add(new MdnsModule(mdns).actorPath());
@@ -91,6 +92,7 @@ class ActorTreeTest {
                 .dataFolder(data)
                 .keep("invoices")
                 .relay(true)
+                .uplinkRelay(true)
                 .rendezvousPoint(true)
                 .portMapping(true)
                 .startBlocking()) {
@@ -121,6 +123,18 @@ class ActorTreeTest {
       } finally {
         listed.complete(null);
       }
+    }
+  }
+
+  private static List<String> pathsOfADevice() {
+    try (Peer relay = Peer.builder().listen("127.0.0.1:0").uplinkRelay(true).startBlocking();
+        Peer device =
+            Peer.builder()
+                .listen()
+                .system(relay.system())
+                .uplink(relay.addresses().getFirst().toString())
+                .startBlocking()) {
+      return pathsBelow(supervisorOf(device), "");
     }
   }
 

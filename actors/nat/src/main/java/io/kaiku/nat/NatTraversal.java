@@ -16,6 +16,7 @@ import io.kaiku.nat.relay.actor.RelayServiceModule;
 import io.kaiku.nat.relay.actor.RelaySettings;
 import io.kaiku.node.protocol.Alarms;
 import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.node.shaping.TrafficControl;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.dcutr.Upgrades;
 import io.kaiku.reach.mapping.PortMappings;
@@ -47,7 +48,9 @@ public final class NatTraversal {
    * @throws IllegalArgumentException if a setting is invalid
    */
   public NatTraversal(
-      Config kaiku, BiFunction<Connection, Alarms, CompletionStage<Multiaddr>> identify) {
+      Config kaiku,
+      TrafficControl traffic,
+      BiFunction<Connection, Alarms, CompletionStage<Multiaddr>> identify) {
     settings = NatSettings.parse(kaiku);
     boolean allowPrivate = settings.allowPrivate();
     address =
@@ -63,7 +66,7 @@ public final class NatTraversal {
 
     RelaySettings relay = RelaySettings.parse(kaiku.getConfig("relay"));
     addIf(true, new RelayClientModule(relay, allowPrivate));
-    relayService = addIf(relay.serviceEnabled(), new RelayServiceModule(relay));
+    relayService = addIf(relay.serviceEnabled(), new RelayServiceModule(relay, traffic));
 
     AutonatSettings autonat = AutonatSettings.parse(kaiku.getConfig("autonat"));
     addIf(autonat.clientEnabled(), new AutonatClientModule(autonat));

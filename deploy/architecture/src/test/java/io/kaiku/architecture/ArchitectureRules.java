@@ -85,6 +85,9 @@ final class ArchitectureRules {
     }
     allowed.put("services", List.of("node", "swarm", "kernel"));
     allowed.put("durable", List.of("gossipsub", "node", "swarm", "kernel"));
+    allowed.put("uplink", List.of("gossipsub", "node", "swarm", "kernel"));
+    // A client without Pekko reuses this package.
+    allowed.put("uplink.core", List.of("kernel"));
     allowed.put("overlay", List.of("gossipsub", "node", "swarm", "kernel"));
     allowed.put(
         "streams",
@@ -97,6 +100,7 @@ final class ArchitectureRules {
             "overlay",
             "services",
             "durable",
+            "uplink",
             "reach",
             "node",
             "swarm",
@@ -119,7 +123,7 @@ final class ArchitectureRules {
             "wire",
             "simkit",
             "kernel"));
-    allowed.put("examples", List.of("kafka", "streams", "kernel"));
+    allowed.put("examples", List.of("kafka", "streams", "node.traffic", "kernel"));
     return allowed;
   }
 

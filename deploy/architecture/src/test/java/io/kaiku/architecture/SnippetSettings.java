@@ -9,6 +9,7 @@ import io.kaiku.app.Kaiku;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.node.PeerConfig;
+import io.kaiku.node.shaping.TrafficControl;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.peer.PeerProtocols;
@@ -52,6 +53,7 @@ final class SnippetSettings {
             streams,
             null,
             Map.of(),
+            TrafficControl.withoutHooks(kaiku),
             List.of());
 
     // A peer ignores what may belong to the application, and translates deprecated keys.

@@ -182,6 +182,9 @@ public final class BatchPublisher {
   private @Nullable String violationOf(TopicConfig config, Batch.Entry event) {
     String refusal = config.refusalOf(self, event.size());
     if (refusal == null && !config.publishesBatches() && !event.attributes().isEmpty()) {
+      if (pubSub.outlet().isPresent()) {
+        return "an uplink carries no keys, subjects or headers: put them into the payload";
+      }
       return "the topic is not ordered, so its events cannot have a key, a subject or headers:"
           + " publish without them, or use the default signature policy, message id and"
           + " ordered = on";

@@ -261,6 +261,9 @@ final class GossipsubActorAdapter
   @Override
   public void carried(PeerId peer, CarrierEvent event) {
     if (event.key() instanceof Bytes id) {
+      if (!(event instanceof CarrierEvent.Lost)) {
+        pubSub.copyObservers.onCopy(id, event instanceof CarrierEvent.Received);
+      }
       driver.command(new SendCompleted(peer, id, outcomeOf(event)));
     }
   }

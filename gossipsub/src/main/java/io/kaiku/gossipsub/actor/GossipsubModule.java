@@ -38,10 +38,27 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
   record Shutdown(Runnable flushed) implements Request {}
 
   private final GossipsubSettings settings;
+  private final boolean hasRouter;
   private @Nullable PubSub pubSub;
 
   public GossipsubModule(GossipsubSettings settings) {
+    this(settings, true);
+  }
+
+  /**
+   * Creates a module.
+   *
+   * @param hasRouter if false, the module must not be started, and publishes go to its {@link
+   *     Outlet}
+   */
+  public GossipsubModule(GossipsubSettings settings, boolean hasRouter) {
     this.settings = settings;
+    this.hasRouter = hasRouter;
+  }
+
+  /** Returns the publish-subscribe API to another module of the same peer. */
+  public PubSub pubSub(ProtocolContext context) {
+    return pubSub(context.tools(), context.self().identity());
   }
 
   /** Returns the publish-subscribe API of the peer that was started with this module. */
@@ -64,7 +81,7 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
 
   @Override
   public Behavior<Request> behavior(ProtocolContext context) {
-    PubSub shared = pubSub(context.tools(), context.self().identity());
+    PubSub shared = pubSub(context);
     return Incarnation.<Request, GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent>behavior(
         Request.class, context, incarnation -> new GossipsubActorAdapter(shared, incarnation));
   }
@@ -78,6 +95,9 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
     if (pubSub == null) {
       Executor callbacks = task -> Thread.ofVirtual().name("kaiku-gossipsub").start(task);
       pubSub = new PubSub(settings, identity, tools, callbacks);
+      if (!hasRouter) {
+        pubSub.replaceRouter();
+      }
     }
     if (!pubSub.belongsTo(tools)) {
       throw new IllegalStateException(

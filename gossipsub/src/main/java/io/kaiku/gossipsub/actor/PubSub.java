@@ -24,6 +24,7 @@ import io.kaiku.node.protocol.Tools;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -60,12 +61,15 @@ public final class PubSub {
   private static final int MAX_QUEUED_PARTIALS = 1_024;
 
   // The following fields are shared with the running router.
+  final PeerId self;
+  final Tools tools;
   final Executor executor;
   final TopicTable topics;
   final TopicWatchers watchers;
   final PublishQueue publishQueue;
   final BatchPublisher batches;
   final EventDispatcher events;
+  final Rebroadcaster.CopyObservers copyObservers = new Rebroadcaster.CopyObservers();
   final LongAdder duplicates = new LongAdder();
   final Map<PeerId, Double> appScores = new ConcurrentHashMap<>();
   volatile Map<PeerId, Score> scores = Map.of();
@@ -76,7 +80,6 @@ public final class PubSub {
   volatile boolean draining;
 
   private final GossipsubSettings settings;
-  private final Tools tools;
 
   private final MessageAuthor author;
   private final TopicCounters counters = new TopicCounters();
@@ -88,6 +91,7 @@ public final class PubSub {
   private final AtomicBoolean terminated = new AtomicBoolean();
   private final AtomicReference<@Nullable GossipsubActorAdapter> router = new AtomicReference<>();
   private volatile Semaphore partialPermits = new Semaphore(MAX_QUEUED_PARTIALS);
+  private volatile @Nullable Outlet outlet;
 
   /**
    * Receives the messages of a topic in delivery order. It is called in the router's actor, so it
@@ -170,6 +174,7 @@ public final class PubSub {
   PubSub(GossipsubSettings settings, Identity identity, Tools tools, Executor executor) {
     this.settings = settings;
     this.tools = tools;
+    this.self = identity.peerId();
 
     this.executor = executor;
     this.author = MessageAuthor.of(identity, TimeUnit.MILLISECONDS.toNanos(tools.clock().nowMs()));
@@ -180,6 +185,15 @@ public final class PubSub {
             settings.maxWaiting(), settings.maxWaitingBytes(), executor, this::wakeRouter);
     this.batches = new BatchPublisher(this, identity.peerId(), author, tools);
     this.events = new EventDispatcher(this, tools);
+  }
+
+  /** Returns the outlet that replaces the router, or empty if the peer runs a router. */
+  public Optional<Outlet> outlet() {
+    return Optional.ofNullable(outlet);
+  }
+
+  void replaceRouter() {
+    outlet = new Outlet(this);
   }
 
   public GossipsubSettings settings() {
@@ -224,7 +238,7 @@ public final class PubSub {
 
   /** Returns the configuration that applies to a topic. */
   public TopicConfig topicConfig(String topic) {
-    return Objects.requireNonNullElse(topics.desired(topic).config(), defaults());
+    return orDefaults(topics.desired(topic).config());
   }
 
   /**
@@ -241,9 +255,14 @@ public final class PubSub {
    * Joins a topic until the registration is closed.
    *
    * @param sink receives the messages; if null, they are only forwarded
-   * @throws IllegalStateException if too many topics are joined
+   * @throws IllegalStateException if too many topics are joined, or the peer runs no router
    */
   public Registration join(String topic, @Nullable Sink sink) {
+    if (outlet != null) {
+      throw new IllegalStateException(
+          "this peer publishes through an uplink and joins no mesh, so it cannot subscribe:"
+              + " subscribe on a peer without an uplink");
+    }
     return topics.join(checkName(topic), sink);
   }
 
@@ -302,6 +321,9 @@ public final class PubSub {
     batches.flush();
     draining = true;
     wakeRouter();
+    if (outlet != null) {
+      completeSubscribers();
+    }
     return subscribersCompleted
         .thenCompose(left -> batches.whenIdle())
         .thenCompose(idle -> publishQueue.whenIdle());
@@ -383,6 +405,10 @@ public final class PubSub {
     if (cached != null) {
       return cached;
     }
+    Outlet uplink = outlet;
+    if (uplink != null) {
+      return uplink.stateOf(topic);
+    }
     GossipsubActorAdapter current = router.get();
     return current == null ? TopicState.empty(topic) : current.stateOf(topic);
   }
@@ -423,6 +449,10 @@ public final class PubSub {
   }
 
   private TimeoutException notReady(String topic, int peers) {
+    Outlet uplink = outlet;
+    if (uplink != null) {
+      return new TimeoutException(uplink.describe(peers));
+    }
     TopicState state = state(topic);
     String mesh =
         state.joined()
@@ -536,7 +566,16 @@ public final class PubSub {
 
   /** Returns the configuration that applies to a publish. */
   public TopicConfig publishConfig(String topic) {
-    return Objects.requireNonNullElse(topics.get(checkName(topic)).config, defaults());
+    return orDefaults(topics.get(checkName(topic)).config);
+  }
+
+  /**
+   * An uplink carries no batches, because only their author could repair them, and sign their
+   * copies for other implementations.
+   */
+  private TopicConfig orDefaults(@Nullable TopicConfig configured) {
+    TopicConfig config = Objects.requireNonNullElse(configured, defaults());
+    return outlet == null ? config : config.withOrdered(false);
   }
 
   boolean shouldTrace(String topic, boolean requested) {
@@ -561,6 +600,7 @@ public final class PubSub {
       if (current != null) {
         current.self.tell(new GossipsubModule.Wake());
       }
+      outlet().ifPresent(Outlet::wake);
     }
   }
 }

@@ -10,8 +10,16 @@ public abstract sealed class PublishException extends Exception {
    * The topic does not allow the message. The exception's message gives the cause and the remedy.
    */
   public static final class Rejected extends PublishException {
+    private final String reason;
+
     Rejected(String topic, String reason) {
       super("a message for " + topic + " was rejected: " + reason);
+      this.reason = reason;
+    }
+
+    /** Returns the cause and the remedy, without the topic. */
+    public String reason() {
+      return reason;
     }
   }
 
@@ -39,6 +47,13 @@ public abstract sealed class PublishException extends Exception {
       super(
           "no remote peer received it, because "
               + (expired ? "it expired in a send queue" : "a send queue overflowed"));
+    }
+  }
+
+  /** A message of an uplink is not confirmed. It may have been delivered nevertheless. */
+  public static final class Unconfirmed extends PublishException {
+    Unconfirmed(String reason) {
+      super(reason);
     }
   }
 

@@ -31,10 +31,10 @@ public sealed interface GossipsubCommand {
   record UnsubscribeAll() implements GossipsubCommand {}
 
   /**
-   * Queues messages for publishing; their topics need not be joined. Each has exactly one result:
-   * {@link GossipsubEvent.Published}, {@link GossipsubEvent.PublishRejected} or {@link
-   * GossipsubEvent.PublishLost}. A message is ignored if a publish with the same token (request id)
-   * has no result yet.
+   * Queues messages for publishing; their topics need not be joined. The caller must have validated
+   * those of other authors. Each has exactly one result: {@link GossipsubEvent.Published}, {@link
+   * GossipsubEvent.PublishRejected} or {@link GossipsubEvent.PublishLost}. A message is ignored if
+   * a publish with the same token (request id) has no result yet.
    *
    * @param firstToken identifies the first message in its result; the following messages have
    *     consecutive tokens. The messages of a topic are sent in token order.

@@ -10,6 +10,8 @@ import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -98,9 +100,31 @@ final class Publisher {
   void publish(Publish command) {
     long token = command.firstToken();
     for (GossipMessage message : command.messages()) {
-      tracker.add(token++, message);
+      if (isForeign(message) && exceedsTopicLimit(message.topic())) {
+        context.out.emit(
+            new GossipsubEvent.PublishRejected(
+                token++, "too many topics are in use: publish to fewer topics"));
+      } else {
+        tracker.add(token++, message);
+      }
     }
     flush();
+  }
+
+  /** Returns whether this peer rebroadcasts a message for its author. */
+  private boolean isForeign(GossipMessage message) {
+    return !message.isBatch()
+        && message.from() != null
+        && !context.self.bytes().equals(message.from());
+  }
+
+  /**
+   * Bounds the topics that other authors can make this peer use. Joined topics take at most half of
+   * the limit.
+   */
+  private boolean exceedsTopicLimit(String topic) {
+    return context.topics.get(topic) == null
+        && context.topics.all().size() >= 2L * context.config.limits().peer().maxTopics();
   }
 
   void onSendCompleted(SendCompleted send) {
@@ -263,7 +287,7 @@ final class Publisher {
   /** Checks, caches and locally delivers a message. Returns null if it was rejected. */
   private @Nullable Entry accept(LocalTopic topic, Publication publication) {
     GossipMessage message = publication.message;
-    String violation = violationOf(topic.config, message);
+    String violation = isForeign(message) ? null : violationOf(topic.config, message);
     Bytes id = violation == null ? topic.config.idOf(message) : null;
     if (id == null) {
       tracker.reject(
@@ -272,6 +296,9 @@ final class Publisher {
               violation,
               "the topic's id function failed or returned an invalid id: return 1 to 256 bytes"));
       return null;
+    }
+    if (isForeign(message)) {
+      return acceptForeign(topic, id, message);
     }
     if (!topic.seen.add(id, context.nowMs) && !publication.deliveredLocally) {
       tracker.reject(
@@ -289,6 +316,31 @@ final class Publisher {
       }
     }
     return cache(topic, id, message);
+  }
+
+  /**
+   * Caches another author's message, which the caller has validated, and delivers it locally if it
+   * is new. A known message is sent again, because its author repeats it only if no neighbour is
+   * known to have it.
+   */
+  private Entry acceptForeign(LocalTopic topic, Bytes id, GossipMessage message) {
+    SeenMessages seen = context.retained.seen();
+    if (topic.joined
+        && !seen.isReplay(message, context.nowMs)
+        && topic.seen.add(id, context.nowMs)) {
+      seen.recordSeqno(topic.name, message, topic.seen.newest());
+      context.out.emit(new GossipsubEvent.Delivered(id, message, authorOf(message)));
+    }
+    Entry cached = context.cache.get(topic.name, id);
+    return cached != null ? cached : cache(topic, id, message);
+  }
+
+  private static PeerId authorOf(GossipMessage message) {
+    try {
+      return PeerId.fromBytes(Objects.requireNonNull(message.from()));
+    } catch (MalformedException e) {
+      throw new IllegalStateException("a message was rebroadcast before it was validated", e);
+    }
   }
 
   /** Returns why a topic does not allow a local message, with the remedy, or null if it does. */

@@ -157,7 +157,7 @@ public record TopicConfig(
   }
 
   /** Returns the id of a message, or null if the id function fails or returns an invalid id. */
-  @Nullable Bytes idOf(GossipMessage message) {
+  public @Nullable Bytes idOf(GossipMessage message) {
     try {
       Bytes id = message.id(messageId);
       return id.isEmpty() || id.size() > GossipsubConfig.RouterLimits.MAX_ID_BYTES ? null : id;

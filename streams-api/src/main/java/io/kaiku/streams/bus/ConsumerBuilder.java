@@ -192,6 +192,13 @@ public final class ConsumerBuilder<T> {
     if (topic.services().isStopping()) {
       throw new KaikuException.Stopped("joining the group " + name);
     }
+    if (topic.hasUplink()) {
+      throw new KaikuException.TopicRefused(
+          topic.name(),
+          "this peer publishes through an uplink and joins no mesh, so it cannot join a queue"
+              + " group",
+          "use a peer without an uplink");
+    }
     if (!topic.isOrdered()) {
       throw new KaikuException.TopicRefused(
           topic.name(),

@@ -54,6 +54,12 @@ public final class DurableTopic<T> extends EventLog<T> {
       throw new KaikuException.TopicRefused(
           name(), String.valueOf(e.getMessage()), "use another name");
     }
+    if (live.hasUplink()) {
+      throw new KaikuException.TopicRefused(
+          name(),
+          "this peer publishes through an uplink, which does not carry durable topics",
+          "use a peer without an uplink");
+    }
     TopicConfig rules = runtime.pubSub().publishConfig(name());
     if (!rules.publishesBatches() || rules.policy() != SignaturePolicy.STRICT_SIGN) {
       throw new KaikuException.TopicRefused(

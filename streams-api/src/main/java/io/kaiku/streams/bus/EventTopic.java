@@ -300,6 +300,10 @@ public final class EventTopic<T> {
     return publisher.isOrdered();
   }
 
+  boolean hasUplink() {
+    return PeerAccess.isDevice(peer);
+  }
+
   HandlerCalls newHandlerCalls() {
     return new HandlerCalls(name(), counters);
   }

@@ -94,7 +94,9 @@ public final class Topic {
    *     the message. It fails with {@link KaikuException.PublishRefused}, {@link
    *     KaikuException.Stopped} or {@link KaikuException.BacklogFull}. The last also reports a
    *     message that was dropped from the send queue of every remote peer; local subscribers have
-   *     received it in that case.
+   *     received it in that case. With an {@linkplain io.kaiku.streams.PeerBuilder#uplink uplink},
+   *     the only recipient is the relay that has confirmed the message, and the stage fails with
+   *     {@link KaikuException.Unanswered} if none does.
    */
   public CompletionStage<Handed> publish(Bytes data) {
     return publish(() -> pubSub.publish(name, data, maxBlockMs));
@@ -384,6 +386,9 @@ public final class Topic {
               name,
               reason,
               "check the subscribers and the network for overload, and publish it again");
+      case PublishException.Unconfirmed unconfirmed ->
+          new KaikuException.Unanswered(
+              "kaiku.uplink.timeout", "publishing to " + name, unconfirmed);
       case PublishException.Stopping stopping ->
           new KaikuException.Stopped("publishing to " + name);
       default -> new KaikuException.PublishRefused(name, reason);

@@ -8,6 +8,7 @@ import io.kaiku.app.durable.KeeperOptions;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
+import io.kaiku.app.peer.UplinkOptions;
 import io.kaiku.streams.PeerBuilder;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -59,8 +60,14 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       description = "Set log levels, such as io.kaiku=INFO (default: WARN).")
   private List<String> logLevels = new ArrayList<>();
 
+  @Option(
+      names = "--uplink-service",
+      description = "Publish the events of devices that name this peer in --uplink.")
+  private boolean uplinkService;
+
   @Spec private CommandSpec spec = CommandSpec.create();
   @Mixin private final KeeperOptions keeper = new KeeperOptions();
+  @Mixin private final UplinkOptions uplink = new UplinkOptions();
   @Mixin private final AdminService admin = new AdminService();
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
@@ -76,7 +83,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
     boolean newKey = options.createKeyIfMissing();
     admin.prepare();
     try (admin;
-        var live = CommandPeer.start(keeper.configure(peer(options), options))) {
+        var live = CommandPeer.start(keeper.configure(withUplinks(peer(options)), options))) {
       if (echo) {
         var unused =
             live.peer()
@@ -106,6 +113,10 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
 
   PeerBuilder peer(PeerOptions peerOptions) {
     return peerOptions.builderWithoutDefaults();
+  }
+
+  private PeerBuilder withUplinks(PeerBuilder builder) {
+    return uplink.configure(uplinkService ? builder.uplinkRelay(true) : builder);
   }
 
   List<String> seeds() {

@@ -12,6 +12,7 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
+import io.kaiku.app.peer.UplinkOptions;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -103,6 +104,7 @@ public final class PublishCommand implements Callable<Integer> {
       description = "A header of the events. Repeat it for more.")
   private List<String> headers = new ArrayList<>();
 
+  @Mixin private final UplinkOptions uplink = new UplinkOptions();
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
@@ -131,16 +133,22 @@ public final class PublishCommand implements Callable<Integer> {
     if (waitSeconds < 1) {
       throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
     }
+    if (uplink.isSet() && (durable || !meta.equals(Meta.none()))) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "an uplink carries only plain events; remove --uplink, or --durable, --event-key,"
+              + " --subject and --header");
+    }
     if (durable) {
       KeeperClientCommand.requireSeed(options);
-    } else if (!options.canFindPeers()) {
+    } else if (!options.canFindPeers() && !uplink.isSet()) {
       throw new CommandException(
           ExitCode.USAGE,
           "no peer could receive the events; specify one with --seed, or accept connections with"
               + " --listen");
     }
     var output = outputOptions.output();
-    try (var live = CommandPeer.start(options.builder())) {
+    try (var live = CommandPeer.start(uplink.configure(options.builder()))) {
       var peer = live.peer();
       if (output.isJson()) {
         live.announce(output, true);
@@ -186,6 +194,9 @@ public final class PublishCommand implements Callable<Integer> {
       var unused = Blocking.join(target.ready(1, Duration.ofSeconds(waitSeconds)));
       return Optional.empty();
     } catch (KaikuException.NotReady notReady) {
+      if (uplink.isSet()) {
+        throw notReady;
+      }
       throwIfSeedsAreDown(peer);
       return Optional.of(
           EventBus.of(peer).isDurable(topic)
@@ -254,7 +265,9 @@ public final class PublishCommand implements Callable<Integer> {
       failed++;
       noRecipients = true;
       lastFailure =
-          new CommandException(ExitCode.FAILED, "no peer subscribes to " + topic + " any more");
+          new CommandException(
+              ExitCode.FAILED,
+              "no peer subscribes to " + topic + (uplink.isSet() ? " at the relay" : " any more"));
     } else {
       accepted++;
       recipients.addAll(result.received());

@@ -31,4 +31,9 @@ public final class PeerAccess {
   public static PeerResumption resumptionOf(Object peer) {
     return Objects.requireNonNull(runtimes).apply(peer).resumption();
   }
+
+  /** Returns whether a peer publishes through an uplink. */
+  public static boolean isDevice(Object peer) {
+    return Objects.requireNonNull(runtimes).apply(peer).protocols().uplink().isDevice();
+  }
 }

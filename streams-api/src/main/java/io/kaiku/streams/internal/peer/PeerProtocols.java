@@ -22,9 +22,14 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.nat.NatTraversal;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.node.shaping.TrafficControl;
 import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.StreamsConfig;
+import io.kaiku.uplink.actor.UplinkClientModule;
+import io.kaiku.uplink.actor.UplinkRelayModule;
+import io.kaiku.uplink.actor.UplinkSettings;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -54,6 +59,8 @@ public record PeerProtocols(
     NatTraversal nat,
     DirectoryModule directory,
     DurableModule durable,
+    UplinkSettings uplink,
+    TrafficControl traffic,
     List<ProtocolModule<?>> custom) {
 
   private static final Pattern NAME = Pattern.compile("[a-z][a-z0-9-]*");
@@ -81,6 +88,7 @@ public record PeerProtocols(
       StreamsConfig streams,
       @Nullable String dataCentre,
       Map<String, Validator> namespaces,
+      TrafficControl traffic,
       Collection<ProtocolModule<?>> custom) {
     PeerExchangeSettings peerExchange = PeerExchangeSettings.parse(kaiku.getConfig("peers"));
     SortedMap<String, KademliaModule> dhts = new TreeMap<>();
@@ -104,18 +112,19 @@ public record PeerProtocols(
     }
     IdentifyModule identify =
         new IdentifyModule(IdentifySettings.parse(kaiku.getConfig("identify")));
-    NatTraversal nat = new NatTraversal(kaiku, identify::requestObservedAddress);
+    NatTraversal nat = new NatTraversal(kaiku, traffic, identify::requestObservedAddress);
     identify.onObservedAddress(nat::onObservedAddress);
 
     var directory =
         new DirectoryModule(Objects.requireNonNullElse(dataCentre, peerExchange.dataCentre()));
+    UplinkSettings uplink = UplinkSettings.parse(kaiku.getConfig("uplink"));
     PeerProtocols protocols =
         new PeerProtocols(
             identify,
             new PingModule(PingSettings.parse(kaiku.getConfig("ping"))),
             new PeerExchangeModule(
                 dataCentre == null ? peerExchange : peerExchange.withDataCentre(dataCentre)),
-            new GossipsubModule(gossipsub),
+            new GossipsubModule(gossipsub, !uplink.isDevice()),
             dhts,
             mdns.enabled() ? Optional.of(new MdnsModule(mdns)) : Optional.empty(),
             rendezvous.isEnabled()
@@ -124,6 +133,8 @@ public record PeerProtocols(
             nat,
             directory,
             DurableRuntime.createModule(kaiku, node, self, directory),
+            uplink,
+            traffic,
             List.copyOf(custom));
     protocols.requireDistinctProtocolIds();
     return protocols;
@@ -147,6 +158,18 @@ public record PeerProtocols(
   List<ProtocolModule<?>> all() {
     List<ProtocolModule<?>> all =
         new ArrayList<>(List.of(identify, ping, peerExchange, gossipsub, directory, durable));
+    if (uplink.isDevice()) {
+      all.removeAll(List.of(peerExchange, gossipsub));
+      all.add(
+          new UplinkClientModule(
+              uplink,
+              uplink.relays().stream()
+                  .map(relay -> AddressParser.dialAddresses("kaiku.uplink.relays", relay))
+                  .toList(),
+              gossipsub));
+    } else if (uplink.serviceEnabled()) {
+      all.add(new UplinkRelayModule(uplink, gossipsub, traffic));
+    }
     all.addAll(dhts.values());
     mdns.ifPresent(all::add);
     rendezvous.ifPresent(all::add);

@@ -58,6 +58,9 @@ public final class PeerRuntime {
   /** The time allowed for discovering a seed's peers and their subscriptions. */
   private static final long DISCOVERY_GRACE_MS = 3_000;
 
+  /** The time allowed for the accounting hook to take its final reports. */
+  private static final long FINAL_REPORTS_MS = 5_000;
+
   private final SharedRuntime shared;
   private final PeerHandle handle;
   private final PeerProtocols protocols;
@@ -169,6 +172,11 @@ public final class PeerRuntime {
     pubSub.setDataCentres(dataCentres::remoteDataCentres);
     String peerTag = Metrics.peerTag(handle.id());
     this.topics = new TopicManager(pubSub, peerTag, config, counters("bus"));
+    if (protocols.uplink().serviceEnabled()) {
+      // A profile takes effect when its topic is first looked up, which a device's message does not
+      // do.
+      config.topics().keySet().forEach(topics::get);
+    }
     this.datagrams = new DatagramProtocols(handle.swarm(), counters("datagrams"));
     var labels =
         new OverlayService.LocalLabels(
@@ -200,6 +208,7 @@ public final class PeerRuntime {
                 (done, failure) -> {
                   if (failure != null) {
                     ApiFutures.runCallback(durable.module()::close);
+                    var unusedReports = protocols.traffic().stop();
                   }
                 });
   }
@@ -342,6 +351,13 @@ public final class PeerRuntime {
                     return handle.stop();
                   })
               .handle((done, failure) -> done)
+              .thenCompose(
+                  done ->
+                      protocols
+                          .traffic()
+                          .stop()
+                          .toCompletableFuture()
+                          .completeOnTimeout(null, FINAL_REPORTS_MS, TimeUnit.MILLISECONDS))
               .thenCompose(
                   done -> {
                     dataCentres.stop();

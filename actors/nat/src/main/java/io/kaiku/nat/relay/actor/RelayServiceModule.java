@@ -8,6 +8,7 @@ import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.StateMachineAdapter;
+import io.kaiku.node.shaping.TrafficControl;
 import io.kaiku.reach.relay.RelayService;
 import java.util.List;
 import org.apache.pekko.actor.typed.Behavior;
@@ -15,10 +16,12 @@ import org.apache.pekko.actor.typed.Behavior;
 /** Runs a {@link CircuitRelay}. One instance serves one peer. */
 public final class RelayServiceModule implements ProtocolModule<Void> {
   private final RelaySettings settings;
+  private final TrafficControl traffic;
   private volatile RelayService.Load load = new RelayService.Load(0, 0);
 
   /** Creates the module. */
-  public RelayServiceModule(RelaySettings settings) {
+  public RelayServiceModule(RelaySettings settings, TrafficControl traffic) {
+    this.traffic = traffic;
     this.settings = settings;
   }
 
@@ -62,7 +65,7 @@ public final class RelayServiceModule implements ProtocolModule<Void> {
 
     @Override
     public Carrier<RelayMessage> carrier() {
-      return new RelayStreamHandler(host(), settings.requests());
+      return new RelayStreamHandler(host(), settings.requests(), traffic);
     }
 
     @Override

@@ -15,12 +15,21 @@ import io.kaiku.nat.relay.core.Voucher;
 import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.carrier.MultiStepProtocolHandler;
 import io.kaiku.node.carrier.Requests;
+import io.kaiku.node.protocol.SwarmException;
+import io.kaiku.node.shaping.AdmissionResult;
+import io.kaiku.node.shaping.InboundRequest;
+import io.kaiku.node.shaping.Lease;
+import io.kaiku.node.shaping.MeteredSubstream;
+import io.kaiku.node.shaping.TrafficControl;
 import io.kaiku.node.swarm.LocalPeer;
+import io.kaiku.node.traffic.ServiceClass;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The streams of the relay service: accepts hop streams, opens stop streams, and splices the two.
@@ -32,8 +41,14 @@ final class RelayStreamHandler extends MultiStepProtocolHandler<RelayMessage> {
    */
   private static final int MAX_ADDRESSES = 16;
 
-  RelayStreamHandler(Host<RelayMessage> host, Requests.Bounds bounds) {
+  private final TrafficControl traffic;
+
+  /** The leases of the stop streams that wait for their splice. */
+  private final Map<FramedStream, Lease> leases = new ConcurrentHashMap<>();
+
+  RelayStreamHandler(Host<RelayMessage> host, Requests.Bounds bounds, TrafficControl traffic) {
     super(host, bounds, RelayMessage.MAX_BYTES, List.of(RelayMessage.HOP));
+    this.traffic = traffic;
   }
 
   /** Decodes an invalid request as the error response, which the relay then sends back. */
@@ -79,9 +94,58 @@ final class RelayStreamHandler extends MultiStepProtocolHandler<RelayMessage> {
     if (request instanceof RelayMessage.Splice splice) {
       return splice(splice);
     }
+    PeerId source = ((RelayMessage.StopConnect) request).source();
+    Optional<Connection> connection =
+        context.swarm().peer(source).flatMap(state -> state.connections().stream().findFirst());
+    if (connection.isEmpty()) {
+      return CompletableFuture.failedFuture(new SwarmException.NotConnected(source));
+    }
+    var circuit =
+        new InboundRequest(
+            ServiceClass.RELAYED,
+            source,
+            connection.get().remoteAddress(),
+            RelayMessage.HOP,
+            Optional.of(to));
+    return traffic
+        .admit(circuit, context.tools())
+        .thenCompose(
+            result ->
+                switch (result) {
+                  case AdmissionResult.Admitted(Lease lease) -> connect(to, request, lease);
+                  case AdmissionResult.Refused refused ->
+                      CompletableFuture.completedFuture(
+                          new RelayMessage.NotAdmitted(
+                              refused.denied()
+                                  ? Status.PERMISSION_DENIED
+                                  : Status.RESOURCE_LIMIT_EXCEEDED));
+                });
+  }
+
+  /**
+   * Opens the stop stream. The lease is closed if that fails, or if the stream ends before it is
+   * spliced.
+   */
+  private CompletionStage<RelayMessage> connect(PeerId to, RelayMessage request, Lease lease) {
     return open(to, List.of(RelayMessage.STOP))
+        .whenComplete(
+            (stream, failure) -> {
+              if (failure != null) {
+                lease.close();
+              }
+            })
         .thenCompose(
             stream -> {
+              leases.put(stream, lease);
+              var unused =
+                  stream
+                      .closed()
+                      .thenRun(
+                          () -> {
+                            if (leases.remove(stream, lease)) {
+                              lease.close();
+                            }
+                          });
               stream.write(request.encodeStop());
               return stream
                   .read(RelayMessage::decodeStop)
@@ -103,13 +167,20 @@ final class RelayStreamHandler extends MultiStepProtocolHandler<RelayMessage> {
   private CompletionStage<RelayMessage> splice(RelayMessage.Splice request) {
     Optional<FramedStream> stop = take(request.streamId());
     Optional<FramedStream> hop = stop.flatMap(present -> take(request.requestId()));
-    if (stop.isEmpty() || hop.isEmpty()) {
+    Lease lease = hop.flatMap(present -> stop).map(leases::remove).orElse(null);
+    if (lease == null) {
+      hop.ifPresent(stream -> stream.reset(ErrorCode.NO_ERROR));
       stop.ifPresent(stream -> stream.reset(ErrorCode.NO_ERROR));
       return CompletableFuture.failedFuture(
           new IOException("a stream ended before the circuit was established"));
     }
     hop.get().write(new RelayMessage.Connected(request.limit(), 0).encodeHop(nowSeconds()));
-    return CircuitSplice.start(hop.get(), stop.get(), request.limit(), context.tools())
+    return CircuitSplice.start(
+            new MeteredSubstream(hop.get(), lease),
+            new MeteredSubstream(stop.get(), lease),
+            request.limit(),
+            context.tools())
+        .thenRun(lease::close)
         .thenApply(closed -> new RelayMessage.CircuitClosed());
   }
 

@@ -184,6 +184,8 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
       var splice =
           new RelayMessage.Splice(circuit.hopRequestId, connected.streamId(), circuit.limit);
       out.ask(circuit.destination, lastRequestId, splice);
+    } else if (response instanceof RelayMessage.NotAdmitted(Status status)) {
+      out.reply(circuit.hopRequestId, new Refused(status));
     } else {
       out.reply(circuit.hopRequestId, new Refused(Status.CONNECTION_FAILED));
     }

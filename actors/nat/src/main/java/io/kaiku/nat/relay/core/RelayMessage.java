@@ -64,6 +64,12 @@ public sealed interface RelayMessage {
    */
   record Splice(long requestId, long streamId, CircuitLimit limit) implements RelayMessage {}
 
+  /**
+   * The relay's admission hook has not admitted the circuit of a {@link StopConnect}. It is not
+   * sent on the wire.
+   */
+  record NotAdmitted(Status status) implements RelayMessage {}
+
   /** Both streams of a circuit have ended. */
   record CircuitClosed() implements RelayMessage {}
 

@@ -17,6 +17,7 @@ import io.kaiku.nat.NatPeers;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.SwarmException;
+import io.kaiku.node.shaping.TrafficControl;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -222,7 +223,9 @@ class RelayTest {
     List<ProtocolModule<?>> modules = new ArrayList<>();
     modules.add(new RelayClientModule(settings, false));
     if (settings.serviceEnabled()) {
-      modules.add(new RelayServiceModule(settings));
+      modules.add(
+          new RelayServiceModule(
+              settings, TrafficControl.withoutHooks(ConfigFactory.load().getConfig("kaiku"))));
     }
     PeerHandle peer = peers.start(identity, ConfigFactory.load(), NatPeers.TCP, modules);
     var unused =

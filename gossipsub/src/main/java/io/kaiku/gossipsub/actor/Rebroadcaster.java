@@ -1,0 +1,163 @@
+package io.kaiku.gossipsub.actor;
+
+import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
+import io.kaiku.gossipsub.core.GossipsubEvent;
+import io.kaiku.gossipsub.core.PublishResult;
+import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.MessageVerifier;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import java.util.LinkedHashMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Validates the signed messages of one remote author, and publishes them unchanged. Calls must not
+ * overlap.
+ */
+public final class Rebroadcaster {
+  /** The limit for the validator, and for the wait for room in the publish queue. */
+  private static final long TIMEOUT_MS = 10_000;
+
+  private final PubSub pubSub;
+  private final PeerId author;
+  private final MessageVerifier verifier = new MessageVerifier();
+
+  /** Observes the copies of a message, also those that arrive after its publish has a result. */
+  @FunctionalInterface
+  public interface CopyObserver {
+    /**
+     * Reports a copy that a neighbour has acknowledged, or that was written to one that sends no
+     * acknowledgements. Called in the router's actor, so it must neither block nor throw.
+     */
+    void onCopy(boolean acknowledged);
+  }
+
+  /** The observers of the latest messages of all authors, by message id. Thread-safe. */
+  static final class CopyObservers {
+    private static final int MAX_MESSAGES = 16_384;
+
+    private final LinkedHashMap<Bytes, CopyObserver> observers = new LinkedHashMap<>();
+
+    /** Spares the routers of all other peers the lock. */
+    private volatile boolean used;
+
+    synchronized void put(Bytes id, CopyObserver observer) {
+      used = true;
+      observers.putLast(id, observer);
+      if (observers.size() > MAX_MESSAGES) {
+        observers.pollFirstEntry();
+      }
+    }
+
+    void onCopy(Bytes id, boolean acknowledged) {
+      CopyObserver observer = used ? get(id) : null;
+      if (observer != null) {
+        observer.onCopy(acknowledged);
+      }
+    }
+
+    private synchronized @Nullable CopyObserver get(Bytes id) {
+      return observers.get(id);
+    }
+  }
+
+  /** Creates an instance for an authenticated peer. */
+  public Rebroadcaster(PubSub pubSub, PeerId author) {
+    this.pubSub = pubSub;
+    this.author = author;
+  }
+
+  /**
+   * Publishes an encoded message. Blocks until it has been validated and queued, so consecutive
+   * messages keep their order.
+   *
+   * @return fails with {@link PublishException}
+   */
+  public CompletionStage<PublishResult> publish(Bytes encoded, CopyObserver observer) {
+    GossipMessage message;
+    try {
+      message = GossipMessage.decode(encoded).detached();
+    } catch (MalformedException e) {
+      return reject("", "it is not a pubsub message");
+    }
+    String topic = message.topic();
+    if (!pubSub.settings().router().limits().peer().isTopicName(topic)) {
+      return reject("", "the name of the topic is empty or too long");
+    }
+    TopicConfig config = pubSub.publishConfig(topic);
+    String refusal = refusalOf(config, author, message);
+    if (refusal != null) {
+      return reject(topic, refusal);
+    }
+    Bytes id = config.idOf(message);
+    if (id == null || !verifier.verify(message)) {
+      return reject(topic, "its id or signature is invalid");
+    }
+    ValidationResult validated = validate(id, message);
+    if (validated == null) {
+      return CompletableFuture.failedFuture(
+          new PublishException.Unconfirmed("the topic's validator failed"));
+    }
+    if (validated != ValidationResult.ACCEPT) {
+      return reject(topic, "the topic's validator has not accepted it");
+    }
+    pubSub.copyObservers.put(id, observer);
+    return pubSub.publishQueue.publish(message, TIMEOUT_MS);
+  }
+
+  /**
+   * Returns why a message may not pass the uplink of a peer, or null if it may. The signature is
+   * not verified.
+   */
+  static @Nullable String refusalOf(TopicConfig config, PeerId sender, GossipMessage message) {
+    if (config.policy() != SignaturePolicy.STRICT_SIGN || !config.policy().allows(message)) {
+      return "an uplink carries only signed messages: use the signature policy strict-sign for this"
+          + " topic";
+    }
+    return sender.bytes().equals(message.from())
+        ? config.refusalOf(sender, message.data().size())
+        : "an uplink carries only the messages of its own peer";
+  }
+
+  /**
+   * Returns null if the validator has failed or timed out. Another relay may then still accept the
+   * message.
+   */
+  private @Nullable ValidationResult validate(Bytes id, GossipMessage message) {
+    PubSub.TopicValidator validator = pubSub.topics.get(message.topic()).validator;
+    if (validator == null) {
+      return ValidationResult.ACCEPT;
+    }
+    var request = new GossipsubEvent.Validate(0, id, message, author, false, true);
+    return CompletableFuture.supplyAsync(() -> validator.validate(request), pubSub.executor)
+        .thenCompose(result -> result)
+        .orTimeout(TIMEOUT_MS, TimeUnit.MILLISECONDS)
+        .exceptionally(
+            failure -> {
+              pubSub.tools.counters().count("validator.failed");
+              pubSub
+                  .tools
+                  .log()
+                  .warn(
+                      "validator.failed",
+                      author,
+                      () ->
+                          "the validator of "
+                              + message.topic()
+                              + " failed for a message of an uplink: "
+                              + failure);
+              return null;
+            })
+        .join();
+  }
+
+  private static CompletionStage<PublishResult> reject(String topic, String reason) {
+    return CompletableFuture.failedFuture(new PublishException.Rejected(topic, reason));
+  }
+}

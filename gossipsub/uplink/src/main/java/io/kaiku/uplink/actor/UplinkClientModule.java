@@ -1,0 +1,291 @@
+package io.kaiku.uplink.actor;
+
+import io.kaiku.gossipsub.actor.GossipsubModule;
+import io.kaiku.gossipsub.actor.Outlet;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.Connection;
+import io.kaiku.kernel.net.Substream;
+import io.kaiku.kernel.net.TransportException;
+import io.kaiku.node.protocol.Incarnation;
+import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.node.protocol.Registration;
+import io.kaiku.node.protocol.StateMachineAdapter;
+import io.kaiku.node.protocol.SwarmException;
+import io.kaiku.uplink.core.UplinkClient;
+import io.kaiku.uplink.core.UplinkClient.Command;
+import io.kaiku.uplink.core.UplinkResponse;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
+import org.apache.pekko.actor.typed.Behavior;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs an {@link UplinkClient} in place of the gossipsub router. Publishes wait in the {@link
+ * Outlet}, so they survive a restart of the actor.
+ */
+public final class UplinkClientModule implements ProtocolModule<Command> {
+  private final UplinkSettings settings;
+  private final List<List<Multiaddr>> addresses;
+  private final GossipsubModule gossipsub;
+
+  /**
+   * Creates the module.
+   *
+   * @param addresses the alternative addresses of each relay in the settings
+   * @param gossipsub a module without a router
+   */
+  public UplinkClientModule(
+      UplinkSettings settings, List<List<Multiaddr>> addresses, GossipsubModule gossipsub) {
+    this.settings = settings;
+    this.addresses = List.copyOf(addresses);
+    this.gossipsub = gossipsub;
+  }
+
+  @Override
+  public String name() {
+    return "uplink_client";
+  }
+
+  @Override
+  public List<String> protocols() {
+    return List.of();
+  }
+
+  @Override
+  public Behavior<Command> behavior(ProtocolContext context) {
+    return Incarnation.behavior(Command.class, context, ActorAdapter::new);
+  }
+
+  /** The connection and the substream to one relay. */
+  private static final class Link {
+    /** Identifies the latest attempt to open, so that the inputs of earlier ones are dropped. */
+    int attempt;
+
+    /**
+     * Reused while it is open, because each dial of an address without a PeerId makes a new
+     * connection.
+     */
+    @Nullable Connection connection;
+
+    @Nullable UplinkStream stream;
+    Registration protection = () -> {};
+
+    /** The relay's ID, while it serves the uplink. */
+    @Nullable PeerId accepted;
+
+    /** Whether a failure has been logged since the relay last accepted the uplink. */
+    boolean logged;
+
+    void close() {
+      attempt++;
+      accepted = null;
+      protection.close();
+      if (stream != null) {
+        stream.reset();
+        stream = null;
+      }
+    }
+  }
+
+  private final class ActorAdapter
+      extends StateMachineAdapter<Command, Void, UplinkClient.Timer, UplinkClient.Event> {
+    private final Outlet outlet = gossipsub.pubSub(context).outlet().orElseThrow();
+    private final List<Link> links = addresses.stream().map(relay -> new Link()).toList();
+    private final UplinkClient machine =
+        new UplinkClient(
+            settings.relays(),
+            settings.client(),
+            new SplittableRandom(context.tools().random().nextLong()));
+
+    ActorAdapter(Incarnation<Command, Void> incarnation) {
+      super(incarnation);
+      onStart(
+          () -> {
+            updateRelays();
+            command(new UplinkClient.Start());
+            publish(outlet.attach(() -> execute(() -> publish(outlet.poll()))));
+          });
+      onStop(() -> links.forEach(Link::close));
+    }
+
+    @Override
+    public UplinkClient machine() {
+      return machine;
+    }
+
+    @Override
+    public void emitted(UplinkClient.Event event) {
+      switch (event) {
+        case UplinkClient.Open(int relay) -> dial(relay);
+        case UplinkClient.Send(int relay, Bytes message) -> {
+          context.tools().counters().count("uplink.sent_bytes", message.size());
+          Objects.requireNonNull(links.get(relay).stream).write(message, () -> {});
+        }
+        case UplinkClient.Accepted(int relay) -> onAccepted(links.get(relay));
+        case UplinkClient.Closed(int relay, String reason) -> onClosed(relay, reason);
+        case UplinkClient.FailedOver(int from, int to) -> {
+          context.tools().counters().count("uplink.failed_over");
+          context
+              .tools()
+              .log()
+              .note(
+                  "uplink.failed_over",
+                  peerOf(to),
+                  () -> "the uplink has moved to this relay from " + settings.relays().get(from));
+        }
+        case UplinkClient.Finished finished -> onFinished(finished);
+      }
+    }
+
+    private void publish(List<Outlet.Outgoing> messages) {
+      messages.forEach(next -> command(new UplinkClient.Publish(next.token(), next.message())));
+    }
+
+    private void dial(int relay) {
+      Link link = links.get(relay);
+      Connection existing = link.connection;
+      CompletionStage<Connection> connected =
+          existing == null || existing.isClosed()
+              ? context.swarm().dial(addresses.get(relay))
+              : CompletableFuture.completedFuture(existing);
+      int attempt = link.attempt;
+      var unused =
+          connected.whenComplete(
+              (connection, failure) ->
+                  during(
+                      link,
+                      attempt,
+                      () -> {
+                        if (failure == null) {
+                          open(relay, connection);
+                        } else {
+                          onFailure(relay, failure);
+                        }
+                      }));
+    }
+
+    private void open(int relay, Connection connection) {
+      Link link = links.get(relay);
+      int attempt = link.attempt;
+      link.connection = connection;
+      var unused =
+          context
+              .swarm()
+              .openConnected(connection.remotePeer(), List.of(UplinkResponse.PROTOCOL))
+              .whenComplete(
+                  (substream, failure) ->
+                      execute(
+                          () -> {
+                            if (link.attempt == attempt && failure == null) {
+                              onOpened(relay, substream);
+                            } else if (link.attempt == attempt) {
+                              onFailure(relay, failure);
+                            } else if (failure == null) {
+                              substream.reset(ErrorCode.NO_ERROR);
+                            }
+                          }));
+    }
+
+    private void onOpened(int relay, Substream substream) {
+      Link link = links.get(relay);
+      int attempt = link.attempt;
+      link.stream =
+          new UplinkStream(
+              substream,
+              UplinkResponse.MAX_BYTES,
+              frame -> during(link, attempt, () -> onFrame(relay, frame)),
+              reason ->
+                  during(
+                      link, attempt, () -> command(new UplinkClient.Ended(relay, false, reason))));
+      link.stream.startReading();
+    }
+
+    private void onFrame(int relay, Bytes frame) {
+      Objects.requireNonNull(links.get(relay).stream).release(frame.size());
+      try {
+        UplinkResponse response = UplinkResponse.decode(frame);
+        if (response != null) {
+          command(new UplinkClient.Responded(relay, response));
+        }
+      } catch (MalformedException e) {
+        command(new UplinkClient.Ended(relay, false, "it sent a malformed response"));
+      }
+    }
+
+    private void onFailure(int relay, Throwable failure) {
+      Throwable cause = SwarmException.causeOf(failure);
+      command(
+          cause instanceof TransportException.NegotiationFailed
+              ? new UplinkClient.Ended(
+                  relay,
+                  true,
+                  "it does not serve uplinks; set kaiku.uplink.serve.enabled there, or start it"
+                      + " with --uplink-service")
+              : new UplinkClient.Ended(relay, false, String.valueOf(cause.getMessage())));
+    }
+
+    /** Runs a task in the actor, unless an attempt is over by then. */
+    private void during(Link link, int attempt, Runnable task) {
+      execute(
+          () -> {
+            if (link.attempt == attempt) {
+              task.run();
+            }
+          });
+    }
+
+    private void onAccepted(Link link) {
+      link.accepted = Objects.requireNonNull(link.connection).remotePeer();
+      link.protection = context.swarm().protect(link.accepted);
+      link.logged = false;
+      updateRelays();
+    }
+
+    private void onClosed(int relay, String reason) {
+      Link link = links.get(relay);
+      link.close();
+      updateRelays();
+      context.tools().counters().count("uplink.closed");
+      if (!link.logged) {
+        link.logged = true;
+        context
+            .tools()
+            .log()
+            .warn(
+                "uplink.closed",
+                addresses.get(relay).getFirst(),
+                () -> "no uplink to " + settings.relays().get(relay) + ", retrying: " + reason);
+      }
+    }
+
+    private void onFinished(UplinkClient.Finished result) {
+      context.tools().counters().count("uplink." + result.status().name().toLowerCase(Locale.ROOT));
+      switch (result.status()) {
+        case CONFIRMED -> outlet.complete(result.token(), List.of(peerOf(result.relay())));
+        case NO_SUBSCRIBERS -> outlet.complete(result.token(), List.of());
+        case REJECTED -> outlet.reject(result.token(), result.reason());
+        case UNCONFIRMED -> outlet.giveUp(result.token(), result.reason());
+      }
+    }
+
+    private PeerId peerOf(int relay) {
+      return Objects.requireNonNull(links.get(relay).connection).remotePeer();
+    }
+
+    private void updateRelays() {
+      outlet.setRelays(
+          links.stream().flatMap(link -> Stream.ofNullable(link.accepted)).toList(),
+          machine.status());
+    }
+  }
+}

@@ -1,0 +1,295 @@
+package io.kaiku.uplink.actor;
+
+import io.kaiku.gossipsub.actor.GossipsubModule;
+import io.kaiku.gossipsub.actor.PublishException;
+import io.kaiku.gossipsub.actor.Rebroadcaster;
+import io.kaiku.gossipsub.core.PublishResult;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.Substream;
+import io.kaiku.node.carrier.PeerQuota;
+import io.kaiku.node.protocol.Incarnation;
+import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.node.protocol.Registration;
+import io.kaiku.node.protocol.StateMachineAdapter;
+import io.kaiku.node.protocol.SwarmException;
+import io.kaiku.node.shaping.AdmissionResult;
+import io.kaiku.node.shaping.InboundRequest;
+import io.kaiku.node.shaping.Lease;
+import io.kaiku.node.shaping.TrafficControl;
+import io.kaiku.node.traffic.ServiceClass;
+import io.kaiku.uplink.core.UplinkRelay;
+import io.kaiku.uplink.core.UplinkRelay.Command;
+import io.kaiku.uplink.core.UplinkResponse;
+import io.kaiku.uplink.core.UplinkResponse.Status;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
+import org.apache.pekko.actor.typed.Behavior;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs an {@link UplinkRelay}. A restart of the actor resets all uplinks, and their devices send
+ * the unconfirmed messages again.
+ */
+public final class UplinkRelayModule implements ProtocolModule<Command> {
+  /** A device may open a new uplink before the relay has noticed the end of its old one. */
+  private static final int MAX_UPLINKS_PER_PEER = 2;
+
+  /** How long a device has to read the last response. */
+  private static final long LINGER_MS = 10_000;
+
+  private static final Executor VALIDATION_THREADS =
+      task -> Thread.ofVirtual().name("kaiku-uplink").start(task);
+
+  private final UplinkSettings settings;
+  private final GossipsubModule gossipsub;
+  private final TrafficControl traffic;
+
+  /** Creates the module. */
+  public UplinkRelayModule(
+      UplinkSettings settings, GossipsubModule gossipsub, TrafficControl traffic) {
+    this.settings = settings;
+    this.gossipsub = gossipsub;
+    this.traffic = traffic;
+  }
+
+  @Override
+  public String name() {
+    return "uplink_relay";
+  }
+
+  @Override
+  public List<String> protocols() {
+    return List.of(UplinkResponse.PROTOCOL);
+  }
+
+  @Override
+  public Behavior<Command> behavior(ProtocolContext context) {
+    return Incarnation.behavior(Command.class, context, ActorAdapter::new);
+  }
+
+  /** The resources of one uplink. */
+  private static final class Session {
+    final UplinkStream stream;
+    final Rebroadcaster rebroadcaster;
+    final CompletableFuture<Void> released = new CompletableFuture<>();
+    volatile @Nullable Lease lease;
+
+    Session(UplinkStream stream, Rebroadcaster rebroadcaster) {
+      this.stream = stream;
+      this.rebroadcaster = rebroadcaster;
+    }
+
+    Lease lease() {
+      return Objects.requireNonNull(lease);
+    }
+  }
+
+  private final class ActorAdapter
+      extends StateMachineAdapter<Command, Void, UplinkRelay.Timer, UplinkRelay.Event> {
+    private final PeerQuota quota =
+        new PeerQuota(new PeerQuota.Bounds(MAX_UPLINKS_PER_PEER, settings.maxUplinks()));
+    private final Map<Long, Session> sessions = new ConcurrentHashMap<>();
+    private final AtomicLong ids = new AtomicLong();
+    private volatile boolean stopped;
+
+    ActorAdapter(Incarnation<Command, Void> incarnation) {
+      super(incarnation);
+      onStart(
+          () -> {
+            onStop(context.swarm().handle(List.of(UplinkResponse.PROTOCOL), this::accept));
+            onStop(this::abortAll);
+          });
+    }
+
+    @Override
+    public UplinkRelay machine() {
+      return new UplinkRelay(settings.maxMessageBytes());
+    }
+
+    @Override
+    public void emitted(UplinkRelay.Event event) {
+      Session session = sessions.get(event.uplink());
+      if (session == null) {
+        return;
+      }
+      switch (event) {
+        case UplinkRelay.Pace(long id, int bytes) ->
+            session.lease().send(bytes, () -> submit(new UplinkRelay.Paced(id)));
+        case UplinkRelay.Publish(long id, long number, Bytes message) ->
+            VALIDATION_THREADS.execute(() -> publish(session, id, number, message));
+        case UplinkRelay.Respond(long id, var response, int messageBytes) ->
+            respond(session.stream, response, messageBytes);
+        case UplinkRelay.Released(long id) -> {
+          sessions.remove(id);
+          session.released.complete(null);
+          session.stream.finish();
+        }
+      }
+    }
+
+    /** Runs on the connection's event loop. */
+    private void accept(Substream substream) {
+      PeerId device = substream.connection().remotePeer();
+      if (!quota.enter(device)) {
+        context.tools().counters().count("uplink.refused");
+        context
+            .tools()
+            .log()
+            .warn(
+                "uplink.refused",
+                device,
+                () ->
+                    "refused an uplink, because its peer has two or kaiku.uplink.serve.max-uplinks"
+                        + " is reached");
+        substream.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
+        return;
+      }
+      long id = ids.incrementAndGet();
+      var stream =
+          new UplinkStream(
+              substream,
+              settings.maxMessageBytes(),
+              frame -> submit(new UplinkRelay.Received(id, frame)),
+              reason -> substream.reset(ErrorCode.NO_ERROR));
+      var session = new Session(stream, new Rebroadcaster(gossipsub.pubSub(context), device));
+      sessions.put(id, session);
+      if (stopped) {
+        abortAll();
+        return;
+      }
+      submit(new UplinkRelay.Opened(id));
+      var unusedEnd = substream.closed().thenRun(() -> submit(new UplinkRelay.Ended(id)));
+      var unusedRelease =
+          session.released.thenRun(
+              () -> {
+                quota.leave(device);
+                Registration linger = context.tools().alarms().in(LINGER_MS, stream::reset);
+                var unused = substream.closed().thenRun(linger::close);
+              });
+      var unusedAdmission =
+          traffic
+              .admit(InboundRequest.of(ServiceClass.REBROADCAST, substream), context.tools())
+              .thenAccept(result -> onAdmission(id, session, device, result));
+    }
+
+    private void onAdmission(long id, Session session, PeerId device, AdmissionResult result) {
+      switch (result) {
+        case AdmissionResult.Refused(boolean denied, String reason) ->
+            submit(new UplinkRelay.Decided(id, new UplinkResponse.Close(denied, reason)));
+        case AdmissionResult.Admitted(Lease lease) -> {
+          session.lease = lease;
+          var unusedRelease =
+              session
+                  .released
+                  .thenRun(lease::close)
+                  .thenRun(context.swarm().protect(device)::close);
+          submit(new UplinkRelay.Decided(id, null));
+          var unusedExpiry =
+              lease.expired().thenAccept(reason -> submit(new UplinkRelay.Terminate(id, reason)));
+          session.stream.startReading();
+        }
+      }
+    }
+
+    /**
+     * Returns the credit of a message only when its result is written, so a device that does not
+     * read cannot send either.
+     */
+    private void respond(UplinkStream stream, UplinkResponse response, int messageBytes) {
+      if (response instanceof UplinkResponse.Result result) {
+        context
+            .tools()
+            .counters()
+            .count("uplink." + result.status().name().toLowerCase(Locale.ROOT));
+        stream.write(response.encode(), () -> stream.release(messageBytes));
+      } else {
+        stream.write(response.encode(), () -> {});
+      }
+    }
+
+    /** Runs on a virtual thread. */
+    private void publish(Session session, long id, long number, Bytes message) {
+      CompletionStage<PublishResult> published =
+          session.rebroadcaster.publish(
+              message, new CopyCounter(session.lease(), id, number, message.size()));
+      submit(new UplinkRelay.Queued(id));
+      var unused =
+          published.whenComplete(
+              (result, failure) ->
+                  submit(
+                      failure == null
+                          ? new UplinkRelay.Completed(id, number, statusOf(result), "")
+                          : failed(id, number, SwarmException.causeOf(failure))));
+    }
+
+    private static @Nullable Status statusOf(PublishResult result) {
+      if (!result.acknowledged().isEmpty()) {
+        return Status.CONFIRMED;
+      }
+      return result.sent().isEmpty() ? Status.NO_SUBSCRIBERS : null;
+    }
+
+    private static Command failed(long id, long number, Throwable cause) {
+      return switch (cause) {
+        case PublishException.Rejected rejected ->
+            new UplinkRelay.Completed(id, number, Status.REJECTED, rejected.reason());
+        // The device sends the message again when the connection has closed.
+        case PublishException.Stopping stopping -> new UplinkRelay.Completed(id, number, null, "");
+        default ->
+            new UplinkRelay.Completed(
+                id, number, Status.UNCONFIRMED, String.valueOf(cause.getMessage()));
+      };
+    }
+
+    private void abortAll() {
+      stopped = true;
+      for (Session session : sessions.values()) {
+        session.stream.reset();
+        session.released.complete(null);
+      }
+    }
+
+    /**
+     * Counts the copies of one message, and reports the first of each kind. It runs in the router's
+     * actor.
+     */
+    private final class CopyCounter implements Rebroadcaster.CopyObserver {
+      private final Lease lease;
+      private final long id;
+      private final long number;
+      private final int bytes;
+      private boolean anyCopy;
+      private boolean anyAcknowledged;
+
+      CopyCounter(Lease lease, long id, long number, int bytes) {
+        this.lease = lease;
+        this.id = id;
+        this.number = number;
+        this.bytes = bytes;
+      }
+
+      @Override
+      public void onCopy(boolean acknowledged) {
+        lease.count(bytes, 1);
+        if (anyCopy) {
+          lease.charge(bytes); // pacing has paid for the first copy
+        }
+        if (!anyCopy || (acknowledged && !anyAcknowledged)) {
+          submit(new UplinkRelay.Copied(id, number, acknowledged));
+        }
+        anyCopy = true;
+        anyAcknowledged |= acknowledged;
+      }
+    }
+  }
+}

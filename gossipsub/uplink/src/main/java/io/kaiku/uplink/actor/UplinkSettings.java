@@ -1,0 +1,70 @@
+package io.kaiku.uplink.actor;
+
+import com.typesafe.config.Config;
+import io.kaiku.uplink.core.UplinkClient;
+import java.util.List;
+
+/**
+ * The settings below {@code kaiku.uplink}, which {@code reference.conf} explains.
+ *
+ * @param relays the addresses as the user has written them; empty unless the peer is a device
+ */
+public record UplinkSettings(
+    List<String> relays,
+    UplinkClient.Config client,
+    boolean serviceEnabled,
+    int maxUplinks,
+    int maxMessageBytes) {
+  private static final int MAX_RELAYS = 8;
+
+  /**
+   * Parses the section {@code kaiku.uplink}.
+   *
+   * @throws IllegalArgumentException if a value is invalid
+   */
+  public static UplinkSettings parse(Config uplink) {
+    List<String> relays = uplink.getStringList("relays").stream().distinct().toList();
+    boolean serviceEnabled = uplink.getBoolean("serve.enabled");
+    if (serviceEnabled && !relays.isEmpty()) {
+      throw new IllegalArgumentException(
+          "kaiku.uplink.relays and kaiku.uplink.serve.enabled exclude each other, because a device"
+              + " joins no mesh");
+    }
+    if (relays.size() > MAX_RELAYS) {
+      throw new IllegalArgumentException(
+          "kaiku.uplink.relays must have at most "
+              + MAX_RELAYS
+              + " addresses, not "
+              + relays.size());
+    }
+    var client =
+        new UplinkClient.Config(
+            inRange("failover", uplink.getDuration("failover").toMillis(), 30_000, " ms"),
+            inRange("min-rate", uplink.getBytes("min-rate"), Integer.MAX_VALUE, " bytes"),
+            inRange("timeout", uplink.getDuration("timeout").toMillis(), 60_000, " ms"),
+            inRange("window", uplink.getBytes("window"), 64 << 20, " bytes"));
+    return new UplinkSettings(
+        relays,
+        client,
+        serviceEnabled,
+        inRange("serve.max-uplinks", uplink.getLong("serve.max-uplinks"), 1 << 20, ""),
+        inRange(
+            "serve.max-message-bytes",
+            uplink.getBytes("serve.max-message-bytes"),
+            64 << 20,
+            " bytes"));
+  }
+
+  /** Returns whether the peer publishes through an uplink. */
+  public boolean isDevice() {
+    return !relays.isEmpty();
+  }
+
+  private static int inRange(String key, long value, int max, String unit) {
+    if (value < 1 || value > max) {
+      throw new IllegalArgumentException(
+          "kaiku.uplink." + key + " must be 1 to " + max + unit + ", not " + value);
+    }
+    return (int) value;
+  }
+}

@@ -1,0 +1,294 @@
+package io.kaiku.uplink.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.gossipsub.actor.GossipsubSettings;
+import io.kaiku.gossipsub.core.Gossipsub;
+import io.kaiku.gossipsub.core.GossipsubCommand;
+import io.kaiku.gossipsub.core.GossipsubConfig;
+import io.kaiku.gossipsub.core.GossipsubEvent;
+import io.kaiku.gossipsub.core.GossipsubTimer;
+import io.kaiku.gossipsub.core.NetworkStatus;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
+import io.kaiku.gossipsub.core.rpc.Rpc;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.simkit.Latency;
+import io.kaiku.simkit.SeedRunner;
+import io.kaiku.simkit.SimNetwork;
+import io.kaiku.uplink.core.UplinkResponse.Status;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SplittableRandom;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A device on a slow link, two relays and their subscribers, with the real routers. */
+class UplinkSimTest {
+  private static final String TOPIC = "readings";
+  private static final int RELAYS = 2;
+  private static final int LATENCY_MS = 40;
+  private static final int BYTES_PER_SECOND_AT_64_KBIT = 8_000;
+  private static final GossipsubConfig ROUTER = GossipsubSettings.load().router();
+
+  @ParameterizedTest
+  @ValueSource(longs = {0, 30_000})
+  void aDeviceOn64KbitFeeds100SubscribersAlthoughItsRelayIsKilled(long detectionMs) {
+    SeedRunner.each(
+        2,
+        seed -> {
+          var world = new World(seed, 100, BYTES_PER_SECOND_AT_64_KBIT);
+          world.net.detectAfterMs(detectionMs);
+          world.net.after(3_000 + 777 * seed, () -> world.kill(0, detectionMs));
+          world.publish(80, 1_000);
+          assertThat(world.confirmedBy[0]).isPositive();
+          assertThat(world.confirmedBy[1]).isPositive();
+          assertThat((double) world.sentBytes / world.signedBytes).isBetween(1.0, 1.2);
+        });
+  }
+
+  @Test
+  void messagesThatTakeLongerThanTheFailoverTimeAreSentOnce() {
+    var world = new World(1, 8, BYTES_PER_SECOND_AT_64_KBIT);
+    world.publish(10, 60_000);
+    assertThat(world.sentBytes).isEqualTo(world.signedBytes);
+  }
+
+  @Test
+  void aLinkBelowTheMinimumRateIsNotFloodedWithRepeats() {
+    var world = new World(1, 8, 1_000);
+    world.publish(40, 6_000);
+    assertThat((double) world.sentBytes / world.signedBytes).isLessThan(1.2);
+  }
+
+  @Test
+  void theStandbyDeliversAMessageOnceThatItGetsFromTheMeshAndFromTheDevice() {
+    SeedRunner.each(
+        10,
+        seed -> {
+          var world = new World(seed, 8, BYTES_PER_SECOND_AT_64_KBIT);
+          world.net.command(world.net.peer(1), new GossipsubCommand.Subscribe(List.of(TOPIC)));
+          world.net.runForMs(3_000);
+          world.net.after(500 + 37 * seed, () -> world.kill(0, 0));
+          world.publish(30, 200);
+          assertThat(world.delivered.get(1)).hasSize(30).doesNotHaveDuplicates();
+        });
+  }
+
+  /** Peers 0 and 1 are the relays. Each subscriber is connected to both, and to four others. */
+  private static final class World implements NetworkStatus {
+    final SimNetwork<GossipsubCommand, Rpc, GossipsubTimer, GossipsubEvent> net;
+    final List<List<Bytes>> delivered = new ArrayList<>();
+    final int[] confirmedBy = new int[RELAYS];
+    long signedBytes;
+    long sentBytes;
+    private final List<Consumer<UplinkRelay.Command>> relays = new ArrayList<>();
+    private final Consumer<UplinkClient.Command> client;
+    private final PeerId device;
+    private final int subscribers;
+    private final int bytesPerSecond;
+
+    /** The number of each message at each relay, which is also the token of its publish. */
+    private final List<Map<Bytes, Long>> numbers = List.of(new HashMap<>(), new HashMap<>());
+
+    private long linkFreeMs;
+
+    World(long seed, int subscribers, int bytesPerSecond) {
+      this.subscribers = subscribers;
+      this.bytesPerSecond = bytesPerSecond;
+      this.net =
+          SimNetwork.seeded(seed, (self, random) -> new Gossipsub(self, ROUTER, this, random));
+      net.latency(Latency.uniform(5, 60)).protocol("/meshsub/1.1.0").add(RELAYS + subscribers);
+      net.told((peer, event) -> onRouterEvent(peer.index(), event));
+      net.watch(
+          (peer, in, out, nowMs) -> {
+            if (in instanceof In.Received(PeerId from, Rpc rpc)
+                && rpc.priority() == Rpc.Priority.PUBLISH) {
+              acknowledge(peer.id(), from, rpc);
+            }
+          });
+      for (int i = 0; i < subscribers; i++) {
+        var peer = net.peer(RELAYS + i);
+        net.command(peer, new GossipsubCommand.Subscribe(List.of(TOPIC)));
+        for (int other :
+            List.of(0, 1, RELAYS + ((i + 1) % subscribers), RELAYS + ((i + 7) % subscribers))) {
+          net.connect(peer, net.peer(other));
+        }
+      }
+      net.peers().forEach(peer -> delivered.add(new ArrayList<>()));
+      for (int relay = 0; relay < RELAYS; relay++) {
+        int index = relay;
+        relays.add(
+            net.child(
+                net.peer(index),
+                silent(new UplinkRelay(64 << 10)),
+                event -> onRelayEvent(index, event)));
+      }
+      var devicePeer = net.add();
+      this.device = devicePeer.id();
+      var machine =
+          new UplinkClient(
+              List.of("relay", "standby"),
+              new UplinkClient.Config(2_000, 4 << 10, 30_000, 8 << 10),
+              new SplittableRandom(seed));
+      this.client = net.child(devicePeer, silent(machine), this::onClientEvent);
+      client.accept(new UplinkClient.Start());
+      net.runForMs(3_000);
+    }
+
+    /**
+     * Publishes a backlog, and checks that it is confirmed and that each subscriber receives each
+     * message once.
+     */
+    void publish(int count, int payloadBytes) {
+      var author =
+          new MessageAuthor(
+              device.bytes(),
+              Bytes.wrap(new byte[36]),
+              signed -> Bytes.wrap(new byte[64]),
+              1L << 60);
+      for (int token = 1; token <= count; token++) {
+        Bytes message =
+            author
+                .create(
+                    TOPIC, Bytes.wrap(new byte[payloadBytes]), SignaturePolicy.STRICT_SIGN, false)
+                .encoded();
+        signedBytes += message.size();
+        client.accept(new UplinkClient.Publish(token, message));
+      }
+      assertThat(net.runUntil(() -> confirmedBy[0] + confirmedBy[1] == count, 600_000)).isTrue();
+      net.runForMs(5_000);
+      assertThat(delivered.subList(RELAYS, RELAYS + subscribers))
+          .allSatisfy(ids -> assertThat(ids).hasSize(count).doesNotHaveDuplicates());
+    }
+
+    void kill(int relay, long detectionMs) {
+      net.kill(net.peer(relay));
+      net.after(
+          detectionMs + LATENCY_MS,
+          () -> client.accept(new UplinkClient.Ended(relay, false, "lost")));
+    }
+
+    private boolean onClientEvent(UplinkClient.Event event) {
+      switch (event) {
+        case UplinkClient.Open(int relay) -> {
+          relays.get(relay).accept(new UplinkRelay.Opened(1));
+          relays.get(relay).accept(new UplinkRelay.Decided(1, null));
+        }
+        case UplinkClient.Send(int relay, Bytes message) -> {
+          sentBytes += message.size();
+          linkFreeMs = Math.max(linkFreeMs, net.nowMs()) + 1_000L * message.size() / bytesPerSecond;
+          net.after(
+              linkFreeMs - net.nowMs() + LATENCY_MS,
+              () -> relays.get(relay).accept(new UplinkRelay.Received(1, message)));
+        }
+        case UplinkClient.Finished finished -> {
+          assertThat(finished.status()).as(finished.reason()).isEqualTo(Status.CONFIRMED);
+          confirmedBy[finished.relay()]++;
+        }
+        default -> {}
+      }
+      return true;
+    }
+
+    private boolean onRelayEvent(int relay, UplinkRelay.Event event) {
+      switch (event) {
+        case UplinkRelay.Pace pace -> relays.get(relay).accept(new UplinkRelay.Paced(1));
+        case UplinkRelay.Publish(long uplink, long number, Bytes encoded) -> {
+          GossipMessage message = decode(encoded);
+          numbers.get(relay).put(message.id(MessageIdFunction.ORIGIN), number);
+          net.command(net.peer(relay), new GossipsubCommand.Publish(number, message));
+          relays.get(relay).accept(new UplinkRelay.Queued(1));
+        }
+        case UplinkRelay.Respond respond ->
+            net.after(
+                LATENCY_MS,
+                () -> {
+                  if (net.peer(relay).alive()) {
+                    client.accept(new UplinkClient.Responded(relay, respond.response()));
+                  }
+                });
+        case UplinkRelay.Released released -> throw new AssertionError(released);
+      }
+      return true;
+    }
+
+    private void onRouterEvent(int peer, GossipsubEvent event) {
+      switch (event) {
+        case GossipsubEvent.Validate request ->
+            net.command(
+                net.peer(peer),
+                new GossipsubCommand.CompleteValidation(
+                    request.ticket(), GossipsubCommand.ValidationResult.ACCEPT));
+        case GossipsubEvent.Delivered message -> delivered.get(peer).add(message.id());
+        case GossipsubEvent.Published(long token, var result) ->
+            relays.get(peer).accept(new UplinkRelay.Completed(1, token, null, ""));
+        case GossipsubEvent.PublishRejected rejected -> throw new AssertionError(rejected);
+        default -> {}
+      }
+    }
+
+    private void acknowledge(PeerId subscriber, PeerId sender, Rpc rpc) {
+      int relay = sender.equals(net.peer(0).id()) ? 0 : 1;
+      Bytes id = Objects.requireNonNull(rpc.messageId());
+      net.after(
+          LATENCY_MS,
+          () -> {
+            relays
+                .get(relay)
+                .accept(
+                    new UplinkRelay.Copied(
+                        1, Objects.requireNonNull(numbers.get(relay).get(id)), true));
+            net.command(
+                net.peer(relay),
+                new GossipsubCommand.SendCompleted(
+                    subscriber, id, GossipsubCommand.SendOutcome.ACKNOWLEDGED));
+          });
+    }
+
+    private static GossipMessage decode(Bytes encoded) {
+      try {
+        return GossipMessage.decode(encoded);
+      } catch (MalformedException e) {
+        throw new AssertionError(e);
+      }
+    }
+
+    /** Gives a machine that exchanges no messages the message type of the network. */
+    @SuppressWarnings("unchecked") // no value of that type exists
+    private static <C, T, E> Machine<C, Rpc, T, E> silent(Machine<C, Void, T, E> machine) {
+      return (Machine<C, Rpc, T, E>) (Machine<C, ?, T, E>) machine;
+    }
+
+    @Override
+    public long roundTripMs(PeerId peer) {
+      return 0;
+    }
+
+    @Override
+    public boolean isSlow(PeerId peer) {
+      return false;
+    }
+
+    @Override
+    public Bytes signedRecord(PeerId peer) {
+      return Bytes.EMPTY;
+    }
+
+    @Override
+    public long ackTimeoutMs(PeerId peer) {
+      return 300;
+    }
+  }
+}
