@@ -275,11 +275,20 @@ public abstract sealed class KaikuException extends RuntimeException {
   public static final class NotReady extends KaikuException {
     /** Creates the exception from the router's timeout, which describes the state of the topic. */
     public NotReady(String topic, long waitedMs, Throwable timeout) {
+      this(
+          topic,
+          waitedMs,
+          timeout,
+          "check that seeds are reachable and that peers of the same network subscribe, or wait"
+              + " longer");
+    }
+
+    /** Creates an exception with another remedy. */
+    public NotReady(String topic, long waitedMs, Throwable timeout, String remedy) {
       super(
           "ready",
           "topic " + topic + " is not ready after " + waitedMs + " ms: " + messageOf(timeout),
-          "check that seeds are reachable and that peers of the same network subscribe, or wait"
-              + " longer");
+          remedy);
     }
   }
 

@@ -380,17 +380,7 @@ public final class Peer implements AutoCloseable {
   public Registration accept(Consumer<PeerSubstream> handler, String... protocols) {
     List<String> served = Arrays.asList(protocols.clone());
     try {
-      return handle
-              .swarm()
-              .handle(
-                  served,
-                  substream ->
-                      MeteredSubstream.admit(
-                          runtime.protocols().traffic(),
-                          handle.tools(),
-                          substream,
-                          admitted -> ApiFutures.runCallback(() -> serve(handler, admitted))))
-          ::close;
+      return handle.swarm().handle(served, admitting(handler))::close;
     } catch (IllegalStateException e) {
       throw new KaikuException.AlreadyServed(served, e);
     }
@@ -405,14 +395,23 @@ public final class Peer implements AutoCloseable {
   public Registration acceptResumable(Consumer<PeerSubstream> handler, String... protocols) {
     List<String> served = List.of(protocols);
     try {
-      return runtime
-              .resumption()
-              .streams()
-              .handle(served, substream -> ApiFutures.runCallback(() -> serve(handler, substream)))
-          ::close;
+      return runtime.resumption().streams().handle(served, admitting(handler))::close;
     } catch (IllegalStateException e) {
       throw new KaikuException.AlreadyServed(served, e);
     }
+  }
+
+  /**
+   * Returns a handler that passes the admitted substreams to the application, each on a thread of
+   * its own.
+   */
+  private Consumer<Substream> admitting(Consumer<PeerSubstream> handler) {
+    return substream ->
+        MeteredSubstream.admit(
+            runtime.protocols().traffic(),
+            handle.tools(),
+            substream,
+            admitted -> ApiFutures.runCallback(() -> serve(handler, admitted)));
   }
 
   private static void serve(Consumer<PeerSubstream> handler, Substream substream) {

@@ -98,6 +98,22 @@ class ClassesOfServiceTest {
   }
 
   @Test
+  void aResumableSubstreamIsCountedToo() {
+    try (Peer server = peer().accounting(reports::add).startBlocking();
+        Peer client = peer().startBlocking()) {
+      var unused =
+          server.acceptResumable(
+              substream -> substream.publisher().subscribe(substream.subscriber()), ECHO);
+      PeerSubstream substream =
+          Poll.done(
+              client.openResumable(Poll.done(client.connect(server.addresses().getFirst())), ECHO));
+      Poll.done(
+          Source.single(ByteString.fromArray(new byte[BYTES])).via(substream.flow()).run(system));
+      assertThat(finalReport().bytes()).isEqualTo(BYTES);
+    }
+  }
+
+  @Test
   void aCircuitIsAdmittedAndCountedInBothDirections() {
     var allowed = new CompletableFuture<PeerId>();
     PeerBuilder builder =

@@ -44,7 +44,10 @@ import java.util.concurrent.SubmissionPublisher;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.apache.pekko.actor.ActorRef;
+import org.apache.pekko.actor.Kill;
 import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +55,8 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Devices, relays and subscribers over loopback. */
 class UplinkTest {
@@ -132,6 +137,29 @@ class UplinkTest {
     assertThat(await(inbox, sent.size()))
         .extracting(TopicMessage::data)
         .containsExactlyInAnyOrderElementsOf(sent);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"uplink_client", "uplink_relay"})
+  void nothingIsLostOrRepeatedWhenAnActorCrashes(String actor) {
+    Peer relay = start(relay());
+    List<Received> inbox = subscriber(relay);
+    Peer device = start(device(relay));
+    List<Bytes> sent = numbers(300);
+
+    var results = device.topic(TOPIC).publishAll(sent);
+    await(inbox, 1);
+    Adapter.toClassic(system)
+        .actorSelection("/system/kaiku-*/" + actor)
+        .tell(Kill.getInstance(), ActorRef.noSender());
+
+    Poll.done(results);
+    Poll.done(device.topic(TOPIC).publish(DATA));
+    assertThat(await(inbox, sent.size() + 1))
+        .extracting(TopicMessage::data)
+        .containsAll(sent)
+        .contains(DATA)
+        .doesNotHaveDuplicates();
   }
 
   @Test

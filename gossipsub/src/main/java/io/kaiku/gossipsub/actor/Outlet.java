@@ -87,6 +87,11 @@ public final class Outlet {
     pubSub.watchers.watchedTopics().forEach(topic -> pubSub.watchers.update(stateOf(topic)));
   }
 
+  /** Returns whether the peer has begun to stop. */
+  public boolean isDraining() {
+    return pubSub.draining;
+  }
+
   TopicState stateOf(String topic) {
     return new TopicState(topic, false, relays, List.of(), List.of());
   }

@@ -245,7 +245,8 @@ public final class Topic {
 
   /**
    * Waits until at least this many connected peers subscribe to the topic. If this peer has joined
-   * the topic, it also waits until that many are in its mesh, up to the mesh's lower bound.
+   * the topic, it also waits until that many are in its mesh, up to the mesh's lower bound. On a
+   * peer with an uplink, the relays that have accepted it count as the subscribers.
    *
    * @return a stage that fails with {@link KaikuException.NotReady} after the timeout, or with
    *     {@link KaikuException.Stopped} if the peer stops first
@@ -266,7 +267,7 @@ public final class Topic {
         ready,
         cause ->
             cause instanceof TimeoutException expired
-                ? new KaikuException.NotReady(name, timeout.toMillis(), expired)
+                ? notReady(timeout, expired)
                 : new KaikuException.Stopped("waiting for peers of " + name));
   }
 
@@ -277,6 +278,13 @@ public final class Topic {
   public String signaturePolicy() {
     var unused = registry.register(this);
     return pubSub.topicConfig(name).policy().toString();
+  }
+
+  private KaikuException notReady(Duration timeout, TimeoutException expired) {
+    return pubSub.outlet().isPresent()
+        ? new KaikuException.NotReady(
+            name, timeout.toMillis(), expired, "check the relays, or wait longer")
+        : new KaikuException.NotReady(name, timeout.toMillis(), expired);
   }
 
   TopicManager manager() {

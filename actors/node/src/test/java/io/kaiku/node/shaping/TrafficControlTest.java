@@ -245,7 +245,7 @@ class TrafficControlTest {
 
   private void advance(long durationMs) {
     nowMs.addAndGet(durationMs);
-    for (Alarm alarm : alarms) {
+    for (Alarm alarm : List.copyOf(alarms)) {
       if (alarm.dueMs <= nowMs.get() && alarms.remove(alarm)) {
         alarm.task.run();
       }

@@ -90,6 +90,9 @@ final class ReadinessCheck {
     if (!settings.getList("kaiku.relay.static-relays").isEmpty()) {
       return Optional.of("no relay or other peer is connected");
     }
+    if (!settings.getList("kaiku.uplink.relays").isEmpty()) {
+      return Optional.of("no uplink relay or other peer is connected");
+    }
     if (!settings.getList("kaiku.gossipsub.direct").isEmpty()) {
       return Optional.of("no direct peer or other peer is connected");
     }

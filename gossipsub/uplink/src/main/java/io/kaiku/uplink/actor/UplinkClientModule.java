@@ -10,6 +10,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.TransportException;
+import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
@@ -121,6 +122,18 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
     @Override
     public UplinkClient machine() {
       return machine;
+    }
+
+    @Override
+    public Carrier<Void> carrier() {
+      return new Carrier<>() {
+        @Override
+        public void handOver() {
+          links.stream()
+              .flatMap(link -> Stream.ofNullable(link.stream))
+              .forEach(UplinkStream::flush);
+        }
+      };
     }
 
     @Override
@@ -256,7 +269,7 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
       link.close();
       updateRelays();
       context.tools().counters().count("uplink.closed");
-      if (!link.logged) {
+      if (!link.logged && !outlet.isDraining()) {
         link.logged = true;
         context
             .tools()

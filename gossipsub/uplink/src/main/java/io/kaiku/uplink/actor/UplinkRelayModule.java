@@ -29,7 +29,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
@@ -126,7 +125,7 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
         case UplinkRelay.Pace(long id, int bytes) ->
             session.lease().send(bytes, () -> submit(new UplinkRelay.Paced(id)));
         case UplinkRelay.Publish(long id, long number, Bytes message) ->
-            VALIDATION_THREADS.execute(() -> publish(session, id, number, message));
+            publish(session, id, number, message);
         case UplinkRelay.Respond(long id, var response, int messageBytes) ->
             respond(session.stream, response, messageBytes);
         case UplinkRelay.Released(long id) -> {
@@ -215,21 +214,22 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
       } else {
         stream.write(response.encode(), () -> {});
       }
+      stream.flush();
     }
 
-    /** Runs on a virtual thread. */
     private void publish(Session session, long id, long number, Bytes message) {
-      CompletionStage<PublishResult> published =
-          session.rebroadcaster.publish(
-              message, new CopyCounter(session.lease(), id, number, message.size()));
-      submit(new UplinkRelay.Queued(id));
+      var copies = new CopyCounter(session.lease(), id, number, message.size());
       var unused =
-          published.whenComplete(
-              (result, failure) ->
-                  submit(
-                      failure == null
-                          ? new UplinkRelay.Completed(id, number, statusOf(result), "")
-                          : failed(id, number, SwarmException.causeOf(failure))));
+          CompletableFuture.supplyAsync(
+                  () -> session.rebroadcaster.publish(message, copies), VALIDATION_THREADS)
+              .whenComplete((published, failure) -> submit(new UplinkRelay.Queued(id)))
+              .thenCompose(published -> published)
+              .whenComplete(
+                  (result, failure) ->
+                      submit(
+                          failure == null
+                              ? new UplinkRelay.Completed(id, number, statusOf(result), "")
+                              : failed(id, number, SwarmException.causeOf(failure))));
     }
 
     private static @Nullable Status statusOf(PublishResult result) {

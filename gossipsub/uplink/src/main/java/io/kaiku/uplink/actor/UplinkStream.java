@@ -8,9 +8,12 @@ import io.kaiku.node.carrier.ByteBudget;
 import io.kaiku.node.carrier.FrameReader;
 import io.kaiku.node.carrier.FrameWriter;
 import io.kaiku.uplink.core.UplinkResponse;
+import java.util.List;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -71,9 +74,19 @@ final class UplinkStream {
     reader.release(frameBytes);
   }
 
-  /** Queues a frame. The callback runs when the substream has room for it. */
+  /**
+   * Queues a frame for the next {@link #flush}. The callback runs when the substream has room for
+   * it.
+   */
   void write(Bytes frame, Runnable onTaken) {
     outgoing.add(new Outgoing(frame, onTaken));
+  }
+
+  /**
+   * Writes the queued frames as one chunk, which saves headers of the multiplexer and of
+   * encryption.
+   */
+  void flush() {
     writer.wake();
   }
 
@@ -87,11 +100,11 @@ final class UplinkStream {
   }
 
   private static @Nullable Bytes take(Queue<Outgoing> queue) {
-    Outgoing next = queue.poll();
-    if (next == null) {
-      return null;
-    }
-    next.onTaken.run();
-    return Varint.delimited(next.frame);
+    List<Outgoing> taken = Stream.generate(queue::poll).takeWhile(Objects::nonNull).toList();
+    taken.forEach(next -> next.onTaken.run());
+    return taken.isEmpty()
+        ? null
+        : Bytes.join(
+            taken.stream().map(next -> Varint.delimited(next.frame)).toArray(Bytes[]::new));
   }
 }

@@ -137,6 +137,7 @@ public final class UplinkClient
     long lastNumber;
     int maxMessageBytes;
     int failures;
+    boolean full;
     boolean stalled;
     boolean refused;
     String problem = "connecting";
@@ -423,10 +424,22 @@ public final class UplinkClient
     active = relay;
   }
 
+  /**
+   * Returns whether a message fits into the window. A window that was full must first be half
+   * empty, as in TCP's avoidance of the silly window syndrome, so that a backlog of small messages
+   * shares its packets.
+   */
   private boolean hasRoom(Relay relay, int size) {
-    return relay.unanswered.isEmpty()
-        || (relay.unanswered.size() < UplinkResponse.MAX_UNANSWERED
-            && relay.unansweredBytes + size <= config.windowBytes);
+    int count = relay.unanswered.size();
+    boolean halfEmpty =
+        2 * count <= UplinkResponse.MAX_UNANSWERED
+            && 2 * relay.unansweredBytes <= config.windowBytes;
+    boolean fits =
+        count == 0
+            || (count < UplinkResponse.MAX_UNANSWERED
+                && relay.unansweredBytes + size <= config.windowBytes);
+    relay.full = !fits || (relay.full && !halfEmpty);
+    return !relay.full;
   }
 
   private void send(

@@ -99,7 +99,9 @@ class UplinkClientFuzzTest {
                 ? uplink.unanswered.pollFirstEntry()
                 : uplink.unanswered.pollLastEntry();
         Status status =
-            random.nextBoolean() ? Status.CONFIRMED : Status.values()[random.nextInt(4)];
+            random.nextBoolean()
+                ? Status.CONFIRMED
+                : List.of(Status.values()).get(random.nextInt(4));
         if (status == Status.CONFIRMED) {
           confirmed.add(answered.getValue());
         }

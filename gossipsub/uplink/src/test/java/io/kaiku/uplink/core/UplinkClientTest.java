@@ -50,6 +50,17 @@ class UplinkClientTest {
   }
 
   @Test
+  void aFullWindowIsRefilledWhenItIsHalfEmpty() {
+    connect();
+    Bytes small = Bytes.wrap(new byte[500]);
+    for (int token = 1; token <= 8; token++) {
+      client.command(new Publish(token, small));
+    }
+    assertThat(result(0, 1, Status.CONFIRMED)).noneMatch(Send.class::isInstance);
+    assertThat(result(0, 2, Status.CONFIRMED)).filteredOn(Send.class::isInstance).hasSize(2);
+  }
+
+  @Test
   void failsOverAtOnceWhenTheUplinkEnds() {
     connect();
     publish(1);

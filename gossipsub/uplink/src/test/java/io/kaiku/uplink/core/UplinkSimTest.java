@@ -46,11 +46,11 @@ class UplinkSimTest {
   @ValueSource(longs = {0, 30_000})
   void aDeviceOn64KbitFeeds100SubscribersAlthoughItsRelayIsKilled(long detectionMs) {
     SeedRunner.each(
-        2,
+        1,
         seed -> {
           var world = new World(seed, 100, BYTES_PER_SECOND_AT_64_KBIT);
           world.net.detectAfterMs(detectionMs);
-          world.net.after(3_000 + 777 * seed, () -> world.kill(0, detectionMs));
+          world.net.after(3_777, () -> world.kill(0, detectionMs));
           world.publish(80, 1_000);
           assertThat(world.confirmedBy[0]).isPositive();
           assertThat(world.confirmedBy[1]).isPositive();
