@@ -67,7 +67,8 @@ public final class PeerProcess implements AutoCloseable {
   /**
    * Starts a program from {@code deploy/} through a wrapper command, such as {@code ip netns exec}.
    */
-  static PeerProcess startWrapped(List<String> command, String program, String... arguments) {
+  public static PeerProcess startWrapped(
+      List<String> command, String program, String... arguments) {
     var file = Interop.deploy().resolve(program).toString();
     return start(program, List.of(join(command, file)), arguments);
   }

@@ -45,7 +45,8 @@ import picocli.CommandLine.Command;
       DialRankingCase.class,
       RoamingCase.class,
       ProxyCases.Socks.class,
-      ProxyCases.Tor.class
+      ProxyCases.Tor.class,
+      UplinkCase.class
     })
 public final class Lab {
   private static final JsonMapper JSON = new JsonMapper();

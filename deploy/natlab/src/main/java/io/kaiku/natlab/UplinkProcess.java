@@ -1,0 +1,150 @@
+package io.kaiku.natlab;
+
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.codec.Codec;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
+
+/**
+ * The relay, the subscribers or the device of {@link UplinkCase}. Each prints {@code ready}, and
+ * then its {@code state} five times a second.
+ */
+public final class UplinkProcess {
+  static final String TOPIC = "readings";
+
+  /** All Kaiku subscribers have one address, which the default limits would take for an attack. */
+  private static final String SETTINGS =
+      "kaiku.swarm.limits.prefix.exempt = [\"10.0.0.0/8\"], kaiku.swarm.connections { low = 200,"
+          + " high = 250 }, kaiku.traffic.accounting.interval = 200ms";
+
+  /** Fewer connections and topics, so that a hundred peers start quickly in one JVM. */
+  private static final String CHEAP_START =
+      "kaiku.peers.target-degree = 5, kaiku.streams.overlay = off";
+
+  private UplinkProcess() {}
+
+  /** Takes {@code relay}, {@code subscribers COUNT SEED…} or {@code device RELAY…}. */
+  public static void main(String[] arguments) {
+    switch (arguments[0]) {
+      case "relay" -> relay();
+      case "subscribers" ->
+          subscribers(
+              Integer.parseInt(arguments[1]), Arrays.copyOfRange(arguments, 2, arguments.length));
+      default -> device(Arrays.copyOfRange(arguments, 1, arguments.length));
+    }
+  }
+
+  private static void relay() {
+    Map<String, Long> bytesByGrant = new ConcurrentHashMap<>();
+    Peer relay =
+        Peer.builder()
+            .config(SETTINGS)
+            .listen("0.0.0.0:4001")
+            .uplinkRelay(true)
+            .accounting(usage -> bytesByGrant.put(usage.id(), usage.bytes()))
+            .startBlocking();
+    report(
+        relay,
+        () ->
+            Map.of(
+                "subscribers",
+                relay.topic(TOPIC).peers().peers().size(),
+                "accounted",
+                bytesByGrant.values().stream().mapToLong(bytes -> bytes).sum()));
+    Lab.handleCommands(words -> {});
+  }
+
+  private static void subscribers(int count, String[] seeds) {
+    Set<String> delivered = ConcurrentHashMap.newKeySet();
+    var duplicates = new AtomicInteger();
+    Peer first = Peer.builder().listen().startBlocking(); // provides the actor system
+    for (int i = 0; i < count; i++) {
+      // A few also connect to the foreign peers, which must not depend on the relays alone.
+      String[] own = i < 3 ? seeds : Arrays.copyOf(seeds, 2);
+      Peer peer =
+          Peer.builder()
+              .system(first.system())
+              .config(SETTINGS)
+              .config(CHEAP_START)
+              .listen("0.0.0.0:0")
+              .seeds(own)
+              .startBlocking();
+      var unused =
+          EventBus.of(peer)
+              .topic(TOPIC, Codec.utf8())
+              .subscribe(
+                  event -> {
+                    if (!delivered.add(peer.id() + event.value().strip())) {
+                      duplicates.incrementAndGet();
+                    }
+                  });
+    }
+    report(first, () -> Map.of("delivered", delivered.size(), "duplicates", duplicates.get()));
+    Lab.handleCommands(words -> {});
+  }
+
+  /** Serves the command {@code publish FIRST COUNT BYTES PAUSE_MS}. */
+  private static void device(String[] relays) {
+    Peer device = Peer.builder().listen().uplink(relays).startBlocking();
+    EventTopic<String> topic = EventBus.of(device).topic(TOPIC, Codec.utf8());
+    var confirmed = new AtomicInteger();
+    var failure = new AtomicReference<>("");
+    report(
+        device,
+        () ->
+            Map.of(
+                "relays",
+                topic.raw().peers().peers().size(),
+                "confirmed",
+                confirmed.get(),
+                "failure",
+                failure.get()));
+    var timer = Executors.newSingleThreadScheduledExecutor();
+    Lab.handleCommands(
+        words -> {
+          for (int i = 0; i < Integer.parseInt(words[2]); i++) {
+            String payload =
+                String.format(Locale.ROOT, "%-" + words[3] + "d", Integer.parseInt(words[1]) + i);
+            Runnable publish =
+                () -> {
+                  var unused =
+                      topic
+                          .publish(payload)
+                          .whenComplete(
+                              (result, cause) -> {
+                                if (cause == null && !result.received().isEmpty()) {
+                                  confirmed.incrementAndGet();
+                                } else {
+                                  failure.set(String.valueOf(cause == null ? result : cause));
+                                }
+                              });
+                };
+            var unusedTask =
+                timer.schedule(publish, i * Long.parseLong(words[4]), TimeUnit.MILLISECONDS);
+          }
+        });
+  }
+
+  private static void report(Peer peer, Supplier<Map<String, Object>> state) {
+    Lab.emit("ready", Map.of("peerId", peer.id().toString()));
+    var number = new AtomicInteger();
+    Lab.every(
+        200,
+        () -> {
+          Map<String, Object> fields = new HashMap<>(state.get());
+          fields.put("number", number.getAndIncrement());
+          Lab.emit("state", fields);
+        });
+  }
+}
