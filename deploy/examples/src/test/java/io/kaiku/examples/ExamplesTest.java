@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
@@ -62,6 +63,26 @@ class ExamplesTest {
       assertThat(await(FileUpload.send(sender, receiver.id(), sent)).finished()).isTrue();
       awaitCondition(() -> received.toFile().length() == "content".length());
       assertThat(received).hasContent("content");
+    }
+  }
+
+  @Test
+  void aSensorThatItsRelayDeniesUsesTheStandby() {
+    try (Peer relay =
+            Sensors.startPaidRelay("127.0.0.1:0", peer -> false, new ConcurrentHashMap<>());
+        Peer standby = Sensors.startRelay("127.0.0.1:0");
+        EventBus subscriber = EventBus.builder().listen().seeds(address(standby)).startBlocking()) {
+      var received = new CompletableFuture<String>();
+      var unused =
+          subscriber
+              .topic("readings", Codec.utf8())
+              .subscribe(event -> received.complete(event.value()));
+      awaitCondition(() -> !standby.topic("readings").peers().peers().isEmpty());
+
+      var published = await(Sensors.publishReading(address(relay), address(standby)));
+
+      assertThat(published.received()).containsExactly(standby.id().toString());
+      assertThat(await(received)).isEqualTo("21.5");
     }
   }
 
