@@ -110,6 +110,11 @@ public final class NatTraversal {
     return dcutr.attempts();
   }
 
+  /** Returns the hole punching module, to which a signalling channel can pass its messages. */
+  public DcutrModule holePunching() {
+    return dcutr;
+  }
+
   /** Returns whether at least one STUN server is configured. */
   public boolean hasStunServers() {
     return !settings.stunServers().isEmpty();

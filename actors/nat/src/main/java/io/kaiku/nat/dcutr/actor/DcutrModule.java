@@ -1,5 +1,6 @@
 package io.kaiku.nat.dcutr.actor;
 
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Observer;
@@ -9,6 +10,9 @@ import io.kaiku.nat.dcutr.core.HolePuncher;
 import io.kaiku.nat.dcutr.core.HolePuncher.Command;
 import io.kaiku.nat.dcutr.core.HolePuncher.ConnectionInfo;
 import io.kaiku.nat.dcutr.core.HolePuncher.Event;
+import io.kaiku.nat.dcutr.core.HolePuncher.LocalCandidates;
+import io.kaiku.nat.dcutr.core.HolePuncher.SignalledConnect;
+import io.kaiku.nat.dcutr.core.HolePuncher.SignalledOutcome;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.PeerState;
@@ -19,16 +23,20 @@ import io.kaiku.node.swarm.Swarm;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.dcutr.Upgrades;
 import io.kaiku.reach.dcutr.Upgrades.Attempt;
+import io.kaiku.reach.nat.StunMessage;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.Behavior;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,10 +48,14 @@ public final class DcutrModule implements ProtocolModule<Command> {
   /** The longest time that {@link Swarm#upgraded} waits for a hole punch. */
   private static final long AWAIT_TIMEOUT_MS = 20_000;
 
+  /** The timeout of {@link #signal}, which expires only if the actor is restarting. */
+  private static final long SIGNAL_TIMEOUT_MS = 3_000;
+
   private final int openerTtl;
   private final boolean allowPrivate;
   private final Supplier<CompletionStage<List<Port>>> refreshPorts;
   private volatile List<Attempt> attempts = List.of();
+  private volatile @Nullable ActorAdapter current;
 
   /**
    * Creates the module; see {@link HolePuncher} for the first two parameters.
@@ -60,6 +72,37 @@ public final class DcutrModule implements ProtocolModule<Command> {
   /** Returns the most recent attempts, newest first. */
   public List<Attempt> attempts() {
     return attempts;
+  }
+
+  /** Returns the candidates for a CONNECT that travels over a signalling channel. Never fails. */
+  public CompletionStage<LocalCandidates> localCandidates(RandomGenerator random) {
+    Bytes token = StunMessage.newId(random);
+    return current == null
+        ? CompletableFuture.completedStage(new LocalCandidates(List.of(), token))
+        : refreshPorts.get().thenApply(ports -> new LocalCandidates(ports, token));
+  }
+
+  /**
+   * Passes a CONNECT from a signalling channel to the state machine. Never fails: if hole punching
+   * is disabled or the actor is restarting, no attempt begins.
+   */
+  public CompletionStage<SignalledOutcome> signal(SignalledConnect connect) {
+    var none = new SignalledOutcome(connect.local().token(), connect.local().request(), false);
+    ActorAdapter shell = current;
+    if (shell == null) {
+      return CompletableFuture.completedStage(none);
+    }
+    CompletableFuture<SignalledOutcome> result = new CompletableFuture<>();
+    shell.signal(connect, result);
+    return result.completeOnTimeout(none, SIGNAL_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+  }
+
+  /** Passes a SYNC from a signalling channel to the state machine. */
+  public void signalSync(PeerId peer) {
+    ActorAdapter shell = current;
+    if (shell != null) {
+      shell.signalSync(peer);
+    }
   }
 
   @Override
@@ -82,6 +125,7 @@ public final class DcutrModule implements ProtocolModule<Command> {
     private final Swarm swarm = context.swarm();
     private final PunchActors punches = new PunchActors(context, children());
     private final Map<PeerId, CompletableFuture<Void>> waiters = new HashMap<>();
+    private final Map<Bytes, CompletableFuture<SignalledOutcome>> signalled = new HashMap<>();
     private final HolePuncher machine;
 
     ActorAdapter(Incarnation<Command, HolePunchMessage> incarnation) {
@@ -91,6 +135,7 @@ public final class DcutrModule implements ProtocolModule<Command> {
           new HolePuncher(
               context.localPeer(), ttl, allowPrivate, swarm.beliefs(), context.tools().random());
       onPeerChanged(this::peerChanged);
+      onStart(() -> current = this);
       onStart(
           () ->
               swarm.stunPorts().ifPresent(ports -> onStop(ports.receive(punches::onPacket)::run)));
@@ -142,7 +187,23 @@ public final class DcutrModule implements ProtocolModule<Command> {
                 .forEach(
                     preferred -> preferred.ping().thenRun(() -> closeIfIdle(peer, circuitIds)));
         case HolePuncher.AttemptEnded(Attempt attempt) -> record(attempt);
+        case SignalledOutcome outcome ->
+            Optional.ofNullable(signalled.remove(outcome.localToken()))
+                .ifPresent(result -> result.complete(outcome));
       }
+    }
+
+    void signal(SignalledConnect connect, CompletableFuture<SignalledOutcome> result) {
+      execute(
+          () -> {
+            drainPeerChanges();
+            signalled.put(connect.local().token(), result);
+            command(connect);
+          });
+    }
+
+    void signalSync(PeerId peer) {
+      submit(new HolePuncher.SignalledSync(peer));
     }
 
     private Stream<Connection> connections(PeerId peer, List<Long> ids) {

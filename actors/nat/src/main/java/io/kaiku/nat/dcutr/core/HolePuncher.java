@@ -81,6 +81,15 @@ public final class HolePuncher
   /** The number of predicted ports that are offered, over all listeners. */
   private static final int MAX_PREDICTED_PORTS = 6;
 
+  /**
+   * The interval at which the local NAT is opened again while SYNC crosses a slow signalling
+   * channel. A TCP opener is a dial, which by default times out after 5 s.
+   */
+  private static final long RENEW_OPENERS_MS = 5_100;
+
+  /** The delays of a signalling channel that an attempt waits for, which allows for one retry. */
+  private static final int SIGNALLING_DELAYS = 4;
+
   private static final int RTT_SAMPLES = 3;
   private static final Connect EMPTY_CONNECT = new Connect(List.of(), Bytes.EMPTY, false);
 
@@ -114,10 +123,36 @@ public final class HolePuncher
   /** The response to {@link RefreshPorts}. */
   public record PortsRefreshed(PeerId peer, List<Port> ports) implements Command {}
 
+  /** The local ports and the token that a CONNECT message announces. */
+  public record LocalCandidates(List<Port> ports, Bytes token) {
+    /** Returns the first CONNECT of a handshake. */
+    public Connect request() {
+      return new Connect(candidates(ports), token, false);
+    }
+  }
+
+  /**
+   * A CONNECT has arrived over a signalling channel, from a peer that need not be connected. {@link
+   * SignalledOutcome} follows.
+   *
+   * @param role {@code INITIATOR} if it is the first CONNECT, and {@code RESPONDER} if it responds
+   *     to the one that announced {@code local}
+   * @param rttMs the time between the two CONNECT messages; used only by the responder
+   * @param maxDelayMs the longest time that the channel takes to deliver a message
+   */
+  public record SignalledConnect(
+      PeerId peer, Role role, LocalCandidates local, Connect remote, long rttMs, long maxDelayMs)
+      implements Command {}
+
+  /** A SYNC has arrived over a signalling channel. */
+  public record SignalledSync(PeerId peer) implements Command {}
+
   /** The timers of the state machine. */
   public sealed interface Timer {}
 
   private record PhaseTimeout(PeerId peer, long phaseId) implements Timer {}
+
+  private record RenewOpeners(PeerId peer, long phaseId, BeginPunch punch) implements Timer {}
 
   record PruneTimer(PeerId peer) implements Timer {}
 
@@ -163,6 +198,16 @@ public final class HolePuncher
   /** An attempt has ended or was skipped. */
   public record AttemptEnded(Attempt attempt) implements Event {}
 
+  /**
+   * The result of a {@link SignalledConnect}.
+   *
+   * @param localToken the token of its local candidates
+   * @param response the CONNECT with which an initiator responds
+   * @param isPromising whether an attempt is in progress that an ordinary dial could only disturb
+   */
+  public record SignalledOutcome(Bytes localToken, Connect response, boolean isPromising)
+      implements Event {}
+
   private enum Phase {
     /** No DCUtR handshake is in progress. */
     IDLE,
@@ -180,7 +225,7 @@ public final class HolePuncher
     PUNCHING
   }
 
-  /** The state of a peer that is connected only through relays. */
+  /** The state of a peer that is reached only through relays or a signalling channel. */
   private static final class RelayedPeer {
     final PeerId id;
 
@@ -189,6 +234,8 @@ public final class HolePuncher
 
     /** Whether the local peer has accepted a circuit, and therefore sends the first CONNECT. */
     boolean isInbound;
+
+    boolean hasCircuit;
 
     Phase phase = Phase.IDLE;
 
@@ -203,6 +250,10 @@ public final class HolePuncher
     long startedMs;
     long requestId;
     int attemptNumber;
+
+    /** The additional time for an attempt whose handshake uses a signalling channel. */
+    long signallingMs;
+
     Bytes localToken = Bytes.EMPTY;
     Connect remoteConnect = EMPTY_CONNECT;
     List<Port> localPorts = List.of();
@@ -267,6 +318,7 @@ public final class HolePuncher
           find(id).filter(peer -> peer.phaseId == phaseId).ifPresent(this::onPhaseTimeout);
       case In.Fired<Command, HolePunchMessage, Timer>(PruneTimer(PeerId id)) ->
           pruner.onTimer(id, isUpgrading(id), out);
+      case In.Fired<Command, HolePunchMessage, Timer>(RenewOpeners timer) -> renewOpeners(timer);
       case In.Asked<Command, HolePunchMessage, Timer>(
               PeerId from,
               long requestId,
@@ -276,10 +328,7 @@ public final class HolePuncher
           findByPhase(phaseId).ifPresent(peer -> onResponse(peer, response));
       case In.Failed<Command, HolePunchMessage, Timer>(long phaseId, var reason) ->
           findByPhase(phaseId).ifPresent(peer -> onResponse(peer, EMPTY_CONNECT));
-      case In.Received<Command, HolePunchMessage, Timer>(PeerId from, Sync sync) ->
-          find(from)
-              .filter(peer -> peer.phase == Phase.AWAITING_SYNC)
-              .ifPresent(peer -> startPunch(peer, 0));
+      case In.Received<Command, HolePunchMessage, Timer>(PeerId from, Sync sync) -> onSync(from);
       // PeerChanged replaces these two, because it also covers peers that are not identified yet.
       case In.PeerUp<Command, HolePunchMessage, Timer> ignored -> {}
       case In.PeerDown<Command, HolePunchMessage, Timer> ignored -> {}
@@ -293,6 +342,8 @@ public final class HolePuncher
       case RttMeasured(PeerId id, long rttMs) ->
           find(id).ifPresent(peer -> peer.minRttMs = Math.min(peer.minRttMs, rttMs));
       case PortsRefreshed(PeerId id, var ports) -> find(id).ifPresent(peer -> onPorts(peer, ports));
+      case SignalledConnect connect -> onSignalledConnect(connect);
+      case SignalledSync(PeerId id) -> onSync(id);
     }
   }
 
@@ -334,6 +385,7 @@ public final class HolePuncher
   private void onRelayed(PeerChanged change) {
     boolean isNew = !peers.containsKey(change.peer);
     RelayedPeer peer = peers.computeIfAbsent(change.peer, id -> new RelayedPeer(id, nowMs));
+    peer.hasCircuit = true;
     boolean wasInbound = peer.isInbound;
     peer.isInbound =
         change.connections.stream()
@@ -401,6 +453,7 @@ public final class HolePuncher
     if (peer.phase != Phase.PREPARING_REQUEST && peer.phase != Phase.PREPARING_RESPONSE) {
       return;
     }
+    peer.signallingMs = 0;
     peer.localToken = StunMessage.newId(random);
     peer.localPorts = ports;
     peer.attemptNumber = limiter.nextAttemptNumber(peer.id, nowMs);
@@ -410,28 +463,89 @@ public final class HolePuncher
       out.ask(peer.id, peer.phaseId, new Connect(candidates(ports), peer.localToken, false));
       return;
     }
-    boolean begun = tryBeginPunch(peer, Role.INITIATOR, openerTtl(peer));
-    if (begun) {
-      enter(peer, Phase.AWAITING_SYNC, ATTEMPT_TIMEOUT_MS);
+    out.reply(peer.requestId, beginAsInitiator(peer));
+  }
+
+  /** Opens the local NAT if an attempt is worthwhile, and returns the response to the CONNECT. */
+  private Connect beginAsInitiator(RelayedPeer peer) {
+    Optional<BeginPunch> begun = tryBeginPunch(peer, Role.INITIATOR, openerTtl(peer));
+    boolean opened = begun.isPresent() && openerTtl(peer) > 0;
+    if (begun.isPresent()) {
+      enter(peer, Phase.AWAITING_SYNC, ATTEMPT_TIMEOUT_MS + peer.signallingMs);
     }
-    out.reply(
-        peer.requestId,
-        new Connect(candidates(ports), peer.localToken, begun && openerTtl(peer) > 0));
+    if (opened && peer.signallingMs > 0) {
+      out.after(RENEW_OPENERS_MS, new RenewOpeners(peer.id, peer.phaseId, begun.get()));
+    }
+    return new Connect(candidates(peer.localPorts), peer.localToken, opened);
   }
 
   private void onResponse(RelayedPeer peer, Connect response) {
     peer.remoteConnect = response;
-    if (tryBeginPunch(peer, Role.RESPONDER, response.opened() ? 0 : openerTtl(peer))
-        || response.opened()) {
+    if (beginAsResponder(peer) || response.opened()) {
       out.send(peer.id, new Sync());
     }
-    if (!peer.pairs.isEmpty()) {
-      startPunch(peer, response.opened() ? 0 : Math.min(peer.minRttMs, nowMs - peer.startedMs) / 2);
+  }
+
+  /** Starts to punch if an attempt is worthwhile, and returns whether it is. */
+  private boolean beginAsResponder(RelayedPeer peer) {
+    boolean isOpen = peer.remoteConnect.opened();
+    if (tryBeginPunch(peer, Role.RESPONDER, isOpen ? 0 : openerTtl(peer)).isEmpty()) {
+      return false;
+    }
+    startPunch(peer, isOpen ? 0 : Math.min(peer.minRttMs, nowMs - peer.startedMs) / 2);
+    return true;
+  }
+
+  private void onSync(PeerId from) {
+    find(from)
+        .filter(peer -> peer.phase == Phase.AWAITING_SYNC)
+        .ifPresent(peer -> startPunch(peer, 0));
+  }
+
+  /**
+   * Continues a handshake that another component carries. An attempt in progress takes precedence,
+   * except that the peer with the lower PeerId becomes the responder if both wait for SYNC.
+   */
+  private void onSignalledConnect(SignalledConnect connect) {
+    RelayedPeer peer = peers.computeIfAbsent(connect.peer, id -> new RelayedPeer(id, nowMs));
+    Connect response = EMPTY_CONNECT;
+    boolean yields =
+        peer.phase == Phase.AWAITING_SYNC
+            && connect.role == Role.RESPONDER
+            && !connect.remote.candidates().isEmpty()
+            && self.compareTo(peer.id) < 0;
+    if (yields) {
+      stopPunch(peer, true);
+    }
+    if (yields || peer.phase == Phase.IDLE) {
+      peer.signallingMs = SIGNALLING_DELAYS * connect.maxDelayMs;
+      peer.startedMs = nowMs - connect.rttMs;
+      peer.attemptNumber = limiter.nextAttemptNumber(peer.id, nowMs);
+      peer.localPorts = connect.local.ports;
+      peer.localToken = connect.local.token;
+      peer.remoteConnect = connect.remote;
+      if (connect.role == Role.INITIATOR) {
+        response = beginAsInitiator(peer);
+      } else {
+        beginAsResponder(peer);
+      }
+    }
+    boolean isPromising = peer.hasActiveAttempt() && !isBehindSameNat(peer.pairs);
+    out.emit(new SignalledOutcome(connect.local.token, response, isPromising));
+  }
+
+  /** Replaces a waiting attempt with an equal one, which sends its openers anew. */
+  private void renewOpeners(RenewOpeners timer) {
+    RelayedPeer peer = peers.get(timer.peer);
+    if (peer != null && peer.phaseId == timer.phaseId) {
+      stopPunch(peer, true);
+      out.emit(timer.punch);
+      out.after(RENEW_OPENERS_MS, timer);
     }
   }
 
   private void startPunch(RelayedPeer peer, long delayMs) {
-    enter(peer, Phase.PUNCHING, delayMs + ATTEMPT_TIMEOUT_MS);
+    enter(peer, Phase.PUNCHING, delayMs + ATTEMPT_TIMEOUT_MS + peer.signallingMs / 2);
     out.emit(new ControlPunch(peer.id, new SimultaneousConnect.Start(delayMs)));
   }
 
@@ -466,15 +580,9 @@ public final class HolePuncher
   // The decision to punch
 
   /** Begins an attempt if it is worthwhile and within the rate limits, and otherwise backs off. */
-  private boolean tryBeginPunch(RelayedPeer peer, Role role, int ttl) {
+  private Optional<BeginPunch> tryBeginPunch(RelayedPeer peer, Role role, int ttl) {
     List<CandidatePair> possible = pairs(peer);
-    boolean behindSameNat =
-        possible.stream()
-            .anyMatch(
-                pair ->
-                    pair.remoteAddress()
-                        .ip()
-                        .equals(pair.local().flatMap(port -> port.address().ip())));
+    boolean behindSameNat = isBehindSameNat(possible);
     if (behindSameNat || possible.isEmpty()) {
       out.emit(new DialAdvertised(peer.id, behindSameNat));
     }
@@ -487,17 +595,27 @@ public final class HolePuncher
         report(peer, outcome, mostPromising(peer, possible));
       }
       backOff(peer);
-      return false;
+      return Optional.empty();
     }
     // The last attempt swaps the roles, because go-libp2p before 0.41 has them reversed.
     boolean isKaiku = peer.remoteConnect.isKaiku();
     boolean swapped = peer.attemptNumber == PunchRateLimiter.MAX_ATTEMPTS_PER_PEER && !isKaiku;
     Role localRole = (role == Role.INITIATOR) != swapped ? Role.INITIATOR : Role.RESPONDER;
     var plan = new SimultaneousConnect.Plan(peer.id, peer.pairs, localRole, ttl, isKaiku);
-    out.emit(
+    var punch =
         new BeginPunch(
-            plan, peer.localToken, isKaiku ? peer.remoteConnect.token() : peer.localToken));
-    return true;
+            plan, peer.localToken, isKaiku ? peer.remoteConnect.token() : peer.localToken);
+    out.emit(punch);
+    return Optional.of(punch);
+  }
+
+  private static boolean isBehindSameNat(List<CandidatePair> pairs) {
+    return pairs.stream()
+        .anyMatch(
+            pair ->
+                pair.remoteAddress()
+                    .ip()
+                    .equals(pair.local().flatMap(port -> port.address().ip())));
   }
 
   /**
@@ -591,6 +709,11 @@ public final class HolePuncher
 
   /** Waits with jitter, to separate concurrent attempts that used up each other's ports. */
   private void backOff(RelayedPeer peer) {
+    if (!peer.hasCircuit) {
+      peer.phase = Phase.IDLE;
+      peers.remove(peer.id); // only the signalling channel can start another attempt
+      return;
+    }
     long delayMs = limiter.delayMs(peer.id, nowMs);
     if (delayMs == 0) {
       delayMs = peer.retryMs;

@@ -69,19 +69,20 @@ class HolePuncherTest {
   private final List<Long> beginTimesMs = new ArrayList<>();
   private Connect response = connect(Bytes.EMPTY, CONE, TCP);
 
+  private final List<Port> ports =
+      Stream.of("/tcp/4001", "/udp/4001/quic-v1")
+          .map(
+              suffix ->
+                  new Port(
+                      Multiaddr.of("/ip4/10.0.0.2" + suffix),
+                      Multiaddr.of("/ip4/5.5.5.5" + suffix),
+                      CONE,
+                      0,
+                      List.of()))
+          .toList();
+
   @BeforeEach
   void respondAfter200Ms() {
-    List<Port> ports =
-        Stream.of("/tcp/4001", "/udp/4001/quic-v1")
-            .map(
-                suffix ->
-                    new Port(
-                        Multiaddr.of("/ip4/10.0.0.2" + suffix),
-                        Multiaddr.of("/ip4/5.5.5.5" + suffix),
-                        CONE,
-                        0,
-                        List.of()))
-            .toList();
     machine.environment =
         effect -> {
           if (effect instanceof Out.Ask<?, ?, ?> request) {
@@ -321,13 +322,16 @@ class HolePuncherTest {
           PeerId peer = Identity.generate(KeyType.ED25519, random).peerId();
           machine.events.clear();
           for (int step = 0; step < 50; step++) {
-            switch (random.nextInt(4)) {
+            switch (random.nextInt(6)) {
               case 0 ->
                   machine.command(
                       new HolePuncher.PeerChanged(
                           peer, states.get(random.nextInt(6)), random.nextInt(4) == 0, true));
               case 1 -> machine.handle(new In.Asked<>(peer, step, response));
               case 2 -> machine.handle(new In.Received<>(peer, new HolePunchMessage.Sync()));
+              case 3 ->
+                  signal(peer, random.nextBoolean() ? Role.INITIATOR : Role.RESPONDER, response);
+              case 4 -> machine.command(new HolePuncher.SignalledSync(peer));
               default -> machine.advance(random.nextInt(20_000));
             }
           }
@@ -340,6 +344,57 @@ class HolePuncherTest {
           machine.advance(3_600_000);
           assertThat(machine.events).isEmpty();
         });
+  }
+
+  @Test
+  void aSignalledInitiatorKeepsItsNatOpenUntilSync() {
+    signal(bob, Role.INITIATOR, connect(KAIKU_TOKEN, CONE, QUIC));
+    var outcome = machine.events(HolePuncher.SignalledOutcome.class).getFirst();
+    assertThat(outcome.isPromising()).isTrue();
+    assertThat(outcome.response().opened()).isTrue();
+
+    machine.advance(16_000);
+    assertThat(plans()).hasSize(4).containsOnly(plans().getFirst());
+    machine.command(new HolePuncher.SignalledSync(bob));
+    assertThat(machine.events).endsWith(new ControlPunch(bob, new SimultaneousConnect.Start(0)));
+
+    machine.advance(10_000);
+    update(bob, DIRECT);
+    assertThat(plans()).hasSize(4);
+    assertThat(outcomes()).containsExactly(Outcome.DIRECT);
+    assertThat(machine.sent).isEmpty();
+  }
+
+  @Test
+  void aSignalledPunchIsRetriedOnlyOverACircuit() {
+    PeerId unconnected = sortedIds.getFirst();
+    signal(unconnected, Role.RESPONDER, response);
+    signal(bob, Role.RESPONDER, response);
+    update(bob, INBOUND);
+    machine.advance(70_000);
+
+    assertThat(plans()).extracting(Plan::peer).containsExactly(unconnected, bob, bob);
+    assertThat(puncher.isUpgrading(unconnected)).isFalse();
+  }
+
+  @Test
+  void aHopelessSignalledPunchLeavesTheWayToADial() {
+    signal(bob, Role.INITIATOR, connect(KAIKU_TOKEN, SYMMETRIC, QUIC));
+    assertThat(plans()).isEmpty();
+    assertThat(machine.events(HolePuncher.SignalledOutcome.class).getFirst().isPromising())
+        .isFalse();
+  }
+
+  @Test
+  void ifSignalledHandshakesCrossTheLowerPeerIdBecomesTheResponder() {
+    for (PeerId peer : List.of(sortedIds.getFirst(), bob)) {
+      signal(peer, Role.INITIATOR, response);
+      signal(peer, Role.RESPONDER, response);
+    }
+    assertThat(plans())
+        .extracting(Plan::role)
+        .containsExactly(Role.INITIATOR, Role.INITIATOR, Role.RESPONDER);
+    assertThat(plans().getLast().peer()).isEqualTo(bob);
   }
 
   @Test
@@ -360,6 +415,12 @@ class HolePuncherTest {
         new Connect(Collections.nCopies(10_000, valid.candidates().getFirst()), KAIKU_TOKEN, false);
     assertThatThrownBy(() -> HolePunchMessage.decode(huge.encode()))
         .isInstanceOf(MalformedException.class);
+  }
+
+  /** Passes a CONNECT from a channel that delays messages by up to 8 s. */
+  private void signal(PeerId peer, Role role, Connect remote) {
+    var local = new HolePuncher.LocalCandidates(ports, KAIKU_TOKEN);
+    machine.command(new HolePuncher.SignalledConnect(peer, role, local, remote, 200, 8_000));
   }
 
   /** Sets the connections of a peer, the preferred one first. */
