@@ -163,12 +163,12 @@ public final class IdentifyModule
   private IdentifyMessage localMessage(LocalPeer self) {
     return new IdentifyMessage(
         self.identity().publicKey().encoded(),
-        self.advertisedAddresses(),
+        settings.sharesAddresses() ? self.advertisedAddresses() : List.of(),
         self.protocols(),
         null,
         settings.protocolVersion(),
         settings.agentVersion(),
-        self.signedRecord());
+        settings.sharesAddresses() ? self.signedRecord() : null);
   }
 
   @Override

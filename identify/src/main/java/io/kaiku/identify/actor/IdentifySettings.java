@@ -10,10 +10,14 @@ import io.kaiku.node.carrier.Requests;
  *
  * @param protocolVersion the protocol family, by convention {@code ipfs/0.1.0}
  * @param agentVersion the name and version of the implementation
+ * @param sharesAddresses whether the local addresses and the signed peer record are sent
  * @param requests the timeout and concurrency limits of queries and pushes
  */
 public record IdentifySettings(
-    String protocolVersion, String agentVersion, Requests.Bounds requests) {
+    String protocolVersion,
+    String agentVersion,
+    boolean sharesAddresses,
+    Requests.Bounds requests) {
 
   public IdentifySettings {
     IdentifyReader.requireVersion("kaiku.identify.protocol-version", protocolVersion);
@@ -35,6 +39,7 @@ public record IdentifySettings(
     return new IdentifySettings(
         identify.getString("protocol-version"),
         identify.getString("agent-version"),
+        identify.getBoolean("share-addresses"),
         Requests.Bounds.parse(identify, "kaiku.identify"));
   }
 }

@@ -17,6 +17,11 @@ public final class PeerAccess {
     runtimes = accessor;
   }
 
+  /** Returns the running parts of a {@code Peer}. */
+  public static PeerRuntime runtimeOf(Object peer) {
+    return Objects.requireNonNull(runtimes).apply(peer);
+  }
+
   /** Returns the services of a {@code Peer}. */
   public static Services servicesOf(Object peer) {
     return Objects.requireNonNull(runtimes).apply(peer).services();

@@ -170,6 +170,9 @@ public record PeerProtocols(
     } else if (uplink.serviceEnabled()) {
       all.add(new UplinkRelayModule(uplink, gossipsub, traffic));
     }
+    if (!peerExchange.isEnabled()) {
+      all.remove(peerExchange);
+    }
     all.addAll(dhts.values());
     mdns.ifPresent(all::add);
     rendezvous.ifPresent(all::add);

@@ -53,6 +53,11 @@ public final class PeerExchangeModule
     return settings.dataCentre();
   }
 
+  /** Returns whether the peer runs this module. If not, the directory stays empty. */
+  public boolean isEnabled() {
+    return settings.enabled();
+  }
+
   @Override
   protected PeerExchange machine(ProtocolContext context) {
     PeerMetadata metadata = issueMetadata(context.self(), context.tools().clock().nowMs());

@@ -8,12 +8,13 @@ import io.kaiku.node.carrier.Requests;
 /**
  * The settings under {@code kaiku.peers}, which {@code reference.conf} documents.
  *
+ * @param enabled whether the protocol runs
  * @param exchange the connection target and the limit on known peers
  * @param dataCentre the local data centre label
  * @param requests the timeout and concurrency limits of peer exchange requests
  */
 public record PeerExchangeSettings(
-    PeerExchangeConfig exchange, String dataCentre, Requests.Bounds requests) {
+    boolean enabled, PeerExchangeConfig exchange, String dataCentre, Requests.Bounds requests) {
 
   public PeerExchangeSettings {
     PeerMetadata.requireLabel("kaiku.peers.data-centre", dataCentre);
@@ -27,6 +28,7 @@ public record PeerExchangeSettings(
    */
   public static PeerExchangeSettings parse(Config peers) {
     return new PeerExchangeSettings(
+        peers.getBoolean("enabled"),
         new PeerExchangeConfig(peers.getInt("target-degree"), peers.getInt("max-known")),
         peers.getString("data-centre"),
         Requests.Bounds.parse(peers, "kaiku.peers"));
@@ -34,6 +36,6 @@ public record PeerExchangeSettings(
 
   /** Returns a copy with another data centre label. */
   public PeerExchangeSettings withDataCentre(String label) {
-    return new PeerExchangeSettings(exchange, label, requests);
+    return new PeerExchangeSettings(enabled, exchange, label, requests);
   }
 }
