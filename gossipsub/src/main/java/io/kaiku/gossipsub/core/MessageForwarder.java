@@ -98,8 +98,11 @@ final class MessageForwarder {
   List<Neighbour> publish(LocalTopic topic, Entry entry, List<Neighbour> firstHop) {
     List<Neighbour> targets = new ArrayList<>(firstHop);
     targets.removeIf(peer -> !peer.understands(entry.message));
-    entry.served = servedList(Served.EMPTY, targets);
-    if (topic.delegates == null) {
+    // The list starts with the publisher's mark, and travels with the message to every subscriber.
+    boolean hidesPublisher =
+        entry.message.from() == null && !context.config.gossip().floodPublish();
+    entry.served = hidesPublisher ? Served.EMPTY : servedList(Served.EMPTY, targets);
+    if (topic.delegates == null || hidesPublisher) {
       push(entry, entry.served, targets, Priority.PUBLISH);
     } else {
       topic

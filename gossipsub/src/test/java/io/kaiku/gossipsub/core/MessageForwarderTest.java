@@ -103,6 +103,20 @@ class MessageForwarderTest {
   }
 
   @Test
+  void anUnsignedMessageNamesItsPublisherOnlyWithFloodPublishing() {
+    for (boolean flood : List.of(true, false)) {
+      router =
+          TestRouter.with(
+              "topic.signature-policy = strict-no-sign, gossip.flood-publish = " + flood, "");
+      router.withKaikuPeers("t", "", 1, 2).publish(1, "t", Bytes.utf8("x"));
+
+      assertThat(router.sentTo(1))
+          .singleElement()
+          .matches(rpc -> rpc.served().marks().isEmpty() != flood);
+    }
+  }
+
+  @Test
   void twoPeersPushLargeMessagesAndARepairingPeerReplacesOne() {
     router
         .withKaikuPeers("t", "", 1, 4)
