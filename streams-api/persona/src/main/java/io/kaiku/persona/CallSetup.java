@@ -1,0 +1,186 @@
+package io.kaiku.persona;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.Role;
+import io.kaiku.nat.dcutr.core.HolePuncher.LocalCandidates;
+import io.kaiku.nat.dcutr.core.HolePuncher.SignalledOutcome;
+import io.kaiku.persona.core.ChannelRoute;
+import io.kaiku.persona.core.Disclosure;
+import io.kaiku.persona.core.SignalCommand;
+import io.kaiku.persona.core.SignalEvent;
+import io.kaiku.persona.core.Signalling;
+import io.kaiku.persona.core.SignedCard;
+import io.kaiku.streams.PeerChange;
+import io.kaiku.streams.Registration;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Performs what {@link Signalling} requests for one call: it starts peers, punches and dials. These
+ * steps block, so each call has a virtual thread. All timeouts are those of the state machine.
+ */
+final class CallSetup implements AutoCloseable {
+  /** The call has failed for a reason that the state machine has reported. */
+  static final class FailedException extends Exception {
+    private static final long serialVersionUID = 1;
+
+    final SignalEvent.Failure failure;
+
+    private FailedException(SignalEvent.Failure failure, String message) {
+      super(message, null, false, false);
+      this.failure = failure;
+    }
+  }
+
+  private final Bytes id;
+  private final ChannelRoute route;
+  private final Consumer<SignalCommand> machine;
+  private final Endpoints endpoints;
+  private final CallTable table;
+
+  /** The events of the call, of which there are at most five. */
+  private final BlockingQueue<SignalEvent.Progress> events = new LinkedBlockingQueue<>();
+
+  private final List<Registration> untilEstablished = new ArrayList<>();
+  private final List<Registration> unlessEstablished = new ArrayList<>();
+  private volatile String dialFailure = "";
+
+  CallSetup(
+      Bytes id,
+      ChannelRoute route,
+      Consumer<SignalCommand> machine,
+      Endpoints endpoints,
+      CallTable table) {
+    this.id = id;
+    this.route = route;
+    this.machine = machine;
+    this.endpoints = endpoints;
+    this.table = table;
+    unlessEstablished.add(() -> machine.accept(new SignalCommand.End(id)));
+  }
+
+  /** Queues an event. Thread-safe. */
+  void onEvent(SignalEvent.Progress event) {
+    events.add(event);
+  }
+
+  /** Runs the caller's side. */
+  Call call(SignedCard callee, String service, Disclose disclose) throws FailedException {
+    machine.accept(new SignalCommand.Request(id, route, callee, service));
+    var answer = (SignalEvent.Disclosed) next();
+    Endpoint local = acquire(disclose);
+    CallTable.Entry call = register(local, answer, callee.id(), service);
+    SignalledOutcome punch = local.punch(Role.INITIATOR, local.candidates(), answer, route);
+    machine.accept(
+        new SignalCommand.Confirm(
+            id, local.self().identity(), local.disclosure(punch.response()), punch.isPromising()));
+    return connect(local, answer.remote(), call);
+  }
+
+  /** Runs the callee's side, after its policy has accepted the call. */
+  Call answer(Caller caller, Disclose disclose) throws FailedException {
+    Endpoint local = acquire(disclose);
+    LocalCandidates candidates = local.candidates();
+    machine.accept(
+        new SignalCommand.Answer(
+            id, local.self().identity(), local.disclosure(candidates.request())));
+    var confirm = (SignalEvent.Disclosed) next();
+    CallTable.Entry call = register(local, confirm, caller.persona(), caller.service());
+    machine.accept(
+        new SignalCommand.Sync(
+            id, local.punch(Role.RESPONDER, candidates, confirm, route).isPromising()));
+    return connect(local, confirm.remote(), call);
+  }
+
+  private Endpoint acquire(Disclose disclose) {
+    Endpoint local = endpoints.acquire(disclose);
+    untilEstablished.add(local::release);
+    return local;
+  }
+
+  private CallTable.Entry register(
+      Endpoint local, SignalEvent.Disclosed disclosed, PeerId persona, String service) {
+    CallTable.Entry call = table.add(local, disclosed.remote().peer(), persona, service);
+    unlessEstablished.add(call::close);
+    return call;
+  }
+
+  private Call connect(Endpoint local, Disclosure remote, CallTable.Entry call)
+      throws FailedException {
+    PeerId peer = remote.peer();
+    untilEstablished.add(
+        local
+            .peer()
+            .onPeers(
+                change -> {
+                  if (change instanceof PeerChange.Connected && change.peer().equals(peer)) {
+                    machine.accept(new SignalCommand.Connected(id));
+                  }
+                }));
+    for (SignalEvent.Progress event = next();
+        !(event instanceof SignalEvent.Established);
+        event = next()) {
+      if (event instanceof SignalEvent.Synced) {
+        local.sync(peer);
+      } else if (event instanceof SignalEvent.Dial) {
+        var unused = local.dial(remote).whenComplete((connection, failure) -> noteDial(failure));
+      }
+    }
+    unlessEstablished.clear();
+    call.established();
+    return call;
+  }
+
+  private void noteDial(@Nullable Throwable failure) {
+    if (failure != null) {
+      dialFailure = " (" + ApiFutures.cause(failure).getMessage() + ")";
+    }
+  }
+
+  private SignalEvent.Progress next() throws FailedException {
+    try {
+      SignalEvent.Progress event = events.take();
+      if (event instanceof SignalEvent.Failed failed) {
+        throw failure(failed.failure());
+      }
+      return event;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw failure(SignalEvent.Failure.INTERRUPTED);
+    }
+  }
+
+  private FailedException failure(SignalEvent.Failure failure) {
+    return new FailedException(
+        failure,
+        switch (failure) {
+          case UNANSWERED ->
+              "it has not answered on "
+                  + route.channel()
+                  + " within "
+                  + route.timeoutMs()
+                  + " ms, so it is absent or has refused the call";
+          case ABANDONED -> "it has answered, but has not completed the call";
+          case NOT_CONNECTED ->
+              "it has answered, but no hole punch, address or relay has led to a connection"
+                  + dialFailure;
+          case UNUSABLE_KEY -> "it has sent an unusable X25519 key";
+          case TOO_MANY_CALLS ->
+              "this persona is already setting up " + Signalling.MAX_PENDING_CALLS + " calls";
+          case INTERRUPTED -> "this persona has stopped, or its actor was restarted";
+        });
+  }
+
+  /** Releases what only the set-up needs, and ends the call unless it has been established. */
+  @Override
+  public void close() {
+    unlessEstablished.forEach(Registration::close);
+    untilEstablished.forEach(Registration::close);
+  }
+}

@@ -1,0 +1,125 @@
+package io.kaiku.persona;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.node.protocol.Alarms;
+import io.kaiku.persona.core.ChannelRoute;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.Registration;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the methods of one {@link Channel} on virtual threads, with a limit, and survives their
+ * failures. Thread-safe.
+ */
+final class ChannelDriver {
+  private static final Logger LOG = LoggerFactory.getLogger(ChannelDriver.class);
+  private static final int MAX_PUBLISHING = 256;
+  private static final long RESUBSCRIBE_MS = 5_000;
+  private static final Duration MIN_DELAY = Duration.ofMillis(50);
+  private static final Duration MAX_DELAY = Duration.ofMinutes(1);
+
+  private final Channel channel;
+  private final ChannelRoute route;
+  private final Semaphore publishing = new Semaphore(MAX_PUBLISHING);
+  private final LogThrottle failureLog = new LogThrottle();
+  private volatile @Nullable UnboundedSubscriber<Bytes> subscriber;
+  private volatile boolean closed;
+
+  ChannelDriver(Channel channel) {
+    Duration delay = channel.maxDelay();
+    if (delay.compareTo(MIN_DELAY) < 0 || delay.compareTo(MAX_DELAY) > 0) {
+      throw new KaikuException.Misconfigured(
+          "channel", "a channel has a maxDelay of " + delay, "use 50 ms to one minute");
+    }
+    this.channel = channel;
+    this.route = new ChannelRoute(channel.name(), delay.toMillis(), Optional.empty());
+  }
+
+  ChannelRoute route() {
+    return route;
+  }
+
+  /** Returns the seeds that a transport identity needs for this channel. */
+  List<String> seeds() {
+    return channel instanceof TopicChannel topic ? topic.seeds() : List.of();
+  }
+
+  /** Starts to receive through a new transport identity, if the channel is a topic. */
+  Registration attach(Peer peer, BiConsumer<ChannelRoute, Bytes> receiver) {
+    return channel instanceof TopicChannel topic
+        ? topic.attach(peer, (neighbour, message) -> receiver.accept(route.via(neighbour), message))
+        : () -> {};
+  }
+
+  /**
+   * Starts to receive until {@link #close}, unless the channel is a topic. Runs the channel's code
+   * on this thread.
+   */
+  void subscribe(BiConsumer<ChannelRoute, Bytes> receiver, Alarms alarms) {
+    if (closed || channel instanceof TopicChannel) {
+      return;
+    }
+    Consumer<String> retry =
+        reason -> {
+          if (!closed) {
+            warn("the subscription has ended, and is renewed: " + reason);
+            var unused =
+                alarms.in(
+                    RESUBSCRIBE_MS,
+                    () -> ApiFutures.runCallback(() -> subscribe(receiver, alarms)));
+          }
+        };
+    var next = new UnboundedSubscriber<Bytes>(message -> receiver.accept(route, message), retry);
+    subscriber = next;
+    try {
+      channel.messages().subscribe(next);
+    } catch (RuntimeException e) {
+      retry.accept(e.toString());
+    }
+    if (closed) {
+      next.cancel();
+    }
+  }
+
+  /** Publishes a message at best effort, without blocking. */
+  void publish(Bytes message) {
+    if (!publishing.tryAcquire()) {
+      warn("a message was dropped, because " + MAX_PUBLISHING + " are being published");
+      return;
+    }
+    var unused =
+        CompletableFuture.supplyAsync(() -> channel.publish(message), ApiFutures::runCallback)
+            .thenCompose(Function.identity())
+            .whenComplete(
+                (done, failure) -> {
+                  publishing.release();
+                  if (failure != null && !closed) {
+                    warn("a message was not published: " + ApiFutures.cause(failure));
+                  }
+                });
+  }
+
+  void close() {
+    closed = true;
+    Optional.ofNullable(subscriber).ifPresent(UnboundedSubscriber::cancel);
+  }
+
+  private void warn(String problem) {
+    if (failureLog.record(1, System.currentTimeMillis()) > 0) {
+      LOG.warn("channel {}: {}", route.channel(), problem);
+    }
+  }
+}

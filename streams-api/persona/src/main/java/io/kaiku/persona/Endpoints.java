@@ -1,0 +1,292 @@
+package io.kaiku.persona;
+
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.belief.Odds;
+import io.kaiku.node.protocol.Alarms;
+import io.kaiku.node.swarm.LocalPeer;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerBuilder;
+import io.kaiku.streams.Registration;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.swarm.dial.DialPlan;
+import io.kaiku.swarm.dial.DialPolicy;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Starts and stops the short-lived peers of a persona, and rotates its transport identity.
+ * Thread-safe. The methods that start a peer block.
+ */
+final class Endpoints {
+  private static final Logger LOG = LoggerFactory.getLogger(Endpoints.class);
+  private static final long ROTATION_MS = Duration.ofDays(1).toMillis();
+  private static final long ROTATION_RETRY_MS = 10_000;
+
+  /** How long a replaced transport identity keeps serving its calls. */
+  private static final long DRAIN_MS = Duration.ofMinutes(10).toMillis();
+
+  private static final int MAX_DRAINING = 4;
+  private static final int MAX_FRESH_DOORS = 16;
+  private static final long RESERVATION_TIMEOUT_MS = 10_000;
+
+  /** A transport identity, and what ends when it is replaced. */
+  private record Transport(
+      Endpoint endpoint, HomeNetwork network, List<Registration> untilReplaced) {}
+
+  /**
+   * Lets a transport identity dial only from the network on which it has started, and until it is
+   * replaced.
+   */
+  private static final class HomeNetwork implements DialPolicy {
+    private volatile BooleanSupplier isCurrent = () -> true;
+
+    @Override
+    public List<DialPlan.Step> rank(Map<Multiaddr, Odds> candidates) {
+      return isCurrent.getAsBoolean() ? DialPolicy.super.rank(candidates) : List.of();
+    }
+  }
+
+  private final PeerFactory factory;
+  private final ActorSystem<?> system;
+  private final Alarms alarms;
+  private final Consumer<Endpoint> serve;
+  private final Function<Peer, List<Registration>> joinChannels;
+  private final Set<Endpoint> running = ConcurrentHashMap.newKeySet();
+  private final Semaphore freshDoors = new Semaphore(MAX_FRESH_DOORS);
+  private final ReentrantLock rotation = new ReentrantLock();
+  private final Deque<Endpoint> draining = new ArrayDeque<>();
+  private volatile @Nullable Transport current;
+  private volatile boolean closed;
+
+  /**
+   * Creates an instance that has no transport identity before the first {@link #rotate}.
+   *
+   * @param anchor the peer whose actor system and timers are used
+   * @param serve prepares each peer that can be disclosed in a call
+   * @param joinChannels connects a transport identity to the channels that need one
+   */
+  Endpoints(
+      PeerFactory factory,
+      Endpoint anchor,
+      Consumer<Endpoint> serve,
+      Function<Peer, List<Registration>> joinChannels) {
+    this.factory = factory;
+    this.system = anchor.peer().system();
+    this.alarms = anchor.tools().alarms();
+    this.serve = serve;
+    this.joinChannels = joinChannels;
+  }
+
+  Peer transport() {
+    return Objects.requireNonNull(current).endpoint.peer();
+  }
+
+  /** Returns the peer for one side of a call, which the caller must release. */
+  Endpoint acquire(Disclose disclose) {
+    if (!disclose.equals(Disclose.DIRECT)) {
+      return freshDoor();
+    }
+    rotation.lock();
+    try {
+      Endpoint endpoint = Objects.requireNonNull(current).endpoint;
+      if (closed || !endpoint.retain()) {
+        throw new KaikuException.Stopped("the call");
+      }
+      return endpoint;
+    } finally {
+      rotation.unlock();
+    }
+  }
+
+  /** Starts a peer that sends one call's messages to a door. The caller must release it. */
+  Endpoint visitor(List<Multiaddr> relays) {
+    return start(factory.behind(relays));
+  }
+
+  private Endpoint freshDoor() {
+    if (factory.doorRelays().isEmpty()) {
+      throw new KaikuException.Misconfigured(
+          "doors", "Disclose.RELAYED needs a relay", "set one with PersonaBuilder.doors");
+    }
+    if (!freshDoors.tryAcquire()) {
+      throw new KaikuException.Misconfigured(
+          "doors", MAX_FRESH_DOORS + " calls with Disclose.RELAYED are open", "close some of them");
+    }
+    Endpoint door;
+    try {
+      door = start(factory.door());
+    } catch (RuntimeException e) {
+      freshDoors.release();
+      throw e;
+    }
+    var unused = door.peer().stopped().whenComplete((done, failure) -> freshDoors.release());
+    serve.accept(door);
+    if (!awaitReservation(door)) {
+      door.release();
+      throw new KaikuException.Unreachable(
+          "the relay of a door",
+          new IOException("no reservation within " + RESERVATION_TIMEOUT_MS + " ms"));
+    }
+    return door;
+  }
+
+  /** Waits for a limited time, and returns whether a peer has a reservation with a relay. */
+  static boolean awaitReservation(Endpoint door) {
+    CompletableFuture<Boolean> reserved = new CompletableFuture<>();
+    Runnable check =
+        () -> {
+          if (!door.self().relayed().isEmpty()) {
+            reserved.complete(true);
+          }
+        };
+    var listener = door.self().onChange(check);
+    check.run();
+    boolean result =
+        reserved.completeOnTimeout(false, RESERVATION_TIMEOUT_MS, TimeUnit.MILLISECONDS).join();
+    listener.close();
+    return result;
+  }
+
+  private Endpoint start(PeerBuilder builder) {
+    var endpoint = new Endpoint(builder.system(system).startBlocking());
+    running.add(endpoint);
+    var unused =
+        endpoint.peer().stopped().whenComplete((done, failure) -> running.remove(endpoint));
+    if (closed) {
+      endpoint.release();
+      throw new KaikuException.Stopped("starting a peer of the persona");
+    }
+    return endpoint;
+  }
+
+  /**
+   * Starts a new transport identity. The old one stops when its calls have ended, or its time is
+   * up.
+   */
+  void rotate() {
+    rotation.lock();
+    try {
+      Transport old = current;
+      current = startTransport(old);
+      if (old != null) {
+        retire(old);
+      }
+    } finally {
+      rotation.unlock();
+    }
+  }
+
+  private Transport startTransport(@Nullable Transport old) {
+    var network = new HomeNetwork();
+    Endpoint endpoint;
+    try {
+      endpoint = start(factory.transportIdentity().dialPolicy(network));
+    } catch (KaikuException.ListenFailed portInUse) {
+      if (old == null) {
+        throw portInUse;
+      }
+      Blocking.join(old.endpoint.peer().stop());
+      endpoint = start(factory.transportIdentity().dialPolicy(network));
+    }
+    serve.accept(endpoint);
+    var transport =
+        new Transport(endpoint, network, new ArrayList<>(joinChannels.apply(endpoint.peer())));
+    scheduleRotation(transport);
+    return transport;
+  }
+
+  /**
+   * Replaces a transport identity after a day, or when the host gets an address that it did not
+   * have.
+   */
+  private void scheduleRotation(Transport transport) {
+    LocalPeer self = transport.endpoint.self();
+    List<Multiaddr> initial = self.listenAddresses();
+    BooleanSupplier isHome = () -> initial.containsAll(self.listenAddresses());
+    transport.network.isCurrent = isHome;
+    var isDue = new AtomicBoolean();
+    Runnable rotateOnce =
+        () -> {
+          if (isDue.compareAndSet(false, true)) {
+            rotateInBackground(transport);
+          }
+        };
+    transport.untilReplaced.add(alarms.in(ROTATION_MS, rotateOnce)::close);
+    transport.untilReplaced.add(
+        self.onChange(
+                () -> {
+                  if (!isHome.getAsBoolean()) {
+                    rotateOnce.run();
+                  }
+                })
+            ::close);
+  }
+
+  private void rotateInBackground(Transport old) {
+    ApiFutures.runCallback(
+        () -> {
+          rotation.lock();
+          try {
+            if (!closed && old.equals(current)) {
+              rotate();
+            }
+          } catch (KaikuException e) {
+            LOG.warn("the transport identity was not replaced; retrying: {}", e.getMessage());
+            var unused = alarms.in(ROTATION_RETRY_MS, () -> rotateInBackground(old));
+          } finally {
+            rotation.unlock();
+          }
+        });
+  }
+
+  private void retire(Transport old) {
+    Peer peer = old.endpoint.peer();
+    old.network.isCurrent = () -> false;
+    old.untilReplaced.forEach(Registration::close);
+    peer.seeds();
+    draining.removeIf(endpoint -> !running.contains(endpoint));
+    if (draining.size() == MAX_DRAINING) {
+      var unused = draining.remove().peer().stop();
+    }
+    draining.add(old.endpoint);
+    var deadline = alarms.in(DRAIN_MS, () -> ApiFutures.runCallback(peer::close));
+    var unused = peer.stopped().whenComplete((done, failure) -> deadline.close());
+    old.endpoint.release();
+  }
+
+  /** Stops all peers, and blocks until they have stopped. */
+  void close() {
+    closed = true;
+    rotation.lock();
+    try {
+      Optional.ofNullable(current)
+          .ifPresent(last -> last.untilReplaced.forEach(Registration::close));
+    } finally {
+      rotation.unlock();
+    }
+    running.stream().map(endpoint -> endpoint.peer().stop()).toList().forEach(Blocking::join);
+  }
+}

@@ -1,0 +1,75 @@
+package io.kaiku.persona;
+
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerBuilder;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * Creates the builders for a persona's peers. Each has the application's settings, overridden by
+ * those without which it would reveal more than it must.
+ *
+ * @param settings the arguments of {@link PersonaBuilder#config}, in order
+ * @param transport applies the settings that only transport identities have
+ * @param doorRelays addresses that end in {@code /p2p/…}
+ */
+record PeerFactory(
+    List<Consumer<PeerBuilder>> settings,
+    Consumer<PeerBuilder> transport,
+    List<Multiaddr> doorRelays) {
+  /** Removes everything that outlives an identity, or that spreads it beyond its neighbours. */
+  private static final String PRIVATE =
+      """
+      kaiku {
+        node { name = "", data-folder = "" }
+        durable.keep = []
+        identify.share-addresses = off
+        peers { enabled = off, data-centre = "" }
+        mdns.enabled = off
+        rendezvous { points = [], serve.enabled = off }
+        dht { mode = off, instances = null }
+        relay.serve.enabled = off
+        autonat.serve.enabled = off
+        gossipsub.gossip.flood-publish = off
+        streams.overlay = off
+      }
+      kaiku.dht.instances {}
+      """;
+
+  /** Removes everything that sends a packet to a host other than a relay. */
+  private static final String DOOR =
+      """
+      kaiku {
+        node { listen = [], announce = [] }
+        autonat.client.enabled = off
+        reach { stun-servers = [], port-mapping = off, hole-punching.enabled = off }
+        relay { static-relays = [], auto-relays = 0 }
+        gossipsub.direct = []
+      }
+      """;
+
+  /** Returns a builder for a transport identity. */
+  PeerBuilder transportIdentity() {
+    PeerBuilder builder = base();
+    transport.accept(builder);
+    return builder;
+  }
+
+  /** Returns a builder for a peer that has reservations with the persona's relays. */
+  PeerBuilder door() {
+    return behind(doorRelays)
+        .relays(doorRelays.stream().map(Multiaddr::toString).toArray(String[]::new));
+  }
+
+  /** Returns a builder for a peer that only dials, and only through the given relays. */
+  PeerBuilder behind(List<Multiaddr> relays) {
+    return base().config(DOOR).dialPolicy(new RelaysOnly(relays));
+  }
+
+  private PeerBuilder base() {
+    PeerBuilder builder = Peer.builder();
+    settings.forEach(setting -> setting.accept(builder));
+    return builder.config(PRIVATE);
+  }
+}

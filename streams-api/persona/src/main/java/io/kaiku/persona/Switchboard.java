@@ -1,0 +1,314 @@
+package io.kaiku.persona;
+
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.Slot;
+import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.persona.actor.SignallingModule;
+import io.kaiku.persona.core.ChannelRoute;
+import io.kaiku.persona.core.PersonaKeys;
+import io.kaiku.persona.core.SignalCommand;
+import io.kaiku.persona.core.SignalEvent;
+import io.kaiku.persona.core.SignedCard;
+import io.kaiku.persona.core.SignedOffer;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerBuilder;
+import io.kaiku.streams.Registration;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Connects the {@link Signalling} actor of a persona to its channels, to the threads that set up
+ * its calls, and to the application's callbacks. Thread-safe.
+ *
+ * <p>The actor runs in the peer of the card's door, which is the only one that lives as long as the
+ * persona. If the card has no door, that peer has no connection.
+ */
+final class Switchboard implements SignallingModule.Listener {
+  private static final Logger LOG = LoggerFactory.getLogger(Switchboard.class);
+
+  private record Requester(PeerId persona, String service) implements Caller {}
+
+  private final PeerFactory factory;
+  private final Map<String, ChannelDriver> channels = new LinkedHashMap<>();
+  private final SignallingModule module;
+  private final Map<Bytes, CallSetup> setups = new ConcurrentHashMap<>();
+
+  /** The senders of the calls that this persona makes through doors. */
+  private final Map<Bytes, Consumer<Bytes>> visits = new ConcurrentHashMap<>();
+
+  private final CallTable table = new CallTable();
+  private final OfferBoard offers = new OfferBoard(this::tell);
+  private final LogThrottle failureLog = new LogThrottle();
+  private final Endpoint door;
+  private final Slot<SignalCommand> actor;
+  private final Endpoints endpoints;
+  private volatile Function<Caller, Disclose> policy = caller -> Disclose.NOTHING;
+  private volatile boolean closed;
+
+  /** Starts the door and the actor, which stay idle until {@link #open}. Blocks. */
+  Switchboard(
+      PersonaKeys keys,
+      ContactBook book,
+      List<ChannelDriver> drivers,
+      PeerFactory factory,
+      Consumer<PeerBuilder> system) {
+    this.factory = factory;
+    drivers.forEach(driver -> channels.put(driver.route().channel(), driver));
+    module = new SignallingModule(keys, persona -> book.card(persona).isPresent(), this);
+    PeerBuilder builder = factory.door().identity(keys.door()).protocol(module);
+    system.accept(builder);
+    door = new Endpoint(builder.startBlocking());
+    actor = door.peer().protocol(module);
+    endpoints = new Endpoints(factory, door, table::serve, this::joinTopics);
+  }
+
+  /** Starts the first transport identity, and begins to receive. Blocks. */
+  void open() {
+    endpoints.rotate();
+    channels.values().forEach(channel -> channel.subscribe(this::deliver, door.tools().alarms()));
+    DoorMessages.receive(door, this::deliver);
+    if (!factory.doorRelays().isEmpty() && !Endpoints.awaitReservation(door)) {
+      LOG.warn("the door has no reservation yet with {}; it keeps trying", factory.doorRelays());
+    }
+    var unused = door.peer().stopped().whenComplete((done, failure) -> interruptCalls(true));
+  }
+
+  private List<Registration> joinTopics(Peer transport) {
+    return channels.values().stream()
+        .map(channel -> channel.attach(transport, this::deliver))
+        .toList();
+  }
+
+  Endpoints endpoints() {
+    return endpoints;
+  }
+
+  CallTable calls() {
+    return table;
+  }
+
+  OfferBoard offers() {
+    return offers;
+  }
+
+  Peer doorPeer() {
+    return door.peer();
+  }
+
+  List<ChannelRoute> routes() {
+    return channels.values().stream().map(ChannelDriver::route).toList();
+  }
+
+  void setPolicy(Function<Caller, Disclose> newPolicy) {
+    policy = newPolicy;
+  }
+
+  private void tell(SignalCommand command) {
+    actor.tell(command);
+  }
+
+  private void deliver(ChannelRoute route, Bytes message) {
+    if (!module.deliver(actor, route, message)) {
+      door.peer().counters("persona_channels").count("dropped");
+    }
+  }
+
+  // The output of the actor
+
+  @Override
+  public void onStart() {
+    interruptCalls(false);
+    offers.republish();
+  }
+
+  private void interruptCalls(boolean forGood) {
+    if (forGood) {
+      closed = true;
+    }
+    setups.forEach(
+        (id, setup) -> setup.onEvent(new SignalEvent.Failed(id, SignalEvent.Failure.INTERRUPTED)));
+  }
+
+  @Override
+  public void onEvent(SignalEvent event) {
+    switch (event) {
+      case SignalEvent.Publish publish -> publish(publish);
+      case SignalEvent.Offered(SignedOffer offer) -> offers.onOffer(offer);
+      case SignalEvent.Requested request -> {
+        CallSetup setup = newSetup(request.call(), request.route());
+        ApiFutures.runCallback(() -> answer(request, setup));
+      }
+      case SignalEvent.Progress progress ->
+          Optional.ofNullable(setups.get(progress.call()))
+              .ifPresent(setup -> setup.onEvent(progress));
+      case SignalEvent.Dropped counted -> {}
+    }
+  }
+
+  private void publish(SignalEvent.Publish publish) {
+    ChannelDriver channel = channels.get(publish.route().channel());
+    Optional<PeerId> visitor = publish.route().neighbour();
+    if (channel != null) {
+      channel.publish(publish.message());
+    } else if (visitor.isPresent()) {
+      DoorMessages.send(door, visitor.get(), publish.message());
+    } else {
+      visits.getOrDefault(publish.call(), late -> {}).accept(publish.message());
+    }
+  }
+
+  private CallSetup newSetup(Bytes id, ChannelRoute route) {
+    var setup = new CallSetup(id, route, this::tell, endpoints, table);
+    setups.put(id, setup);
+    if (closed) {
+      interruptCalls(true);
+    }
+    return setup;
+  }
+
+  // Inbound calls
+
+  private void answer(SignalEvent.Requested request, CallSetup setup) {
+    var caller = new Requester(request.persona(), request.service());
+    try (setup) {
+      Disclose disclose = decide(caller, request.route().timeoutMs());
+      if (!disclose.equals(Disclose.NOTHING)) {
+        var unused = setup.answer(caller, disclose);
+      }
+    } catch (CallSetup.FailedException e) {
+      LOG.debug("a call from {} has failed: {}", caller.persona, e.getMessage());
+    } catch (KaikuException e) {
+      warn("a call was not answered", e);
+    } finally {
+      setups.remove(request.call());
+    }
+  }
+
+  /** Runs the application's policy, and interrupts it when the caller has given up. */
+  private Disclose decide(Caller caller, long timeoutMs) {
+    var decision =
+        new FutureTask<>(
+            () -> Objects.requireNonNull(policy.apply(caller), "the policy has returned null"));
+    ApiFutures.runCallback(decision);
+    try {
+      return decision.get(timeoutMs, TimeUnit.MILLISECONDS);
+    } catch (ExecutionException | TimeoutException e) {
+      warn("the policy for calls has failed or timed out, so the call is refused", e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    decision.cancel(true);
+    return Disclose.NOTHING;
+  }
+
+  /** Logs at a limited rate, because a remote persona can cause these failures at will. */
+  private void warn(String problem, Exception cause) {
+    if (!closed && failureLog.record(1, System.currentTimeMillis()) > 0) {
+      LOG.warn(problem, cause);
+    }
+  }
+
+  // Outbound calls
+
+  /**
+   * Calls on each channel of a card that this persona has too, and then at its door, until one is
+   * answered. Blocks.
+   */
+  Call call(SignedCard callee, String service, Disclose disclose) {
+    List<ChannelRoute> routes = new ArrayList<>(routes());
+    routes.removeIf(route -> !callee.content().channels().contains(route.channel()));
+    List<Multiaddr> doors = usableDoors(callee, disclose);
+    if (!doors.isEmpty()) {
+      routes.add(DoorMessages.ROUTE);
+    }
+    for (ChannelRoute route : routes) {
+      Bytes id = Bytes.utf8(UUID.randomUUID().toString());
+      try (Registration visit = route.equals(DoorMessages.ROUTE) ? visit(id, doors) : () -> {};
+          CallSetup setup = newSetup(id, route)) {
+        return setup.call(callee, service, disclose);
+      } catch (CallSetup.FailedException e) {
+        if (closed) {
+          throw new KaikuException.Stopped("the call");
+        }
+        if (e.failure != SignalEvent.Failure.UNANSWERED || route.equals(routes.getLast())) {
+          throw new KaikuException.Unreachable("the persona " + new Card(callee), e);
+        }
+      } finally {
+        setups.remove(id);
+      }
+    }
+    throw new KaikuException.Misconfigured(
+        "channel",
+        "this persona has none of the channels "
+            + callee.content().channels()
+            + " of "
+            + new Card(callee)
+            + ", whose card has no usable door",
+        "add one of these channels; with Disclose.RELAYED, a door must be at one of your own"
+            + " relays");
+  }
+
+  /**
+   * A caller that hides its address contacts only its own relays, because the callee may own the
+   * others.
+   */
+  private List<Multiaddr> usableDoors(SignedCard callee, Disclose disclose) {
+    List<Multiaddr> named = callee.content().doors();
+    if (disclose.equals(Disclose.DIRECT)) {
+      return named;
+    }
+    List<Multiaddr> usable = new ArrayList<>();
+    for (Multiaddr address : named) {
+      factory.doorRelays().stream()
+          .filter(relay -> relay.peerId().equals(RelaysOnly.relayOf(address).peerId()))
+          .forEach(relay -> usable.add(RelaysOnly.circuit(relay, address.peerId().orElseThrow())));
+    }
+    return usable;
+  }
+
+  /** Carries the messages of a call to a door, with an identity that is used for nothing else. */
+  private Registration visit(Bytes call, List<Multiaddr> doors) {
+    PeerId remote = doors.getFirst().peerId().orElseThrow();
+    Endpoint visitor = endpoints.visitor(doors.stream().map(RelaysOnly::relayOf).toList());
+    DoorMessages.receive(visitor, this::deliver);
+    visits.put(
+        call,
+        message -> {
+          var unused =
+              visitor
+                  .swarm()
+                  .dial(remote)
+                  .thenRun(() -> DoorMessages.send(visitor, remote, message));
+        });
+    return () -> {
+      visits.remove(call);
+      visitor.release();
+    };
+  }
+
+  /** Stops everything, and blocks until it has stopped. */
+  void close() {
+    interruptCalls(true);
+    channels.values().forEach(ChannelDriver::close);
+    endpoints.close();
+    door.peer().close();
+  }
+}

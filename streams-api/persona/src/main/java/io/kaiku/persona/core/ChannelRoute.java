@@ -1,0 +1,36 @@
+package io.kaiku.persona.core;
+
+import io.kaiku.kernel.id.PeerId;
+import java.util.Optional;
+
+/**
+ * The channel on which a message travels. All of a call's timing derives from its delay.
+ *
+ * @param channel the name of the channel, to which seals and signatures are bound
+ * @param maxDelayMs the longest time that the channel usually takes to deliver a message
+ * @param neighbour the peer that has passed the message on, if the channel knows it
+ */
+public record ChannelRoute(String channel, long maxDelayMs, Optional<PeerId> neighbour) {
+  /** The difference between two clocks that is tolerated. */
+  static final long SKEW_MS = 30_000;
+
+  /** Returns the same channel with a neighbour. */
+  public ChannelRoute via(PeerId peer) {
+    return new ChannelRoute(channel, maxDelayMs, Optional.of(peer));
+  }
+
+  /** Returns how long a request or an offer is valid: one minute, or 60 delays if that is more. */
+  long lifetimeMs() {
+    return Math.max(60_000, 60 * maxDelayMs);
+  }
+
+  /** Returns whether a request or an offer with this time of issue is valid. */
+  boolean isCurrent(long issuedMs, long nowMs) {
+    return issuedMs <= nowMs + SKEW_MS && issuedMs >= nowMs - lifetimeMs() - SKEW_MS;
+  }
+
+  /** Returns how long a call waits for the next message. */
+  public long timeoutMs() {
+    return 16 * maxDelayMs;
+  }
+}

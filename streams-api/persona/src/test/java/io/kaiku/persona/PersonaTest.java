@@ -1,0 +1,260 @@
+package io.kaiku.persona;
+
+import static io.kaiku.persona.PersonaFixture.done;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.persona.core.Disclosure;
+import io.kaiku.persona.guide.MockLedger;
+import io.kaiku.streams.Identification;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.RemotePeer;
+import io.kaiku.streams.internal.peer.PeerAccess;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Flow;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests calls between real peers on loopback, and what the other peers learn from them. */
+class PersonaTest {
+  private final PersonaFixture fixture = new PersonaFixture();
+  private final MockLedger ledger = new MockLedger(Duration.ZERO);
+
+  @AfterEach
+  void stop() {
+    fixture.close();
+  }
+
+  @Test
+  void bothSidesOfACallKnowThePersonaAndOtherPeersAreReset() {
+    Persona alice = fixture.start(fixture.builder().channel(ledger), Disclose.NOTHING);
+    Persona bob = fixture.start(fixture.builder().channel(ledger), Disclose.DIRECT);
+    var inbound = new CompletableFuture<Call>();
+    var unused = bob.accept((call, substream) -> inbound.complete(call), "/ring/1");
+
+    Call call = done(alice.call(bob.card(), "weather"));
+    assertThat(fixture.who(call)).isEqualTo(alice.id() + " weather");
+    done(call.open("/ring/1")).subscriber().onComplete();
+    assertThat(fixture.who(done(inbound))).isEqualTo(bob.id() + " weather");
+
+    Peer outsider = fixture.start(Peer.builder());
+    PeerId transport = done(outsider.connect(bob.transport().addresses().getFirst()));
+    assertThatThrownBy(() -> fixture.read(done(outsider.open(transport, PersonaFixture.WHO))))
+        .isInstanceOf(RuntimeException.class);
+
+    call.close();
+    assertThatThrownBy(() -> done(call.open(PersonaFixture.WHO)))
+        .hasMessageContaining("the call has ended");
+    PersonaFixture.awaitDisconnect(bob.transport(), alice.transport().id());
+    assertThat(fixture.who(done(alice.call(bob.card(), "again")))).isEqualTo(alice.id() + " again");
+  }
+
+  @Test
+  void aPolicyThatRefusesOrThrowsLooksLikeAnAbsentPersona() {
+    Channel fast = withDelay(Duration.ofMillis(50));
+    Persona alice = fixture.start(fixture.builder().channel(fast), Disclose.NOTHING);
+    Persona refusing = fixture.start(fixture.builder().channel(fast), Disclose.NOTHING);
+    Persona throwing = fixture.start(fixture.builder().channel(fast), Disclose.NOTHING);
+    throwing.onCall(
+        caller -> {
+          throw new IllegalStateException("expected by the test");
+        });
+
+    for (var call :
+        Stream.of(refusing.card(), throwing.card(), fixture.builder().channel(fast).card())
+            .map(card -> alice.call(card, "x"))
+            .toList()) {
+      assertThatThrownBy(() -> done(call))
+          .isInstanceOf(KaikuException.Unreachable.class)
+          .hasMessageContaining("it is absent or has refused");
+    }
+    assertThat(ledger.entries()).hasSizeLessThanOrEqualTo(3 * 4);
+  }
+
+  @Test
+  void aRelayIsTheLastResort() {
+    Persona alice = fixture.start(fixture.builder().channel(ledger).listen(), Disclose.NOTHING);
+    Persona bob =
+        fixture.start(
+            fixture.builder().channel(ledger).listen().relays(fixture.address), Disclose.DIRECT);
+    assertThat(Endpoints.awaitReservation(new Endpoint(bob.transport()))).isTrue();
+
+    Call call = done(alice.call(bob.card(), "weather"));
+    assertThat(call.isDirect()).isFalse();
+    assertThat(fixture.who(call)).isEqualTo(alice.id() + " weather");
+  }
+
+  @Test
+  void aDoorTakesTheRequestForADirectCall() {
+    Persona alice = fixture.start(fixture.builder(), Disclose.NOTHING);
+    Persona bob = fixture.start(fixture.builder().doors(fixture.address), Disclose.DIRECT);
+
+    Call call = done(alice.call(bob.card(), "weather"));
+    assertThat(call.isDirect()).isTrue();
+    assertThat(fixture.who(call)).isEqualTo(alice.id() + " weather");
+    assertThat(done(fixture.server.peers()))
+        .extracting(RemotePeer::id)
+        .doesNotContain(alice.id(), bob.id(), alice.transport().id(), bob.transport().id());
+  }
+
+  @Test
+  void aRelayedSideNeverMeetsTheOtherWithItsTransportIdentity() {
+    Persona hidden = fixture.start(fixture.builder().doors(fixture.address), Disclose.RELAYED);
+    Persona open = fixture.start(fixture.builder().doors(fixture.address), Disclose.DIRECT);
+    Persona alsoHidden = fixture.start(fixture.builder().doors(fixture.address), Disclose.RELAYED);
+
+    var calls =
+        List.of(
+            open.call(hidden.card(), "x"),
+            hidden.call(open.card(), "x", Disclose.RELAYED),
+            hidden.call(alsoHidden.card(), "x", Disclose.RELAYED));
+    for (var call : calls) {
+      assertThat(fixture.who(done(call))).endsWith(" x");
+      assertThat(done(call).isDirect()).isFalse();
+    }
+    assertThat(done(hidden.transport().peers())).isEmpty();
+    assertThat(done(open.transport().peers()))
+        .filteredOn(peer -> !peer.id().equals(fixture.server.id()))
+        .hasSize(2)
+        .flatExtracting(RemotePeer::addresses)
+        .allMatch(address -> address.has(Protocol.P2P_CIRCUIT));
+  }
+
+  @Test
+  void aDoorShowsNoAddressAndIgnoresThoseThatItIsGiven() {
+    var factory = new PeerFactory(List.of(), builder -> {}, List.of(Multiaddr.of(fixture.address)));
+    try (Peer door = factory.door().system(fixture.server.system()).startBlocking()) {
+      var endpoint = new Endpoint(door);
+      assertThat(Endpoints.awaitReservation(endpoint)).isTrue();
+      Peer visitor = fixture.start(Peer.builder());
+      Identification shown =
+          done(visitor.connect(door.addresses().getFirst()).thenCompose(visitor::identify));
+      assertThat(shown.addresses()).isEmpty();
+      assertThat(shown.protocols())
+          .noneMatch(
+              id -> id.contains("dcutr") || id.contains("autonat") || id.contains("/peers/"));
+
+      Peer lure = fixture.start(Peer.builder());
+      var key = PeerAccess.runtimeOf(lure).handle().self().identity().publicKey();
+      assertThatThrownBy(
+              () -> done(endpoint.dial(new Disclosure(key, Bytes.EMPTY, lure.addresses()))))
+          .hasMessageContaining("no reservation");
+      assertThat(done(lure.peers())).isEmpty();
+    }
+  }
+
+  @Test
+  void aSeedSeesTheSameFieldsOfEveryTransportIdentity() {
+    String revealing = "kaiku { node.name = laptop, peers.data-centre = home }";
+    Persona alice = fixture.start(fixture.onTopic().config(revealing), Disclose.NOTHING);
+    Persona bob = fixture.start(fixture.onTopic(), Disclose.DIRECT);
+    assertThat(fixture.who(done(alice.call(bob.card(), "x")))).endsWith(" x");
+
+    List<Identification> shown =
+        Stream.of(alice, bob)
+            .map(persona -> done(fixture.server.identify(persona.transport().id())))
+            .toList();
+    assertThat(shown.getFirst().addresses()).isEmpty();
+    assertThat(shown.getFirst().protocols())
+        .isEqualTo(shown.getLast().protocols())
+        .noneMatch(id -> id.contains("/peers/"));
+    assertThat(done(fixture.server.peers()))
+        .extracting(RemotePeer::id)
+        .containsExactlyInAnyOrder(alice.transport().id(), bob.transport().id());
+    assertThat(fixture.server.dataCentre(alice.transport().id())).isEmpty();
+    assertThat(
+            PeerAccess.runtimeOf(fixture.server)
+                .handle()
+                .swarm()
+                .signedRecord(alice.transport().id()))
+        .isEqualTo(Bytes.EMPTY);
+  }
+
+  @Test
+  void aReplacedTransportIdentityServesItsCallsAndThenStops() {
+    Persona alice = fixture.start(fixture.onTopic(), Disclose.NOTHING);
+    Persona bob = fixture.start(fixture.onTopic(), Disclose.DIRECT);
+    Call first = done(alice.call(bob.card(), "first"));
+    Peer old = bob.transport();
+
+    bob.rotate();
+    assertThat(bob.transport().id()).isNotEqualTo(old.id());
+    assertThat(fixture.who(done(alice.call(bob.card(), "second")))).endsWith(" second");
+    assertThat(fixture.who(first)).endsWith(" first");
+    first.close();
+    done(old.stopped());
+  }
+
+  @Test
+  void aChannelThatFailsDoesNoHarm() {
+    var broken =
+        new Channel() {
+          @Override
+          public String name() {
+            return "broken";
+          }
+
+          @Override
+          public Duration maxDelay() {
+            return Duration.ofMillis(50);
+          }
+
+          @Override
+          public CompletionStage<Void> publish(Bytes message) {
+            throw new IllegalStateException("expected by the test");
+          }
+
+          @Override
+          public Flow.Publisher<Bytes> messages() {
+            throw new IllegalStateException("expected by the test");
+          }
+        };
+    Persona alice =
+        fixture.start(fixture.builder().channel(broken).channel(ledger), Disclose.NOTHING);
+    Persona bob = fixture.start(fixture.builder().channel(broken).channel(ledger), Disclose.DIRECT);
+    assertThat(fixture.who(done(alice.call(bob.card(), "x")))).endsWith(" x");
+  }
+
+  @Test
+  void unusableCallsAreRejectedAndStoppingFailsThoseInProgress() {
+    Persona alice = fixture.start(fixture.builder().channel(ledger), Disclose.NOTHING);
+    Card absent = fixture.builder().channel(ledger).card();
+
+    assertThatThrownBy(() -> done(alice.call(alice.card(), "x")))
+        .hasMessageContaining("cannot call itself");
+    assertThatThrownBy(() -> done(alice.call(absent, "a\nb")))
+        .hasMessageContaining("control character");
+    assertThatThrownBy(() -> done(alice.call(absent, "x", Disclose.RELAYED)))
+        .hasMessageContaining("PersonaBuilder.doors");
+    assertThatThrownBy(() -> done(alice.call(fixture.onTopic().card(), "x")))
+        .hasMessageContaining("none of the channels [topic/calls]");
+
+    CompletionStage<Call> pending = alice.call(absent, "x");
+    alice.close();
+    assertThatThrownBy(() -> done(pending)).isInstanceOf(KaikuException.Stopped.class);
+  }
+
+  private Channel withDelay(Duration delay) {
+    record Hurried(String name, Duration maxDelay, Channel target) implements Channel {
+      @Override
+      public CompletionStage<Void> publish(Bytes message) {
+        return target.publish(message);
+      }
+
+      @Override
+      public Flow.Publisher<Bytes> messages() {
+        return target.messages();
+      }
+    }
+    return new Hurried(ledger.name(), delay, ledger);
+  }
+}
