@@ -91,7 +91,7 @@ public final class Peer implements AutoCloseable {
       Attributes.apply(Attributes.nestedMaterializationCancellationPolicyPropagateToNested());
 
   static {
-    PeerAccess.install(peer -> ((Peer) peer).runtime);
+    PeerAccess.install(peer -> ((Peer) peer).runtime, PeerSubstream::new);
   }
 
   private final PeerRuntime runtime;

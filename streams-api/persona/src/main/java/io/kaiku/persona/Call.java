@@ -1,12 +1,17 @@
 package io.kaiku.persona;
 
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
 import java.util.concurrent.CompletionStage;
 
 /**
- * A connection with another persona, on which either side can open substreams. It lasts until one
- * side closes it or the connection is lost. Thread-safe.
+ * A conversation with another persona, in which either side can open substreams. Thread-safe.
+ *
+ * <p>A call outlives its connection. If that is lost and a substream needs it, the caller calls
+ * again with its current transport identity, the callee's policy decides again, and the substream
+ * continues. All calls between two personas share their connections and substreams.
  *
  * @see Persona#call
  * @see Persona#accept
@@ -22,13 +27,19 @@ public interface Call extends AutoCloseable {
   boolean isDirect();
 
   /**
-   * Opens a substream for a protocol that the remote persona {@linkplain Persona#accept accepts}.
+   * Opens a {@linkplain Peer#openResumable resumable substream} for a protocol that the remote
+   * persona {@linkplain Persona#accept accepts}.
    *
-   * @return a stage that fails with {@link KaikuException.SubstreamFailed}
+   * @return a stage that fails with {@link KaikuException.SubstreamFailed}, or like {@link
+   *     Persona#call} if it has to call again
    */
   CompletionStage<PeerSubstream> open(String protocol);
 
-  /** Ends the call, and closes the connection unless another call uses it. Idempotent. */
+  /**
+   * Ends the call, and on the callee's side all calls from the same persona. If it is the last with
+   * its persona, their substreams fail and their connections are closed, so wait for {@link
+   * PeerSubstream#closed()} first if the data matters. Idempotent.
+   */
   @Override
   void close();
 }

@@ -47,8 +47,8 @@ final class CallSetup implements AutoCloseable {
   /** The events of the call, of which there are at most five. */
   private final BlockingQueue<SignalEvent.Progress> events = new LinkedBlockingQueue<>();
 
-  private final List<Registration> untilEstablished = new ArrayList<>();
-  private final List<Registration> unlessEstablished = new ArrayList<>();
+  private final List<Registration> resources = new ArrayList<>();
+  private boolean isEstablished;
   private volatile String dialFailure = "";
 
   CallSetup(
@@ -62,7 +62,6 @@ final class CallSetup implements AutoCloseable {
     this.machine = machine;
     this.endpoints = endpoints;
     this.table = table;
-    unlessEstablished.add(() -> machine.accept(new SignalCommand.End(id)));
   }
 
   /** Queues an event. Thread-safe. */
@@ -71,50 +70,42 @@ final class CallSetup implements AutoCloseable {
   }
 
   /** Runs the caller's side. */
-  Call call(SignedCard callee, String service, Disclose disclose) throws FailedException {
-    machine.accept(new SignalCommand.Request(id, route, callee, service));
+  void call(CallTable.Handle call, SignedCard callee, Disclose disclose) throws FailedException {
+    machine.accept(new SignalCommand.Request(id, route, callee, call.service()));
     var answer = (SignalEvent.Disclosed) next();
     Endpoint local = acquire(disclose);
-    CallTable.Entry call = register(local, answer, callee.id(), service);
+    resources.add(table.link(local, answer.remote().peer(), call));
     SignalledOutcome punch = local.punch(Role.INITIATOR, local.candidates(), answer, route);
     machine.accept(
         new SignalCommand.Confirm(
             id, local.self().identity(), local.disclosure(punch.response()), punch.isPromising()));
-    return connect(local, answer.remote(), call);
+    connect(local, answer.remote());
   }
 
   /** Runs the callee's side, after its policy has accepted the call. */
-  Call answer(Caller caller, Disclose disclose) throws FailedException {
+  void answer(CallTable.Handle call, Disclose disclose) throws FailedException {
     Endpoint local = acquire(disclose);
     LocalCandidates candidates = local.candidates();
     machine.accept(
         new SignalCommand.Answer(
             id, local.self().identity(), local.disclosure(candidates.request())));
     var confirm = (SignalEvent.Disclosed) next();
-    CallTable.Entry call = register(local, confirm, caller.persona(), caller.service());
+    resources.add(table.link(local, confirm.remote().peer(), call));
     machine.accept(
         new SignalCommand.Sync(
             id, local.punch(Role.RESPONDER, candidates, confirm, route).isPromising()));
-    return connect(local, confirm.remote(), call);
+    connect(local, confirm.remote());
   }
 
   private Endpoint acquire(Disclose disclose) {
     Endpoint local = endpoints.acquire(disclose);
-    untilEstablished.add(local::release);
+    resources.add(local::release);
     return local;
   }
 
-  private CallTable.Entry register(
-      Endpoint local, SignalEvent.Disclosed disclosed, PeerId persona, String service) {
-    CallTable.Entry call = table.add(local, disclosed.remote().peer(), persona, service);
-    unlessEstablished.add(call::close);
-    return call;
-  }
-
-  private Call connect(Endpoint local, Disclosure remote, CallTable.Entry call)
-      throws FailedException {
+  private void connect(Endpoint local, Disclosure remote) throws FailedException {
     PeerId peer = remote.peer();
-    untilEstablished.add(
+    resources.add(
         local
             .peer()
             .onPeers(
@@ -132,9 +123,7 @@ final class CallSetup implements AutoCloseable {
         var unused = local.dial(remote).whenComplete((connection, failure) -> noteDial(failure));
       }
     }
-    unlessEstablished.clear();
-    call.established();
-    return call;
+    isEstablished = true;
   }
 
   private void noteDial(@Nullable Throwable failure) {
@@ -180,7 +169,9 @@ final class CallSetup implements AutoCloseable {
   /** Releases what only the set-up needs, and ends the call unless it has been established. */
   @Override
   public void close() {
-    unlessEstablished.forEach(Registration::close);
-    untilEstablished.forEach(Registration::close);
+    if (!isEstablished) {
+      machine.accept(new SignalCommand.End(id));
+    }
+    resources.forEach(Registration::close);
   }
 }

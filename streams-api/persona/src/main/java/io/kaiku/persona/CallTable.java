@@ -2,143 +2,381 @@ package io.kaiku.persona;
 
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.net.Connection;
+import io.kaiku.kernel.net.End;
+import io.kaiku.kernel.net.Substream;
+import io.kaiku.node.concurrent.SerialExecutor;
+import io.kaiku.node.protocol.PeerFeed;
+import io.kaiku.node.protocol.PeerState;
+import io.kaiku.node.protocol.SwarmException;
+import io.kaiku.node.resume.CarrierNetwork;
+import io.kaiku.node.resume.ResumableStreams;
+import io.kaiku.node.resume.ResumeSettings;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.PeerChange;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.Registration;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.peer.PeerAccess;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * The calls of a persona whose remote transport identity is known, and the protocols that it serves
- * to them. A substream from any other peer is reset. Thread-safe.
+ * Knows which connections belong to which remote persona, and runs resumable substreams on them. A
+ * substream therefore continues when either side changes its transport identity: it makes the
+ * caller call again. Thread-safe.
+ *
+ * <p>{@link ResumableStreams} calls this class under its own lock, and so is never called under the
+ * lock of this class.
  */
-final class CallTable {
-  /** The number of calls on one connection. A further call ends the oldest. */
-  private static final int MAX_PER_CONNECTION = 16;
+final class CallTable implements CarrierNetwork {
+  private static final Logger LOG = LoggerFactory.getLogger(CallTable.class);
 
-  private record Link(Endpoint local, PeerId remote) {}
+  /** The protocol of carriers. It hides the application's protocols from identify. */
+  private static final String PROTOCOL = "/kaiku/persona/1.0.0";
 
-  private record Handler(
-      BiConsumer<Call, PeerSubstream> code, Map<Endpoint, Registration> registrations) {}
+  /**
+   * Closes a connection because the calls on it are over, so that the remote side does not resume
+   * them.
+   */
+  private static final ErrorCode HANG_UP = new ErrorCode(0x4b50_0001);
 
-  private final Map<Link, List<Entry>> calls = new HashMap<>();
-  private final Map<String, Handler> handlers = new HashMap<>();
-  private final Set<Endpoint> endpoints = new HashSet<>();
-
-  /** Serves the protocols on a peer, until it stops. */
-  synchronized void serve(Endpoint endpoint) {
-    endpoints.add(endpoint);
-    handlers.forEach((protocol, handler) -> register(endpoint, protocol, handler));
-    var unused =
-        endpoint
-            .peer()
-            .onPeers(
-                change -> {
-                  if (change instanceof PeerChange.Disconnected) {
-                    endIfDisconnected(new Link(endpoint, change.peer()));
-                  }
-                });
-    var unusedStop = endpoint.peer().stopped().whenComplete((done, failure) -> forget(endpoint));
-  }
-
-  private synchronized void forget(Endpoint endpoint) {
-    endpoints.remove(endpoint);
-    handlers.values().forEach(handler -> handler.registrations.remove(endpoint));
-    calls.keySet().stream()
-        .filter(link -> link.local.equals(endpoint))
-        .flatMap(link -> callsOf(link).stream())
-        .toList()
-        .forEach(Entry::close);
-  }
-
-  synchronized Registration accept(BiConsumer<Call, PeerSubstream> code, List<String> protocols) {
-    if (protocols.stream().anyMatch(handlers::containsKey)) {
-      throw new KaikuException.AlreadyServed(
-          protocols, new IllegalStateException("the persona accepts it"));
+  private record Ends(Endpoint local, PeerId remote) {
+    List<Connection> connections() {
+      return local.swarm().peer(remote).map(PeerState::connections).orElse(List.of());
     }
-    Map<String, Handler> added = new HashMap<>();
-    for (String protocol : new LinkedHashSet<>(protocols)) {
-      var handler = new Handler(code, new HashMap<>());
-      endpoints.forEach(endpoint -> register(endpoint, protocol, handler));
-      added.put(protocol, handler);
-    }
-    handlers.putAll(added);
-    return () -> remove(added);
   }
 
-  private synchronized void remove(Map<String, Handler> added) {
-    added.forEach(
-        (protocol, handler) -> {
-          handlers.remove(protocol, handler);
-          handler.registrations.values().forEach(Registration::close);
+  /**
+   * A pair of transport identities, from its disclosure until it is neither connected nor being
+   * connected.
+   */
+  private static final class Link {
+    final Ends ends;
+    final PeerId persona;
+    final Registration protection;
+    int setups;
+
+    Link(Ends ends, PeerId persona) {
+      this.ends = ends;
+      this.persona = persona;
+      this.protection = ends.local.peer().protect(ends.remote);
+    }
+  }
+
+  /** What is known of one remote persona, for as long as it has a link or an outbound call. */
+  private static final class Conversation {
+    final List<Link> links = new ArrayList<>();
+    final List<Handle> outbound = new ArrayList<>();
+    boolean hasInbound;
+
+    /** The call that has last disclosed a transport identity. */
+    @Nullable Handle latest;
+
+    @Nullable CompletableFuture<?> redial;
+  }
+
+  private final ResumableStreams streams;
+  private final Map<Ends, Link> links = new HashMap<>();
+  private final Map<PeerId, Conversation> conversations = new HashMap<>();
+
+  /**
+   * Creates an empty table.
+   *
+   * @param anchor the peer whose settings, timers and counters are used
+   * @param onTick runs four times a second while there are substreams
+   */
+  CallTable(Endpoint anchor, Runnable onTick) {
+    ResumeSettings settings = PeerAccess.runtimeOf(anchor.peer()).resumeSettings();
+    streams =
+        new ResumableStreams(
+            settings, this, anchor.tools(), anchor.peer().counters("resume"), used -> onTick.run());
+  }
+
+  /** Implements {@link Persona#accept}. */
+  Registration accept(BiConsumer<Call, PeerSubstream> handler, List<String> protocols) {
+    try {
+      return streams.handle(protocols, substream -> dispatch(handler, substream))::close;
+    } catch (IllegalStateException e) {
+      throw new KaikuException.AlreadyServed(protocols, e);
+    }
+  }
+
+  private void dispatch(BiConsumer<Call, PeerSubstream> handler, Substream substream) {
+    Call call = callOf(substream).orElse(null);
+    if (call == null) {
+      substream.reset(ErrorCode.GATED);
+      return;
+    }
+    ApiFutures.runCallback(
+        () -> {
+          try {
+            handler.accept(call, PeerAccess.wrap(substream, PeerSubstream.class));
+          } catch (RuntimeException | Error thrown) {
+            LOG.warn("a handler of {} threw; the substream is reset", substream.protocol(), thrown);
+            substream.reset(ErrorCode.NO_ERROR);
+          }
         });
   }
 
-  private void register(Endpoint endpoint, String protocol, Handler handler) {
-    Consumer<PeerSubstream> dispatch =
-        substream -> {
-          List<Entry> open = callsOf(new Link(endpoint, substream.peer()));
-          if (open.isEmpty()) {
-            substream.reset(ErrorCode.GATED);
-          } else {
-            handler.code.accept(open.getLast(), substream);
-          }
-        };
-    handler.registrations.put(endpoint, endpoint.peer().accept(dispatch, protocol));
+  /** Accepts carriers on a peer and follows its connections, until it stops. */
+  void serve(Endpoint local) {
+    var unused = local.swarm().handle(List.of(PROTOCOL), carrier -> onCarrier(local, carrier));
+    var feed = new CompletableFuture<PeerFeed>();
+    var changes =
+        SerialExecutor.onVirtualThreads(
+            "kaiku-calls", () -> feed.join().drain().forEach(state -> onChange(local, state)));
+    feed.complete(local.swarm().feed(changes::wake));
+    var unusedStop = local.peer().stopped().whenComplete((done, failure) -> onStopped(local));
   }
 
-  /** Adds a call, which keeps its endpoint running. The caller must be a user of that endpoint. */
-  synchronized Entry add(Endpoint local, PeerId remote, PeerId persona, String service) {
-    var unused = local.retain();
-    var entry = new Entry(new Link(local, remote), persona, service);
-    List<Entry> open = calls.computeIfAbsent(entry.link, link -> new ArrayList<>());
-    open.add(entry);
-    if (open.size() > MAX_PER_CONNECTION) {
-      open.getFirst().close();
+  private void onCarrier(Endpoint local, Substream carrier) {
+    linkOf(new Ends(local, carrier.connection().remotePeer()))
+        .ifPresentOrElse(
+            link -> streams.accept(link.persona, carrier), () -> carrier.reset(ErrorCode.GATED));
+  }
+
+  private void onChange(Endpoint local, PeerState state) {
+    Link link = linkOf(new Ends(local, state.peer())).orElse(null);
+    if (link == null) {
+      return;
     }
-    return entry;
-  }
-
-  private synchronized List<Entry> callsOf(Link link) {
-    return List.copyOf(calls.getOrDefault(link, List.of()));
-  }
-
-  private synchronized void endIfDisconnected(Link link) {
-    if (!link.local.isConnected(link.remote)) {
-      callsOf(link).stream().filter(entry -> entry.isEstablished).forEach(Entry::close);
+    boolean hasHungUp =
+        state
+            .left()
+            .filter(end -> end.by() == End.By.PEER && end.code().equals(HANG_UP))
+            .isPresent();
+    if (removeIfUnused(link) && hasHungUp) {
+      hangUp(link.persona, End.By.PEER);
+    } else {
+      streams.onConnectionsChanged(link.persona);
     }
   }
 
-  /** A call in the table. */
-  final class Entry implements Call {
-    private final Link link;
+  private void onStopped(Endpoint local) {
+    List<Link> lost;
+    synchronized (this) {
+      lost = links.values().stream().filter(link -> link.ends.local.equals(local)).toList();
+      lost.forEach(this::remove);
+    }
+    lost.forEach(link -> streams.onConnectionsChanged(link.persona));
+  }
+
+  // Calls and links
+
+  /**
+   * Adds a call that this persona makes.
+   *
+   * @param signal connects it, also again after its connection is lost; may block
+   */
+  synchronized Handle outbound(PeerId persona, String service, Consumer<Handle> signal) {
+    var call = new Handle(persona, service, Optional.of(signal));
+    conversationOf(persona).outbound.add(call);
+    return call;
+  }
+
+  /** Returns a call that this persona takes. It counts from {@link #link} on. */
+  Handle inbound(PeerId persona, String service) {
+    return new Handle(persona, service, Optional.empty());
+  }
+
+  /**
+   * Attributes the connections between two transport identities to the persona of a call.
+   *
+   * @param local an endpoint of which the caller is a user
+   * @return a registration to close when the set-up of the call has ended, whatever its outcome
+   */
+  synchronized Registration link(Endpoint local, PeerId remote, Handle call) {
+    var ends = new Ends(local, remote);
+    linkOf(ends).filter(other -> !other.persona.equals(call.persona)).ifPresent(this::remove);
+    Conversation conversation = conversationOf(call.persona);
+    conversation.latest = call;
+    conversation.hasInbound |= call.signal.isEmpty();
+    call.isLinked = true;
+    Link link = links.computeIfAbsent(ends, absent -> new Link(ends, call.persona));
+    if (!conversation.links.contains(link)) {
+      var unused = local.retain();
+      conversation.links.add(link);
+    }
+    link.setups++;
+    return () -> endSetup(link, call);
+  }
+
+  private void endSetup(Link link, Handle call) {
+    boolean isUnwanted;
+    synchronized (this) {
+      link.setups--;
+      removeIfUnused(link);
+      boolean isUp = link.equals(links.get(link.ends));
+      if (isUp && call.signal.isEmpty() && !call.isClosed) {
+        // The application may have closed an earlier call during the set-up.
+        conversationOf(link.persona).hasInbound = true;
+      }
+      isUnwanted = isUp && !hasCalls(link.persona);
+    }
+    if (isUnwanted) {
+      hangUp(link.persona, End.By.US);
+    } else {
+      streams.onConnectionsChanged(link.persona);
+    }
+  }
+
+  private synchronized boolean removeIfUnused(Link link) {
+    return link.setups == 0 && link.ends.connections().isEmpty() && remove(link);
+  }
+
+  private boolean remove(Link link) {
+    if (!links.remove(link.ends, link)) {
+      return false;
+    }
+    conversationOf(link.persona).links.remove(link);
+    removeIfEmpty(link.persona);
+    link.protection.close();
+    link.ends.local.release();
+    return true;
+  }
+
+  private void removeIfEmpty(PeerId persona) {
+    conversations.computeIfPresent(
+        persona, (key, known) -> known.links.isEmpty() && known.outbound.isEmpty() ? null : known);
+  }
+
+  private boolean hasCalls(PeerId persona) {
+    Conversation conversation = conversations.get(persona);
+    return conversation != null && (conversation.hasInbound || !conversation.outbound.isEmpty());
+  }
+
+  /**
+   * Ends the calls with a persona, and their substreams and connections. Calls that are being set
+   * up go on.
+   */
+  private void hangUp(PeerId persona, End.By by) {
+    synchronized (this) {
+      Conversation conversation = conversationOf(persona);
+      conversation.outbound.forEach(call -> call.isClosed = call.isLinked);
+      conversation.outbound.removeIf(call -> call.isClosed);
+      for (Link link : List.copyOf(conversation.links)) {
+        if (link.setups == 0) {
+          link.ends.local.peer().disconnect(link.ends.remote, HANG_UP);
+          remove(link);
+        }
+      }
+      removeIfEmpty(persona);
+    }
+    streams.abandon(persona, new End(by, ErrorCode.SHUTDOWN, "the call has ended"));
+  }
+
+  /** Ends all calls. */
+  void close() {
+    List<PeerId> personas;
+    synchronized (this) {
+      personas = List.copyOf(conversations.keySet());
+    }
+    personas.forEach(persona -> hangUp(persona, End.By.US));
+    streams.stop();
+  }
+
+  /** Returns the call to which a new inbound substream belongs, unless that has just ended. */
+  private synchronized Optional<Call> callOf(Substream substream) {
+    return linkOf(substream.connection()).map(link -> conversationOf(link.persona).latest);
+  }
+
+  private Conversation conversationOf(PeerId persona) {
+    return conversations.computeIfAbsent(persona, absent -> new Conversation());
+  }
+
+  private synchronized Optional<Link> linkOf(Ends ends) {
+    return Optional.ofNullable(links.get(ends));
+  }
+
+  private synchronized Optional<Link> linkOf(Connection connection) {
+    return links.values().stream()
+        .filter(
+            link ->
+                link.ends.remote.equals(connection.remotePeer())
+                    && link.ends.connections().contains(connection))
+        .findFirst();
+  }
+
+  private synchronized List<Ends> endsOf(PeerId persona) {
+    Conversation conversation = conversations.get(persona);
+    return conversation == null
+        ? List.of()
+        : conversation.links.stream().map(link -> link.ends).toList();
+  }
+
+  // Carriers
+
+  @Override
+  public List<Connection> connections(PeerId persona) {
+    return endsOf(persona).stream().flatMap(ends -> ends.connections().stream()).toList();
+  }
+
+  @Override
+  public CompletionStage<?> connect(PeerId persona, Direction direction) {
+    CompletionStage<?> connected =
+        connections(persona).isEmpty()
+            ? redial(persona)
+            : CompletableFuture.completedStage(persona);
+    return connected.thenCompose(
+        done ->
+            CompletableFuture.allOf(
+                endsOf(persona).stream()
+                    .map(ends -> ends.local.swarm().upgraded(ends.remote).toCompletableFuture())
+                    .toArray(CompletableFuture[]::new)));
+  }
+
+  private synchronized CompletionStage<?> redial(PeerId persona) {
+    Conversation conversation = conversations.get(persona);
+    if (conversation == null || conversation.outbound.isEmpty()) {
+      return CompletableFuture.failedStage(
+          new IOException("the connection is lost, and only the caller can call again"));
+    }
+    if (conversation.redial == null || conversation.redial.isDone()) {
+      Handle call = conversation.outbound.getLast();
+      conversation.redial =
+          CompletableFuture.runAsync(
+              () -> call.signal.orElseThrow().accept(call), ApiFutures::runCallback);
+    }
+    return conversation.redial;
+  }
+
+  @Override
+  public CompletionStage<Substream> open(Connection connection) {
+    return linkOf(connection)
+        .map(link -> link.ends.local.swarm().openOn(connection, PROTOCOL))
+        .orElseGet(
+            () ->
+                CompletableFuture.failedStage(
+                    new SwarmException.NotConnected(connection.remotePeer())));
+  }
+
+  /** The application's view of a call. */
+  final class Handle implements Call {
     private final PeerId persona;
     private final String service;
-    private final Registration protection;
-    private volatile boolean isEstablished;
 
-    private Entry(Link link, PeerId persona, String service) {
-      this.link = link;
+    /** Connects the call; empty if it is inbound. */
+    private final Optional<Consumer<Handle>> signal;
+
+    private boolean isLinked;
+    private volatile boolean isClosed;
+
+    private Handle(PeerId persona, String service, Optional<Consumer<Handle>> signal) {
       this.persona = persona;
       this.service = service;
-      this.protection = link.local.peer().protect(link.remote);
-    }
-
-    /** Makes the call end with its connection. */
-    void established() {
-      isEstablished = true;
-      endIfDisconnected(link);
+      this.signal = signal;
     }
 
     @Override
@@ -153,36 +391,36 @@ final class CallTable {
 
     @Override
     public boolean isDirect() {
-      return link.local
-          .swarm()
-          .peer(link.remote)
-          .filter(state -> !state.connections().getFirst().relayed())
-          .isPresent();
+      return connections(persona).stream().anyMatch(connection -> !connection.relayed());
     }
 
     @Override
     public CompletionStage<PeerSubstream> open(String protocol) {
-      return callsOf(link).contains(this)
-          ? link.local.peer().openLimited(link.remote, protocol)
-          : CompletableFuture.failedFuture(
-              new KaikuException.SubstreamFailed(
-                  persona, List.of(protocol), new IOException("the call has ended")));
+      CompletionStage<Substream> opened =
+          isClosed
+              ? CompletableFuture.failedStage(new IOException("the call has ended"))
+              : streams.open(persona, protocol);
+      return ApiFutures.translated(
+          opened.thenApply(substream -> PeerAccess.wrap(substream, PeerSubstream.class)),
+          cause -> new KaikuException.SubstreamFailed(persona, List.of(protocol), cause));
     }
 
     @Override
     public void close() {
       synchronized (CallTable.this) {
-        List<Entry> open = calls.get(link);
-        if (open == null || !open.remove(this)) {
+        Conversation conversation = conversations.get(persona);
+        if (!isClosed && conversation != null) {
+          conversation.outbound.remove(this);
+          conversation.hasInbound &= signal.isPresent();
+          removeIfEmpty(persona);
+        }
+        boolean isLast = !isClosed && !hasCalls(persona);
+        isClosed = true;
+        if (!isLast) {
           return;
         }
-        if (open.isEmpty()) {
-          calls.remove(link);
-          link.local.peer().disconnect(link.remote);
-        }
       }
-      protection.close();
-      link.local.release();
+      hangUp(persona, End.By.US);
     }
 
     @Override

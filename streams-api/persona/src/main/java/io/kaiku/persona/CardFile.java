@@ -22,6 +22,7 @@ import java.util.Optional;
  */
 final class CardFile {
   private static final int MAX_BYTES = 16 << 20;
+  private static final int MAX_LINES = 65_536;
 
   private record Line(Bytes text, Optional<Card> card) {}
 
@@ -33,8 +34,9 @@ final class CardFile {
     int cards = 0;
     try (TextReader reader = TextReader.of(Files.newInputStream(file), MAX_BYTES)) {
       for (var line = reader.nextLine(); line != null; line = reader.nextLine()) {
-        if (line.isEntry() && ++cards > ContactBook.MAX_CARDS) {
-          throw new IOException("it has more than " + ContactBook.MAX_CARDS + " cards");
+        if (line.number() > MAX_LINES || (line.isEntry() && ++cards > ContactBook.MAX_CARDS)) {
+          throw new IOException(
+              "it has more than " + ContactBook.MAX_CARDS + " cards or " + MAX_LINES + " lines");
         }
         content.lines.add(
             new Line(

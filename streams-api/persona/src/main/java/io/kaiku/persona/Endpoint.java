@@ -11,6 +11,7 @@ import io.kaiku.nat.dcutr.core.HolePuncher.LocalCandidates;
 import io.kaiku.nat.dcutr.core.HolePuncher.SignalledConnect;
 import io.kaiku.nat.dcutr.core.HolePuncher.SignalledOutcome;
 import io.kaiku.node.PeerHandle;
+import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.node.swarm.Swarm;
@@ -25,6 +26,7 @@ import io.kaiku.swarm.peers.Provenance;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
@@ -35,6 +37,8 @@ import java.util.stream.Stream;
 final class Endpoint {
   /** The number of circuit addresses that are disclosed before the direct ones. */
   private static final int PREFERRED_CIRCUITS = 4;
+
+  private static final long PING_TIMEOUT_MS = 3_000;
 
   private final Peer peer;
   private final PeerHandle handle;
@@ -76,8 +80,28 @@ final class Endpoint {
     }
   }
 
-  boolean isConnected(PeerId remote) {
-    return swarm().peer(remote).isPresent();
+  /**
+   * Returns whether a peer responds on an existing connection. If not, it closes that connection,
+   * which the peer may have lost already, and which would prevent a hole punch. Blocks briefly.
+   */
+  private boolean isConnected(PeerId remote) {
+    PeerState state = swarm().peer(remote).orElse(null);
+    if (state == null) {
+      return false;
+    }
+    boolean responds =
+        state
+            .connections()
+            .getFirst()
+            .ping()
+            .handle((rtt, failure) -> failure == null)
+            .toCompletableFuture()
+            .completeOnTimeout(false, PING_TIMEOUT_MS, TimeUnit.MILLISECONDS)
+            .join();
+    if (!responds) {
+      peer.disconnect(remote);
+    }
+    return responds;
   }
 
   /** Returns what the remote side of a call needs in order to reach this peer. */
@@ -102,7 +126,7 @@ final class Endpoint {
       Role role, LocalCandidates local, SignalEvent.Disclosed disclosed, ChannelRoute route) {
     PeerId remote = disclosed.remote().peer();
     Optional<Connect> connect = connectOf(disclosed.remote());
-    if (connect.isEmpty() || isConnected(remote)) {
+    if (isConnected(remote) || connect.isEmpty()) {
       return new SignalledOutcome(
           local.token(), new Connect(List.of(), local.token(), false), false);
     }

@@ -3,7 +3,6 @@ package io.kaiku.persona;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.belief.Odds;
 import io.kaiku.node.protocol.Alarms;
-import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
@@ -28,10 +27,8 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import org.apache.pekko.actor.typed.ActorSystem;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,25 +49,36 @@ final class Endpoints {
   private static final int MAX_FRESH_DOORS = 16;
   private static final long RESERVATION_TIMEOUT_MS = 10_000;
 
-  /** A transport identity, and what ends when it is replaced. */
-  private record Transport(
-      Endpoint endpoint, HomeNetwork network, List<Registration> untilReplaced) {}
-
   /**
-   * Lets a transport identity dial only from the network on which it has started, and until it is
-   * replaced.
+   * One transport identity. As its dial policy, it allows dials only from the network on which it
+   * has started, and until it is replaced.
    */
-  private static final class HomeNetwork implements DialPolicy {
-    private volatile BooleanSupplier isCurrent = () -> true;
+  private final class Transport implements DialPolicy {
+    final List<Registration> untilReplaced = new ArrayList<>();
+    final AtomicBoolean isDue = new AtomicBoolean();
+    final Endpoint endpoint;
+    private final List<Multiaddr> home;
+    volatile boolean isRetired;
+    private volatile boolean isStarted;
+
+    Transport() {
+      endpoint = start(factory.transportIdentity().dialPolicy(this));
+      home = endpoint.self().listenAddresses();
+      isStarted = true;
+    }
+
+    boolean isHome() {
+      return home.containsAll(endpoint.self().listenAddresses());
+    }
 
     @Override
     public List<DialPlan.Step> rank(Map<Multiaddr, Odds> candidates) {
-      return isCurrent.getAsBoolean() ? DialPolicy.super.rank(candidates) : List.of();
+      return !isStarted || (!isRetired && isHome()) ? DialPolicy.super.rank(candidates) : List.of();
     }
   }
 
   private final PeerFactory factory;
-  private final ActorSystem<?> system;
+  private final Endpoint anchor;
   private final Alarms alarms;
   private final Consumer<Endpoint> serve;
   private final Function<Peer, List<Registration>> joinChannels;
@@ -94,7 +102,7 @@ final class Endpoints {
       Consumer<Endpoint> serve,
       Function<Peer, List<Registration>> joinChannels) {
     this.factory = factory;
-    this.system = anchor.peer().system();
+    this.anchor = anchor;
     this.alarms = anchor.tools().alarms();
     this.serve = serve;
     this.joinChannels = joinChannels;
@@ -171,7 +179,7 @@ final class Endpoints {
   }
 
   private Endpoint start(PeerBuilder builder) {
-    var endpoint = new Endpoint(builder.system(system).startBlocking());
+    var endpoint = new Endpoint(builder.system(anchor.peer().system()).startBlocking());
     running.add(endpoint);
     var unused =
         endpoint.peer().stopped().whenComplete((done, failure) -> running.remove(endpoint));
@@ -193,6 +201,9 @@ final class Endpoints {
       current = startTransport(old);
       if (old != null) {
         retire(old);
+        // Closes the connections that a change of network has broken, so that their calls resume.
+        anchor.peer().networkChanged();
+        running.forEach(endpoint -> endpoint.peer().networkChanged());
       }
     } finally {
       rotation.unlock();
@@ -200,49 +211,42 @@ final class Endpoints {
   }
 
   private Transport startTransport(@Nullable Transport old) {
-    var network = new HomeNetwork();
-    Endpoint endpoint;
+    Transport transport = listen(old);
+    serve.accept(transport.endpoint);
+    transport.untilReplaced.addAll(joinChannels.apply(transport.endpoint.peer()));
+    transport.untilReplaced.add(alarms.in(ROTATION_MS, () -> rotateOnce(transport))::close);
+    transport.untilReplaced.add(transport.endpoint.self().onChange(this::checkNetwork)::close);
+    return transport;
+  }
+
+  /** A fixed port cannot be shared, so its old user stops without serving its calls. */
+  private Transport listen(@Nullable Transport old) {
     try {
-      endpoint = start(factory.transportIdentity().dialPolicy(network));
+      return new Transport();
     } catch (KaikuException.ListenFailed portInUse) {
       if (old == null) {
         throw portInUse;
       }
       Blocking.join(old.endpoint.peer().stop());
-      endpoint = start(factory.transportIdentity().dialPolicy(network));
+      return new Transport();
     }
-    serve.accept(endpoint);
-    var transport =
-        new Transport(endpoint, network, new ArrayList<>(joinChannels.apply(endpoint.peer())));
-    scheduleRotation(transport);
-    return transport;
   }
 
   /**
-   * Replaces a transport identity after a day, or when the host gets an address that it did not
-   * have.
+   * Replaces the transport identity if the host has an address that it did not have. Does not
+   * block.
    */
-  private void scheduleRotation(Transport transport) {
-    LocalPeer self = transport.endpoint.self();
-    List<Multiaddr> initial = self.listenAddresses();
-    BooleanSupplier isHome = () -> initial.containsAll(self.listenAddresses());
-    transport.network.isCurrent = isHome;
-    var isDue = new AtomicBoolean();
-    Runnable rotateOnce =
-        () -> {
-          if (isDue.compareAndSet(false, true)) {
-            rotateInBackground(transport);
-          }
-        };
-    transport.untilReplaced.add(alarms.in(ROTATION_MS, rotateOnce)::close);
-    transport.untilReplaced.add(
-        self.onChange(
-                () -> {
-                  if (!isHome.getAsBoolean()) {
-                    rotateOnce.run();
-                  }
-                })
-            ::close);
+  void checkNetwork() {
+    Transport transport = current;
+    if (transport != null && !transport.isHome()) {
+      rotateOnce(transport);
+    }
+  }
+
+  private void rotateOnce(Transport old) {
+    if (old.isDue.compareAndSet(false, true)) {
+      rotateInBackground(old);
+    }
   }
 
   private void rotateInBackground(Transport old) {
@@ -264,7 +268,7 @@ final class Endpoints {
 
   private void retire(Transport old) {
     Peer peer = old.endpoint.peer();
-    old.network.isCurrent = () -> false;
+    old.isRetired = true;
     old.untilReplaced.forEach(Registration::close);
     peer.seeds();
     draining.removeIf(endpoint -> !running.contains(endpoint));

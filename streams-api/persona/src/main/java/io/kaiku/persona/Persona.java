@@ -79,8 +79,8 @@ public final class Persona implements AutoCloseable {
 
   /**
    * Serves protocols to the other side of any call, whatever its service and whichever side has
-   * called. The handler gets each substream on a new virtual thread, with the latest call on its
-   * connection. If it throws, the substream is reset.
+   * called. The handler gets each substream on a new virtual thread, with the latest call of its
+   * persona. If it throws, the substream is reset.
    *
    * @throws KaikuException.AlreadyServed if one of the protocols already has a handler
    */

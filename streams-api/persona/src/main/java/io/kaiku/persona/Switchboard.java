@@ -10,6 +10,7 @@ import io.kaiku.persona.core.ChannelRoute;
 import io.kaiku.persona.core.PersonaKeys;
 import io.kaiku.persona.core.SignalCommand;
 import io.kaiku.persona.core.SignalEvent;
+import io.kaiku.persona.core.Signalling;
 import io.kaiku.persona.core.SignedCard;
 import io.kaiku.persona.core.SignedOffer;
 import io.kaiku.streams.KaikuException;
@@ -25,6 +26,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -44,6 +46,11 @@ import org.slf4j.LoggerFactory;
 final class Switchboard implements SignallingModule.Listener {
   private static final Logger LOG = LoggerFactory.getLogger(Switchboard.class);
 
+  /**
+   * How long a call waits for the first policy, which the application can set only after the start.
+   */
+  private static final long FIRST_POLICY_MS = 2_000;
+
   private record Requester(PeerId persona, String service) implements Caller {}
 
   private final PeerFactory factory;
@@ -54,11 +61,12 @@ final class Switchboard implements SignallingModule.Listener {
   /** The senders of the calls that this persona makes through doors. */
   private final Map<Bytes, Consumer<Bytes>> visits = new ConcurrentHashMap<>();
 
-  private final CallTable table = new CallTable();
   private final OfferBoard offers = new OfferBoard(this::tell);
   private final LogThrottle failureLog = new LogThrottle();
+  private final CountDownLatch hasPolicy = new CountDownLatch(1);
   private final Endpoint door;
   private final Slot<SignalCommand> actor;
+  private final CallTable table;
   private final Endpoints endpoints;
   private volatile Function<Caller, Disclose> policy = caller -> Disclose.NOTHING;
   private volatile boolean closed;
@@ -77,6 +85,7 @@ final class Switchboard implements SignallingModule.Listener {
     system.accept(builder);
     door = new Endpoint(builder.startBlocking());
     actor = door.peer().protocol(module);
+    table = new CallTable(door, () -> endpoints().checkNetwork());
     endpoints = new Endpoints(factory, door, table::serve, this::joinTopics);
   }
 
@@ -119,6 +128,7 @@ final class Switchboard implements SignallingModule.Listener {
 
   void setPolicy(Function<Caller, Disclose> newPolicy) {
     policy = newPolicy;
+    hasPolicy.countDown();
   }
 
   private void tell(SignalCommand command) {
@@ -191,7 +201,7 @@ final class Switchboard implements SignallingModule.Listener {
     try (setup) {
       Disclose disclose = decide(caller, request.route().timeoutMs());
       if (!disclose.equals(Disclose.NOTHING)) {
-        var unused = setup.answer(caller, disclose);
+        setup.answer(table.inbound(caller.persona, caller.service), disclose);
       }
     } catch (CallSetup.FailedException e) {
       LOG.debug("a call from {} has failed: {}", caller.persona, e.getMessage());
@@ -206,7 +216,10 @@ final class Switchboard implements SignallingModule.Listener {
   private Disclose decide(Caller caller, long timeoutMs) {
     var decision =
         new FutureTask<>(
-            () -> Objects.requireNonNull(policy.apply(caller), "the policy has returned null"));
+            () -> {
+              var unused = hasPolicy.await(FIRST_POLICY_MS, TimeUnit.MILLISECONDS);
+              return Objects.requireNonNull(policy.apply(caller), "the policy has returned null");
+            });
     ApiFutures.runCallback(decision);
     try {
       return decision.get(timeoutMs, TimeUnit.MILLISECONDS);
@@ -228,11 +241,24 @@ final class Switchboard implements SignallingModule.Listener {
 
   // Outbound calls
 
+  /** Makes a call, and blocks until it is connected. */
+  Call call(SignedCard callee, String service, Disclose disclose) {
+    CallTable.Handle call =
+        table.outbound(callee.id(), service, again -> signal(again, callee, disclose));
+    try {
+      signal(call, callee, disclose);
+      return call;
+    } catch (RuntimeException e) {
+      call.close();
+      throw e;
+    }
+  }
+
   /**
    * Calls on each channel of a card that this persona has too, and then at its door, until one is
-   * answered. Blocks.
+   * answered.
    */
-  Call call(SignedCard callee, String service, Disclose disclose) {
+  private void signal(CallTable.Handle call, SignedCard callee, Disclose disclose) {
     List<ChannelRoute> routes = new ArrayList<>(routes());
     routes.removeIf(route -> !callee.content().channels().contains(route.channel()));
     List<Multiaddr> doors = usableDoors(callee, disclose);
@@ -241,9 +267,11 @@ final class Switchboard implements SignallingModule.Listener {
     }
     for (ChannelRoute route : routes) {
       Bytes id = Bytes.utf8(UUID.randomUUID().toString());
-      try (Registration visit = route.equals(DoorMessages.ROUTE) ? visit(id, doors) : () -> {};
+      Registration visit = route.equals(DoorMessages.ROUTE) ? visit(id, doors) : () -> {};
+      try (visit;
           CallSetup setup = newSetup(id, route)) {
-        return setup.call(callee, service, disclose);
+        setup.call(call, callee, disclose);
+        return;
       } catch (CallSetup.FailedException e) {
         if (closed) {
           throw new KaikuException.Stopped("the call");
@@ -288,7 +316,13 @@ final class Switchboard implements SignallingModule.Listener {
   private Registration visit(Bytes call, List<Multiaddr> doors) {
     PeerId remote = doors.getFirst().peerId().orElseThrow();
     Endpoint visitor = endpoints.visitor(doors.stream().map(RelaysOnly::relayOf).toList());
-    DoorMessages.receive(visitor, this::deliver);
+    DoorMessages.receive(
+        visitor,
+        (route, message) -> {
+          if (route.neighbour().equals(Optional.of(remote))) {
+            deliver(route, message);
+          }
+        });
     visits.put(
         call,
         message -> {
@@ -308,6 +342,7 @@ final class Switchboard implements SignallingModule.Listener {
   void close() {
     interruptCalls(true);
     channels.values().forEach(ChannelDriver::close);
+    table.close();
     endpoints.close();
     door.peer().close();
   }

@@ -7,21 +7,35 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.persona.core.Disclosure;
+import io.kaiku.persona.core.PersonaKeys;
 import io.kaiku.persona.guide.MockLedger;
 import io.kaiku.streams.Identification;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.RemotePeer;
 import io.kaiku.streams.internal.peer.PeerAccess;
 import java.time.Duration;
 import java.util.List;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
+import org.apache.pekko.actor.ActorRef;
+import org.apache.pekko.actor.Kill;
+import org.apache.pekko.stream.javadsl.Keep;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests calls between real peers on loopback, and what the other peers learn from them. */
@@ -48,8 +62,8 @@ class PersonaTest {
 
     Peer outsider = fixture.start(Peer.builder());
     PeerId transport = done(outsider.connect(bob.transport().addresses().getFirst()));
-    assertThatThrownBy(() -> fixture.read(done(outsider.open(transport, PersonaFixture.WHO))))
-        .isInstanceOf(RuntimeException.class);
+    assertThatThrownBy(() -> fixture.read(done(outsider.open(transport, "/kaiku/persona/1.0.0"))))
+        .hasMessageContaining("GATED");
 
     call.close();
     assertThatThrownBy(() -> done(call.open(PersonaFixture.WHO)))
@@ -59,6 +73,7 @@ class PersonaTest {
   }
 
   @Test
+  @Tag("long")
   void aPolicyThatRefusesOrThrowsLooksLikeAnAbsentPersona() {
     Channel fast = withDelay(Duration.ofMillis(50));
     Persona alice = fixture.start(fixture.builder().channel(fast), Disclose.NOTHING);
@@ -78,6 +93,31 @@ class PersonaTest {
           .hasMessageContaining("it is absent or has refused");
     }
     assertThat(ledger.entries()).hasSizeLessThanOrEqualTo(3 * 4);
+  }
+
+  @Test
+  void aRestartOfTheActorFailsTheCallsInProgressAndKeepsTheOffers() throws Exception {
+    Identity key = Identity.generate(KeyType.ED25519, new SplittableRandom(1));
+    Persona alice =
+        fixture.start(fixture.builder().identity(key).channel(ledger), Disclose.NOTHING);
+    Persona bob = fixture.start(fixture.builder().channel(ledger), Disclose.NOTHING);
+    var offers = new LinkedBlockingQueue<Offer>();
+    var unused = bob.onOffer(offers::add);
+    var unusedOffer = alice.offer("weather", "");
+    var asked = new CompletableFuture<Caller>();
+    bob.onCall(caller -> asked.complete(caller) ? Disclose.NOTHING : Disclose.DIRECT);
+    CompletionStage<Call> pending = alice.call(bob.card(), "x");
+    assertThat(done(asked).persona()).isEqualTo(offers.take().card().persona());
+
+    String actor = "/system/kaiku-" + new PersonaKeys(key).door().peerId() + "-*/persona";
+    alice
+        .system()
+        .classicSystem()
+        .actorSelection(actor)
+        .tell(Kill.getInstance(), ActorRef.noSender());
+    assertThatThrownBy(() -> done(pending)).hasMessageContaining("its actor was restarted");
+    assertThat(offers.take().service()).isEqualTo("weather");
+    assertThat(fixture.who(done(alice.call(bob.card(), "again")))).endsWith(" again");
   }
 
   @Test
@@ -166,7 +206,7 @@ class PersonaTest {
     assertThat(shown.getFirst().addresses()).isEmpty();
     assertThat(shown.getFirst().protocols())
         .isEqualTo(shown.getLast().protocols())
-        .noneMatch(id -> id.contains("/peers/"));
+        .noneMatch(id -> id.contains("/peers/") || id.equals(PersonaFixture.WHO));
     assertThat(done(fixture.server.peers()))
         .extracting(RemotePeer::id)
         .containsExactlyInAnyOrder(alice.transport().id(), bob.transport().id());
@@ -188,13 +228,62 @@ class PersonaTest {
 
     bob.rotate();
     assertThat(bob.transport().id()).isNotEqualTo(old.id());
-    assertThat(fixture.who(done(alice.call(bob.card(), "second")))).endsWith(" second");
     assertThat(fixture.who(first)).endsWith(" first");
     first.close();
     done(old.stopped());
+    assertThat(fixture.who(done(alice.call(bob.card(), "second")))).endsWith(" second");
   }
 
   @Test
+  void aSubstreamContinuesWhenEitherSideLosesItsTransportIdentity() {
+    Persona alice = fixture.start(fixture.builder().channel(ledger), Disclose.NOTHING);
+    Persona bob = fixture.start(fixture.builder().channel(ledger), Disclose.DIRECT);
+    var decisions = new AtomicInteger();
+    bob.onCall(
+        caller -> {
+          decisions.incrementAndGet();
+          return Disclose.DIRECT;
+        });
+    var unused =
+        bob.accept(
+            (call, substream) -> substream.publisher().subscribe(substream.subscriber()),
+            "/echo/1");
+    PeerSubstream echo = done(done(alice.call(bob.card(), "echo")).open("/echo/1"));
+    var ends =
+        Source.<ByteString>queue(16)
+            .via(echo.flow())
+            .toMat(Sink.queue(), Keep.both())
+            .run(alice.system());
+
+    for (Persona moving : List.of(alice, bob, alice)) {
+      Peer old = moving.transport();
+      moving.rotate();
+      old.close();
+      ByteString sent = ByteString.fromString(old.id().toString());
+      ends.first().offer(sent);
+      assertThat(done(ends.second().pull())).contains(sent);
+    }
+    assertThat(decisions).hasValue(4);
+  }
+
+  @Test
+  void hangingUpEndsTheCallAndItsSubstreamsOnTheOtherSide() {
+    Persona alice = fixture.start(fixture.builder().channel(ledger), Disclose.NOTHING);
+    Persona bob = fixture.start(fixture.builder().channel(ledger), Disclose.DIRECT);
+    var inbound = new CompletableFuture<Call>();
+    var unused = bob.accept((call, substream) -> inbound.complete(call), "/ring/1");
+    Call call = done(alice.call(bob.card(), "x"));
+    PeerSubstream ring = done(call.open("/ring/1"));
+    done(alice.call(bob.card(), "another")).close();
+    assertThat(ring.closed()).isNotDone();
+
+    done(inbound).close();
+    assertThat(done(ring.closed()).sentence()).contains("the call has ended");
+    assertThatThrownBy(() -> done(call.open("/ring/1"))).hasMessageContaining("the call has ended");
+  }
+
+  @Test
+  @Tag("long")
   void aChannelThatFailsDoesNoHarm() {
     var broken =
         new Channel() {

@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -23,6 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * network together, and call again. It has every card, and sees the content of messages but not
  * their timing.
  */
+@Tag("long")
 class ChannelObserverSimTest {
   private static final int PAIRS = 50;
   private static final CallSimulation SIM = new CallSimulation(1);

@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.peer;
 
+import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.resume.PeerResumption;
 import io.kaiku.services.Services;
 import java.util.Objects;
@@ -9,12 +10,20 @@ import org.jspecify.annotations.Nullable;
 /** Gives other packages of this module what {@code Peer} does not make public. */
 public final class PeerAccess {
   private static volatile @Nullable Function<Object, PeerRuntime> runtimes;
+  private static volatile @Nullable Function<Substream, Object> substreams;
 
   private PeerAccess() {}
 
-  /** Sets the accessor. {@code Peer} calls this when it is loaded. */
-  public static void install(Function<Object, PeerRuntime> accessor) {
+  /** Sets the accessors. {@code Peer} calls this when it is loaded. */
+  public static void install(
+      Function<Object, PeerRuntime> accessor, Function<Substream, Object> wrapper) {
     runtimes = accessor;
+    substreams = wrapper;
+  }
+
+  /** Returns a substream as a {@code PeerSubstream}, which this package cannot name. */
+  public static <T> T wrap(Substream substream, Class<T> peerSubstream) {
+    return peerSubstream.cast(Objects.requireNonNull(substreams).apply(substream));
   }
 
   /** Returns the running parts of a {@code Peer}. */

@@ -269,6 +269,10 @@ public final class PeerRuntime {
     return Objects.requireNonNull(services);
   }
 
+  public ResumeSettings resumeSettings() {
+    return resumeSettings;
+  }
+
   public PeerResumption resumption() {
     return Objects.requireNonNull(resumption);
   }
