@@ -21,6 +21,7 @@ import io.kaiku.app.command.KeyCommand;
 import io.kaiku.app.command.ListenCommand;
 import io.kaiku.app.command.NodeCommand;
 import io.kaiku.app.command.PeersCommand;
+import io.kaiku.app.command.PersonaCommand;
 import io.kaiku.app.command.PingCommand;
 import io.kaiku.app.command.PublishCommand;
 import io.kaiku.app.command.RelayCommand;
@@ -98,6 +99,7 @@ public final class Kaiku {
     BUILT_IN.put("identify", IdentifyCommand.class);
     BUILT_IN.put("stream", StreamCommand.class);
     BUILT_IN.put("listen", ListenCommand.class);
+    BUILT_IN.put("persona", PersonaCommand.class);
     BUILT_IN.put("perf", PerfCommand.class);
     BUILT_IN.put("peers", PeersCommand.class);
     BUILT_IN.put("discover", DiscoverCommand.class);

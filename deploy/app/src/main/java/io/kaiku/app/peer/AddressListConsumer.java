@@ -16,7 +16,7 @@ import picocli.CommandLine.ParameterException;
  * parameters: in {@code ping --seed A B}, B is the peer to ping.
  */
 @SuppressWarnings("JdkObsolete") // picocli's interface takes a Stack
-final class AddressListConsumer implements IParameterConsumer {
+public final class AddressListConsumer implements IParameterConsumer {
   @Override
   public void consumeParameters(Stack<String> arguments, ArgSpec option, CommandSpec command) {
     int available = countAddresses(arguments);
