@@ -101,6 +101,7 @@ public final class Interop implements Callable<Integer> {
       cases.add(new InteropCase(peer, inbound, "dht", () -> DhtCases.withKaikuServer(peer)));
       if (peer.equals("go")) {
         cases.addAll(IpfsRecordCases.cases());
+        cases.addAll(PersonaCases.cases());
       }
       cases.addAll(GossipVersionCases.cases(peer, messages));
       cases.addAll(transportCases("tls", PeerProcess.LOCAL, "tls", peer, messages));
