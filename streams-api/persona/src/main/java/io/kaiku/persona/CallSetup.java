@@ -73,7 +73,7 @@ final class CallSetup implements AutoCloseable {
   void call(CallTable.Handle call, SignedCard callee, Disclose disclose) throws FailedException {
     machine.accept(new SignalCommand.Request(id, route, callee, call.service()));
     var answer = (SignalEvent.Disclosed) next();
-    Endpoint local = acquire(disclose);
+    Endpoint local = acquire(disclose, false);
     resources.add(table.link(local, answer.remote().peer(), call));
     SignalledOutcome punch = local.punch(Role.INITIATOR, local.candidates(), answer, route);
     machine.accept(
@@ -83,8 +83,9 @@ final class CallSetup implements AutoCloseable {
   }
 
   /** Runs the callee's side, after its policy has accepted the call. */
-  void answer(CallTable.Handle call, Disclose disclose) throws FailedException {
-    Endpoint local = acquire(disclose);
+  void answer(CallTable.Handle call, Disclose disclose, boolean isFromStranger)
+      throws FailedException {
+    Endpoint local = acquire(disclose, isFromStranger);
     LocalCandidates candidates = local.candidates();
     machine.accept(
         new SignalCommand.Answer(
@@ -97,8 +98,8 @@ final class CallSetup implements AutoCloseable {
     connect(local, confirm.remote());
   }
 
-  private Endpoint acquire(Disclose disclose) {
-    Endpoint local = endpoints.acquire(disclose);
+  private Endpoint acquire(Disclose disclose, boolean isForStranger) {
+    Endpoint local = endpoints.acquire(disclose, isForStranger);
     resources.add(local::release);
     return local;
   }

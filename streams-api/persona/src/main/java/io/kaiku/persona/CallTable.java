@@ -21,13 +21,16 @@ import io.kaiku.streams.internal.peer.PeerAccess;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,6 +55,13 @@ final class CallTable implements CarrierNetwork {
    */
   private static final ErrorCode HANG_UP = new ErrorCode(0x4b50_0001);
 
+  /**
+   * The number of links from which on inbound calls are refused. For strangers it is half of that.
+   */
+  private static final int MAX_LINKS = 1_024;
+
+  private static final int MAX_LINKS_PER_PERSONA = 16;
+
   private record Ends(Endpoint local, PeerId remote) {
     List<Connection> connections() {
       return local.swarm().peer(remote).map(PeerState::connections).orElse(List.of());
@@ -65,13 +75,12 @@ final class CallTable implements CarrierNetwork {
   private static final class Link {
     final Ends ends;
     final PeerId persona;
-    final Registration protection;
     int setups;
+    boolean wasIdle;
 
     Link(Ends ends, PeerId persona) {
       this.ends = ends;
       this.persona = persona;
-      this.protection = ends.local.peer().protect(ends.remote);
     }
   }
 
@@ -79,12 +88,23 @@ final class CallTable implements CarrierNetwork {
   private static final class Conversation {
     final List<Link> links = new ArrayList<>();
     final List<Handle> outbound = new ArrayList<>();
-    boolean hasInbound;
+
+    /** The latest inbound call, unless the application has closed one since. */
+    @Nullable Handle inbound;
 
     /** The call that has last disclosed a transport identity. */
     @Nullable Handle latest;
 
     @Nullable CompletableFuture<?> redial;
+
+    Optional<Call> openCall() {
+      Stream<Handle> preferred =
+          Stream.concat(Stream.ofNullable(latest), Stream.ofNullable(inbound));
+      return Stream.concat(preferred, outbound.stream().filter(call -> call.isSetUp))
+          .filter(call -> !call.isClosed)
+          .findFirst()
+          .map(call -> call);
+    }
   }
 
   private final ResumableStreams streams;
@@ -186,6 +206,33 @@ final class CallTable implements CarrierNetwork {
     return call;
   }
 
+  /** Returns whether one more inbound call is within the limits. */
+  synchronized boolean hasRoom(PeerId persona, boolean isStranger) {
+    return links.size() < (isStranger ? MAX_LINKS / 2 : MAX_LINKS)
+        && endsOf(persona).size() < MAX_LINKS_PER_PERSONA;
+  }
+
+  /**
+   * Disconnects the callers that have no substream now and had none at the previous sweep. They can
+   * call again.
+   */
+  void closeIdleLinks() {
+    Set<PeerId> busy = new HashSet<>(streams.owners());
+    synchronized (this) {
+      for (Link link : List.copyOf(links.values())) {
+        boolean isIdle =
+            link.setups == 0
+                && !busy.contains(link.persona)
+                && conversationOf(link.persona).outbound.isEmpty();
+        if (isIdle && link.wasIdle) {
+          link.ends.local.peer().disconnect(link.ends.remote, ErrorCode.GARBAGE_COLLECTED);
+          remove(link);
+        }
+        link.wasIdle = isIdle;
+      }
+    }
+  }
+
   /** Returns a call that this persona takes. It counts from {@link #link} on. */
   Handle inbound(PeerId persona, String service) {
     return new Handle(persona, service, Optional.empty());
@@ -202,8 +249,9 @@ final class CallTable implements CarrierNetwork {
     linkOf(ends).filter(other -> !other.persona.equals(call.persona)).ifPresent(this::remove);
     Conversation conversation = conversationOf(call.persona);
     conversation.latest = call;
-    conversation.hasInbound |= call.signal.isEmpty();
-    call.isLinked = true;
+    if (call.signal.isEmpty()) {
+      conversation.inbound = call;
+    }
     Link link = links.computeIfAbsent(ends, absent -> new Link(ends, call.persona));
     if (!conversation.links.contains(link)) {
       var unused = local.retain();
@@ -217,11 +265,13 @@ final class CallTable implements CarrierNetwork {
     boolean isUnwanted;
     synchronized (this) {
       link.setups--;
+      link.wasIdle = false;
+      call.isSetUp = true;
       removeIfUnused(link);
       boolean isUp = link.equals(links.get(link.ends));
       if (isUp && call.signal.isEmpty() && !call.isClosed) {
         // The application may have closed an earlier call during the set-up.
-        conversationOf(link.persona).hasInbound = true;
+        conversationOf(link.persona).inbound = call;
       }
       isUnwanted = isUp && !hasCalls(link.persona);
     }
@@ -242,7 +292,7 @@ final class CallTable implements CarrierNetwork {
     }
     conversationOf(link.persona).links.remove(link);
     removeIfEmpty(link.persona);
-    link.protection.close();
+
     link.ends.local.release();
     return true;
   }
@@ -254,7 +304,8 @@ final class CallTable implements CarrierNetwork {
 
   private boolean hasCalls(PeerId persona) {
     Conversation conversation = conversations.get(persona);
-    return conversation != null && (conversation.hasInbound || !conversation.outbound.isEmpty());
+    return conversation != null
+        && (conversation.inbound != null || !conversation.outbound.isEmpty());
   }
 
   /**
@@ -264,7 +315,7 @@ final class CallTable implements CarrierNetwork {
   private void hangUp(PeerId persona, End.By by) {
     synchronized (this) {
       Conversation conversation = conversationOf(persona);
-      conversation.outbound.forEach(call -> call.isClosed = call.isLinked);
+      conversation.outbound.forEach(call -> call.isClosed = call.isSetUp);
       conversation.outbound.removeIf(call -> call.isClosed);
       for (Link link : List.copyOf(conversation.links)) {
         if (link.setups == 0) {
@@ -289,7 +340,7 @@ final class CallTable implements CarrierNetwork {
 
   /** Returns the call to which a new inbound substream belongs, unless that has just ended. */
   private synchronized Optional<Call> callOf(Substream substream) {
-    return linkOf(substream.connection()).map(link -> conversationOf(link.persona).latest);
+    return linkOf(substream.connection()).flatMap(link -> conversationOf(link.persona).openCall());
   }
 
   private Conversation conversationOf(PeerId persona) {
@@ -370,7 +421,7 @@ final class CallTable implements CarrierNetwork {
     /** Connects the call; empty if it is inbound. */
     private final Optional<Consumer<Handle>> signal;
 
-    private boolean isLinked;
+    private boolean isSetUp;
     private volatile boolean isClosed;
 
     private Handle(PeerId persona, String service, Optional<Consumer<Handle>> signal) {
@@ -411,7 +462,9 @@ final class CallTable implements CarrierNetwork {
         Conversation conversation = conversations.get(persona);
         if (!isClosed && conversation != null) {
           conversation.outbound.remove(this);
-          conversation.hasInbound &= signal.isPresent();
+          if (signal.isEmpty()) {
+            conversation.inbound = null;
+          }
           removeIfEmpty(persona);
         }
         boolean isLast = !isClosed && !hasCalls(persona);

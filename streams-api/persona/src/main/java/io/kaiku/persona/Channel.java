@@ -31,7 +31,8 @@ public interface Channel {
 
   /**
    * Returns the longest time that a delivery usually takes, from 50 ms to one minute. A call
-   * retransmits after two of these delays, and fails after 16. The default is one second.
+   * retransmits after two of these delays, and fails after 16 of them or 16 s, whichever is longer.
+   * The default is one second.
    */
   default Duration maxDelay() {
     return Duration.ofSeconds(1);

@@ -57,6 +57,19 @@ final class ChannelDriver {
     return channel instanceof TopicChannel topic ? topic.seeds() : List.of();
   }
 
+  /**
+   * Reserves a topic channel until {@link #close}, because it publishes through the peer that was
+   * attached last.
+   */
+  void claim() {
+    if (channel instanceof TopicChannel topic && !topic.owner.compareAndSet(null, this)) {
+      throw new KaikuException.Misconfigured(
+          "channel",
+          "another persona uses this instance of " + route.channel(),
+          "call Channel.topic for each persona");
+    }
+  }
+
   /** Starts to receive through a new transport identity, if the channel is a topic. */
   Registration attach(Peer peer, BiConsumer<ChannelRoute, Bytes> receiver) {
     return channel instanceof TopicChannel topic
@@ -114,6 +127,9 @@ final class ChannelDriver {
 
   void close() {
     closed = true;
+    if (channel instanceof TopicChannel topic) {
+      topic.owner.compareAndSet(this, null);
+    }
     Optional.ofNullable(subscriber).ifPresent(UnboundedSubscriber::cancel);
   }
 

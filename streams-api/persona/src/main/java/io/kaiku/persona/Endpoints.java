@@ -2,6 +2,7 @@ package io.kaiku.persona;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.belief.Odds;
+import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.node.protocol.Alarms;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
@@ -29,6 +30,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,6 +49,7 @@ final class Endpoints {
 
   private static final int MAX_DRAINING = 4;
   private static final int MAX_FRESH_DOORS = 16;
+  private static final int MAX_DOORS_FOR_STRANGERS = 4;
   private static final long RESERVATION_TIMEOUT_MS = 10_000;
 
   /**
@@ -60,6 +63,7 @@ final class Endpoints {
     private final List<Multiaddr> home;
     volatile boolean isRetired;
     private volatile boolean isStarted;
+    private volatile boolean hasMoved;
 
     Transport() {
       endpoint = start(factory.transportIdentity().dialPolicy(this));
@@ -68,7 +72,10 @@ final class Endpoints {
     }
 
     boolean isHome() {
-      return home.containsAll(endpoint.self().listenAddresses());
+      if (!home.containsAll(endpoint.self().listenAddresses())) {
+        hasMoved = true;
+      }
+      return !hasMoved;
     }
 
     @Override
@@ -83,7 +90,9 @@ final class Endpoints {
   private final Consumer<Endpoint> serve;
   private final Function<Peer, List<Registration>> joinChannels;
   private final Set<Endpoint> running = ConcurrentHashMap.newKeySet();
-  private final Semaphore freshDoors = new Semaphore(MAX_FRESH_DOORS);
+  private final Semaphore doorsForContacts =
+      new Semaphore(MAX_FRESH_DOORS - MAX_DOORS_FOR_STRANGERS);
+  private final Semaphore doorsForStrangers = new Semaphore(MAX_DOORS_FOR_STRANGERS);
   private final ReentrantLock rotation = new ReentrantLock();
   private final Deque<Endpoint> draining = new ArrayDeque<>();
   private volatile @Nullable Transport current;
@@ -113,12 +122,15 @@ final class Endpoints {
   }
 
   /** Returns the peer for one side of a call, which the caller must release. */
-  Endpoint acquire(Disclose disclose) {
+  Endpoint acquire(Disclose disclose, boolean isForStranger) {
     if (!disclose.equals(Disclose.DIRECT)) {
-      return freshDoor();
+      return freshDoor(isForStranger ? doorsForStrangers : doorsForContacts);
     }
     rotation.lock();
     try {
+      if (!closed && !Objects.requireNonNull(current).isHome()) {
+        rotate();
+      }
       Endpoint endpoint = Objects.requireNonNull(current).endpoint;
       if (closed || !endpoint.retain()) {
         throw new KaikuException.Stopped("the call");
@@ -134,14 +146,14 @@ final class Endpoints {
     return start(factory.behind(relays));
   }
 
-  private Endpoint freshDoor() {
+  private Endpoint freshDoor(Semaphore freshDoors) {
     if (factory.doorRelays().isEmpty()) {
       throw new KaikuException.Misconfigured(
           "doors", "Disclose.RELAYED needs a relay", "set one with PersonaBuilder.doors");
     }
     if (!freshDoors.tryAcquire()) {
       throw new KaikuException.Misconfigured(
-          "doors", MAX_FRESH_DOORS + " calls with Disclose.RELAYED are open", "close some of them");
+          "doors", "too many calls with Disclose.RELAYED are open", "close some of them");
     }
     Endpoint door;
     try {
@@ -198,16 +210,35 @@ final class Endpoints {
     rotation.lock();
     try {
       Transport old = current;
+      if (old != null && !old.isHome()) {
+        leaveNetwork(old);
+      }
       current = startTransport(old);
       if (old != null) {
         retire(old);
-        // Closes the connections that a change of network has broken, so that their calls resume.
-        anchor.peer().networkChanged();
-        running.forEach(endpoint -> endpoint.peer().networkChanged());
       }
     } finally {
       rotation.unlock();
     }
+  }
+
+  /**
+   * Stops the identities of the previous network at once, because any packet links them to the new
+   * one.
+   */
+  private void leaveNetwork(Transport old) {
+    List<Endpoint> stale = Stream.concat(Stream.of(old.endpoint), draining.stream()).toList();
+    for (Endpoint endpoint : stale) {
+      // A graceful stop would ping each connection first.
+      endpoint
+          .swarm()
+          .peers()
+          .forEach(state -> endpoint.peer().disconnect(state.peer(), ErrorCode.SHUTDOWN));
+      var unused = endpoint.peer().stop();
+    }
+    Stream.concat(Stream.of(anchor), running.stream())
+        .filter(door -> !stale.contains(door))
+        .forEach(door -> door.peer().networkChanged());
   }
 
   private Transport startTransport(@Nullable Transport old) {

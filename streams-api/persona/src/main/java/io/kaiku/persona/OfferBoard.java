@@ -72,9 +72,8 @@ final class OfferBoard {
   }
 
   Registration listen(Consumer<Offer> listener) {
-    Consumer<Offer> distinct = listener::accept;
-    listeners.add(distinct);
-    return () -> listeners.remove(distinct);
+    listeners.add(listener);
+    return () -> listeners.remove(listener);
   }
 
   /** Queues a remote offer without blocking. */

@@ -18,7 +18,10 @@ record PeerFactory(
     List<Consumer<PeerBuilder>> settings,
     Consumer<PeerBuilder> transport,
     List<Multiaddr> doorRelays) {
-  /** Removes everything that outlives an identity, or that spreads it beyond its neighbours. */
+  /**
+   * Removes everything that outlives an identity, that spreads it beyond its seeds, or that lets
+   * other peers choose its neighbours.
+   */
   private static final String PRIVATE =
       """
       kaiku {
@@ -28,13 +31,13 @@ record PeerFactory(
         peers { enabled = off, data-centre = "" }
         mdns.enabled = off
         rendezvous { points = [], serve.enabled = off }
-        dht { mode = off, instances = null }
-        relay.serve.enabled = off
+        dht { mode = off, instances = null, more = null }
+        relay { serve.enabled = off, auto-relays = 0 }
         autonat.serve.enabled = off
-        gossipsub.gossip.flood-publish = off
+        gossipsub { gossip.flood-publish = off, score.thresholds.accept-px = 1e300 }
         streams.overlay = off
       }
-      kaiku.dht.instances {}
+      kaiku.dht { instances {}, more {} }
       """;
 
   /** Removes everything that sends a packet to a host other than a relay. */
@@ -44,7 +47,7 @@ record PeerFactory(
         node { listen = [], announce = [] }
         autonat.client.enabled = off
         reach { stun-servers = [], port-mapping = off, hole-punching.enabled = off }
-        relay { static-relays = [], auto-relays = 0 }
+        relay.static-relays = []
         gossipsub.direct = []
       }
       """;

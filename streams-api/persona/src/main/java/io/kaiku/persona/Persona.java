@@ -183,10 +183,14 @@ public final class Persona implements AutoCloseable {
   /**
    * Replaces the transport identity with a new one, and blocks until that is listening. The old one
    * serves its calls for up to ten minutes. This also happens daily, and when the host gets a new
-   * IP address.
+   * IP address, in which case the old one stops at once.
    */
   public void rotate() {
     switchboard.endpoints().rotate();
+  }
+
+  CallTable calls() {
+    return switchboard.calls();
   }
 
   /** Returns the ActorSystem of this persona's peers, for running Pekko streams. */

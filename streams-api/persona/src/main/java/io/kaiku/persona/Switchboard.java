@@ -51,12 +51,17 @@ final class Switchboard implements SignallingModule.Listener {
    */
   private static final long FIRST_POLICY_MS = 2_000;
 
+  private static final long IDLE_SWEEP_MS = 60_000;
+
   private record Requester(PeerId persona, String service) implements Caller {}
 
   private final PeerFactory factory;
+  private final ContactBook book;
   private final Map<String, ChannelDriver> channels = new LinkedHashMap<>();
   private final SignallingModule module;
   private final Map<Bytes, CallSetup> setups = new ConcurrentHashMap<>();
+
+  private final Map<PeerId, CallSetup> awaitingDoor = new ConcurrentHashMap<>();
 
   /** The senders of the calls that this persona makes through doors. */
   private final Map<Bytes, Consumer<Bytes>> visits = new ConcurrentHashMap<>();
@@ -79,6 +84,7 @@ final class Switchboard implements SignallingModule.Listener {
       PeerFactory factory,
       Consumer<PeerBuilder> system) {
     this.factory = factory;
+    this.book = book;
     drivers.forEach(driver -> channels.put(driver.route().channel(), driver));
     module = new SignallingModule(keys, persona -> book.card(persona).isPresent(), this);
     PeerBuilder builder = factory.door().identity(keys.door()).protocol(module);
@@ -91,13 +97,22 @@ final class Switchboard implements SignallingModule.Listener {
 
   /** Starts the first transport identity, and begins to receive. Blocks. */
   void open() {
+    channels.values().forEach(ChannelDriver::claim);
     endpoints.rotate();
     channels.values().forEach(channel -> channel.subscribe(this::deliver, door.tools().alarms()));
     DoorMessages.receive(door, this::deliver);
+    sweepIdleLinks();
     if (!factory.doorRelays().isEmpty() && !Endpoints.awaitReservation(door)) {
       LOG.warn("the door has no reservation yet with {}; it keeps trying", factory.doorRelays());
     }
     var unused = door.peer().stopped().whenComplete((done, failure) -> interruptCalls(true));
+  }
+
+  private void sweepIdleLinks() {
+    if (!closed) {
+      table.closeIdleLinks();
+      var unused = door.tools().alarms().in(IDLE_SWEEP_MS, this::sweepIdleLinks);
+    }
   }
 
   private List<Registration> joinTopics(Peer transport) {
@@ -199,9 +214,16 @@ final class Switchboard implements SignallingModule.Listener {
   private void answer(SignalEvent.Requested request, CallSetup setup) {
     var caller = new Requester(request.persona(), request.service());
     try (setup) {
-      Disclose disclose = decide(caller, request.route().timeoutMs());
-      if (!disclose.equals(Disclose.NOTHING)) {
-        setup.answer(table.inbound(caller.persona, caller.service), disclose);
+      boolean isStranger = !book.knows(caller);
+      Disclose disclose =
+          table.hasRoom(caller.persona, isStranger)
+              ? decide(caller, request.route().timeoutMs())
+              : Disclose.NOTHING;
+      // A door is started before the caller has confirmed, so each caller gets one at a time.
+      if (disclose.equals(Disclose.DIRECT)
+          || (disclose.equals(Disclose.RELAYED)
+              && awaitingDoor.putIfAbsent(caller.persona, setup) == null)) {
+        setup.answer(table.inbound(caller.persona, caller.service), disclose, isStranger);
       }
     } catch (CallSetup.FailedException e) {
       LOG.debug("a call from {} has failed: {}", caller.persona, e.getMessage());
@@ -209,6 +231,7 @@ final class Switchboard implements SignallingModule.Listener {
       warn("a call was not answered", e);
     } finally {
       setups.remove(request.call());
+      awaitingDoor.remove(caller.persona, setup);
     }
   }
 

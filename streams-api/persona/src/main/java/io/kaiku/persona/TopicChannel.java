@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +28,9 @@ import org.jspecify.annotations.Nullable;
 final class TopicChannel implements Channel {
   private static final TopicRules RULES = TopicRules.unsigned().withMaxBytes(SignedOffer.MAX_BYTES);
   private static final Buffer BUFFER = Buffer.of(Overflow.DROP_OLDEST).withoutOwn();
+
+  /** Identifies the running persona that uses this channel, or holds null. */
+  final AtomicReference<@Nullable Object> owner = new AtomicReference<>();
 
   private final String topicName;
   private final List<String> seeds;

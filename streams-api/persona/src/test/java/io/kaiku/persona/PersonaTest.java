@@ -121,6 +121,45 @@ class PersonaTest {
   }
 
   @Test
+  void settingsThatWouldRevealAPersonaAreOverridden() {
+    String revealing =
+        "kaiku { dht.more.lan { mode = server, protocol = \"/lan/kad/1.0.0\" }, dht.instances.wan {"
+            + " mode = server, protocol = \"/wan/kad/1.0.0\" }, relay.find = 2, relay.serve.mode ="
+            + " on }";
+    Channel topic = Channel.topic("calls", fixture.address);
+    Peer transport =
+        fixture
+            .start(fixture.builder().channel(topic).config(revealing), Disclose.NOTHING)
+            .transport();
+
+    assertThatThrownBy(() -> transport.dht("lan")).hasMessageContaining("no DHT");
+    assertThatThrownBy(() -> transport.dht("wan")).hasMessageContaining("no DHT");
+    assertThat(transport.settings())
+        .containsEntry("kaiku.relay.auto-relays", "0")
+        .containsEntry("kaiku.relay.serve.enabled", "\"off\"");
+    assertThat(
+            Double.parseDouble(
+                transport.settings().get("kaiku.gossipsub.score.thresholds.accept-px")))
+        .isGreaterThan(1e9);
+    assertThatThrownBy(() -> fixture.builder().channel(topic).start())
+        .hasMessageContaining("another persona uses this instance");
+  }
+
+  @Test
+  void anIdleCallerIsDisconnectedAndCallsAgainWhenItNeedsTo() {
+    Persona alice = fixture.start(fixture.builder().channel(ledger), Disclose.NOTHING);
+    Persona bob = fixture.start(fixture.builder().channel(ledger), Disclose.DIRECT);
+    Call call = done(alice.call(bob.card(), "x"));
+    // The callee may still be setting the call up, during which it is never idle.
+    while (done(bob.transport().peers()).stream().anyMatch(RemotePeer::connected)) {
+      bob.calls().closeIdleLinks();
+    }
+    PersonaFixture.awaitDisconnect(alice.transport(), bob.transport().id());
+
+    assertThat(fixture.who(call)).endsWith(" x");
+  }
+
+  @Test
   void aRelayIsTheLastResort() {
     Persona alice = fixture.start(fixture.builder().channel(ledger).listen(), Disclose.NOTHING);
     Persona bob =
@@ -167,6 +206,23 @@ class PersonaTest {
         .hasSize(2)
         .flatExtracting(RemotePeer::addresses)
         .allMatch(address -> address.has(Protocol.P2P_CIRCUIT));
+  }
+
+  @Test
+  @Tag("long")
+  void strangersGetOnlyAFewOfTheFreshDoors() {
+    var factory = new PeerFactory(List.of(), builder -> {}, List.of(Multiaddr.of(fixture.address)));
+    var endpoints =
+        new Endpoints(factory, new Endpoint(fixture.server), door -> {}, peer -> List.of());
+    try {
+      assertThat(Stream.generate(() -> endpoints.acquire(Disclose.RELAYED, true)).limit(4).toList())
+          .doesNotHaveDuplicates();
+      assertThatThrownBy(() -> endpoints.acquire(Disclose.RELAYED, true))
+          .hasMessageContaining("too many calls");
+      assertThat(endpoints.acquire(Disclose.RELAYED, false).peer().addresses()).isNotEmpty();
+    } finally {
+      endpoints.close();
+    }
   }
 
   @Test

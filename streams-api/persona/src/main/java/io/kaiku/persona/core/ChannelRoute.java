@@ -29,8 +29,10 @@ public record ChannelRoute(String channel, long maxDelayMs, Optional<PeerId> nei
     return issuedMs <= nowMs + SKEW_MS && issuedMs >= nowMs - lifetimeMs() - SKEW_MS;
   }
 
-  /** Returns how long a call waits for the next message. */
+  /**
+   * Returns how long a call waits for the next message, or for local work such as starting a door.
+   */
   public long timeoutMs() {
-    return 16 * maxDelayMs;
+    return 16 * Math.max(1_000, maxDelayMs);
   }
 }

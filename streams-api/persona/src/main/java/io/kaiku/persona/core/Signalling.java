@@ -182,7 +182,7 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
   }
 
   private void onSealed(ChannelRoute route, Bytes sealed) throws MalformedException {
-    Optional<Bytes> tagKey = tags.match(sealed);
+    Optional<Bytes> tagKey = tags.match(sealed, key -> isExpectedOn(route, key));
     Optional<CallState> call = tagKey.map(byReceivingTagKey::get);
     if (call.isPresent()) {
       onResponse(call.get(), sealed);
@@ -197,6 +197,15 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
     } else {
       drop(Cause.RATE_LIMITED);
     }
+  }
+
+  /**
+   * A response counts only on the channel of its call. Otherwise a seed could withhold it, deliver
+   * it to the door of a card, and see from the next message whether that persona is on the call.
+   */
+  private boolean isExpectedOn(ChannelRoute route, Bytes tagKey) {
+    CallState call = byReceivingTagKey.get(tagKey);
+    return call == null || call.route.channel().equals(route.channel());
   }
 
   private void onResponse(CallState call, Bytes sealed) throws MalformedException {

@@ -6,6 +6,7 @@ import java.security.MessageDigest;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
@@ -45,11 +46,15 @@ final class Tags {
     }
   }
 
-  /** Returns the key of a message whose tag is valid and unused, and marks the tag as used. */
-  Optional<Bytes> match(Bytes message) {
+  /**
+   * Returns the key of a message whose tag is valid and unused, and marks the tag as used. It
+   * ignores the keys that do not pass the filter.
+   */
+  Optional<Bytes> match(Bytes message, Predicate<Bytes> filter) {
     Bytes hint = message.slice(0, HINT_BYTES);
     Bytes key = keysByHint.get(hint);
     if (key == null
+        || !filter.test(key)
         || !MessageDigest.isEqual(
             mac(key, message.slice(BYTES)).toArray(), message.slice(HINT_BYTES, BYTES).toArray())) {
       return Optional.empty();

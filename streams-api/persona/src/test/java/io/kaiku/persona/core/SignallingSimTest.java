@@ -197,6 +197,24 @@ class SignallingSimTest {
   }
 
   @Test
+  void aResponseOnAnotherChannelHasNoEffect() {
+    sim.delays = message -> List.of();
+    alice.call(bob);
+    sim.run(1);
+    bob.deliver(sim.published.getLast());
+    sim.run(1);
+    Bytes answer = sim.published.getLast();
+
+    alice.tell(
+        new SignalCommand.Deliver(new ChannelRoute("door", 1_000, Optional.empty()), answer));
+    sim.run(1);
+    assertThat(alice.events).hasSize(1);
+    alice.deliver(answer);
+    sim.run(1);
+    assertThat(alice.events(Disclosed.class)).hasSize(1);
+  }
+
+  @Test
   void anObserverCannotUseUpATagByCopyingIt() {
     sim.delays =
         message -> {
