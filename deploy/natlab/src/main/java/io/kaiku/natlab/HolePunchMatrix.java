@@ -23,7 +23,7 @@ final class HolePunchMatrix implements Callable<Integer> {
   private static final String CONE = "port-restricted cone NAT";
 
   /** Maps each NAT type of the lab to the classification that a peer behind it must report. */
-  private static final Map<String, String> KINDS = new LinkedHashMap<>();
+  static final Map<String, String> KINDS = new LinkedHashMap<>();
 
   static {
     KINDS.put("public", "open host");
@@ -154,7 +154,7 @@ final class HolePunchMatrix implements Callable<Integer> {
     }
   }
 
-  private static boolean canBePunched(String one, String other, int transport) {
+  static boolean canBePunched(String one, String other, int transport) {
     List<String> both = List.of(one, other);
     if (transport == 1 && both.contains("no-udp")) {
       return false;

@@ -35,6 +35,7 @@ import picocli.CommandLine.Command;
     scope = CommandLine.ScopeType.INHERIT,
     subcommands = {
       HolePunchMatrix.class,
+      CallMatrix.class,
       EventBusCases.DataCentres.class,
       EventBusCases.Faults.class,
       EventBusCases.Cable.class,
