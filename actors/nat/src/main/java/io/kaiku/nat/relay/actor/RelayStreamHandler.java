@@ -30,6 +30,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The streams of the relay service: accepts hop streams, opens stop streams, and splices the two.
@@ -94,9 +95,16 @@ final class RelayStreamHandler extends MultiStepProtocolHandler<RelayMessage> {
     if (request instanceof RelayMessage.Splice splice) {
       return splice(splice);
     }
+    if (!traffic.appliesTo(ServiceClass.RELAYED)) {
+      return connect(to, request, null);
+    }
     PeerId source = ((RelayMessage.StopConnect) request).source();
     Optional<Connection> connection =
-        context.swarm().peer(source).flatMap(state -> state.connections().stream().findFirst());
+        context
+            .swarm()
+            .peer(source)
+            .flatMap(
+                state -> state.connections().stream().filter(open -> !open.relayed()).findFirst());
     if (connection.isEmpty()) {
       return CompletableFuture.failedFuture(new SwarmException.NotConnected(source));
     }
@@ -123,29 +131,31 @@ final class RelayStreamHandler extends MultiStepProtocolHandler<RelayMessage> {
   }
 
   /**
-   * Opens the stop stream. The lease is closed if that fails, or if the stream ends before it is
-   * spliced.
+   * Opens the stop stream. The lease, which is null without hooks and rates, is closed if that
+   * fails, or if the stream ends before it is spliced.
    */
-  private CompletionStage<RelayMessage> connect(PeerId to, RelayMessage request, Lease lease) {
+  private CompletionStage<RelayMessage> connect(
+      PeerId to, RelayMessage request, @Nullable Lease lease) {
     return open(to, List.of(RelayMessage.STOP))
         .whenComplete(
             (stream, failure) -> {
-              if (failure != null) {
+              if (lease != null && failure != null) {
                 lease.close();
+              } else if (lease != null) {
+                leases.put(stream, lease);
+                var unused =
+                    stream
+                        .closed()
+                        .thenRun(
+                            () -> {
+                              if (leases.remove(stream, lease)) {
+                                lease.close();
+                              }
+                            });
               }
             })
         .thenCompose(
             stream -> {
-              leases.put(stream, lease);
-              var unused =
-                  stream
-                      .closed()
-                      .thenRun(
-                          () -> {
-                            if (leases.remove(stream, lease)) {
-                              lease.close();
-                            }
-                          });
               stream.write(request.encodeStop());
               return stream
                   .read(RelayMessage::decodeStop)
@@ -168,13 +178,17 @@ final class RelayStreamHandler extends MultiStepProtocolHandler<RelayMessage> {
     Optional<FramedStream> stop = take(request.streamId());
     Optional<FramedStream> hop = stop.flatMap(present -> take(request.requestId()));
     Lease lease = hop.flatMap(present -> stop).map(leases::remove).orElse(null);
-    if (lease == null) {
+    if (hop.isEmpty() || (lease == null && traffic.appliesTo(ServiceClass.RELAYED))) {
       hop.ifPresent(stream -> stream.reset(ErrorCode.NO_ERROR));
       stop.ifPresent(stream -> stream.reset(ErrorCode.NO_ERROR));
       return CompletableFuture.failedFuture(
           new IOException("a stream ended before the circuit was established"));
     }
     hop.get().write(new RelayMessage.Connected(request.limit(), 0).encodeHop(nowSeconds()));
+    if (lease == null) {
+      return CircuitSplice.start(hop.get(), stop.get(), request.limit(), context.tools())
+          .thenApply(closed -> new RelayMessage.CircuitClosed());
+    }
     return CircuitSplice.start(
             new MeteredSubstream(hop.get(), lease),
             new MeteredSubstream(stop.get(), lease),
