@@ -300,6 +300,58 @@ class UplinkTest {
   }
 
   @Test
+  void aSequenceNumberCannotBeReusedForAnotherMessage() throws MalformedException {
+    Peer relay = start(relay().accounting(reports::add));
+    subscriber(relay);
+    Identity identity = newIdentity();
+    Peer raw = start(peer().identity(identity).seeds(relay.addresses().getFirst().toString()));
+    Poll.done(raw.seeded());
+    var stream = new RawUplink(Poll.done(raw.open(relay.id(), UplinkResponse.PROTOCOL)));
+    assertThat(stream.read()).isInstanceOf(UplinkResponse.Accept.class);
+    Bytes large = signed(identity, Bytes.wrap(new byte[60 << 10]));
+
+    stream.write(large);
+    assertThat(stream.read()).asString().contains("CONFIRMED");
+    stream.write(signed(identity, DATA));
+    assertThat(stream.read()).asString().contains("REJECTED", "same sequence number");
+
+    raw.close();
+    Poll.until("the final report", () -> reports.stream().anyMatch(Usage::isFinal));
+    assertThat(reports.getLast().bytes()).isEqualTo(large.size());
+  }
+
+  @Test
+  void anUplinkUsesALimitedNumberOfTopics() {
+    Peer device = start(device(start(relay())).config("kaiku.uplink.window = 64 KiB"));
+
+    IntStream.range(0, 256)
+        .mapToObj(i -> device.topic("t" + i).publish(DATA))
+        .toList()
+        .forEach(Poll::done);
+
+    assertFails(
+        device.topic("another").publish(DATA), KaikuException.PublishRefused.class, "256 topics");
+    assertThat(Poll.done(device.topic("t0").publish(DATA)).received()).isEmpty();
+  }
+
+  @Test
+  void aMessageForWhichTheRelayHasNoRoomGoesToTheStandby() {
+    Peer relay = start(relay().config("kaiku.gossipsub.limits.peer.max-topics = 4"));
+    Peer standby = start(relay());
+    Peer other = start(device(relay));
+    IntStream.range(0, 8)
+        .mapToObj(i -> other.topic("t" + i).publish(DATA).handle((result, failure) -> i))
+        .toList()
+        .forEach(Poll::done);
+    List<Received> inbox = subscriber(standby);
+
+    Topic topic = start(device(relay, standby)).topic(TOPIC);
+
+    assertThat(Poll.done(topic.publish(DATA)).received()).containsExactly(standby.id());
+    assertThat(await(inbox, 1)).extracting(TopicMessage::data).containsExactly(DATA);
+  }
+
+  @Test
   void aUsedUpGrantIsRenewedUntilTheHookDenies() {
     var calls = new AtomicInteger();
     long oneMessage = signed(newIdentity(), DATA).size();

@@ -262,7 +262,7 @@ final class GossipsubActorAdapter
   public void carried(PeerId peer, CarrierEvent event) {
     if (event.key() instanceof Bytes id) {
       if (!(event instanceof CarrierEvent.Lost)) {
-        pubSub.copyObservers.onCopy(id, event instanceof CarrierEvent.Received);
+        pubSub.rebroadcasts.onCopy(id, event instanceof CarrierEvent.Received);
       }
       driver.command(new SendCompleted(peer, id, outcomeOf(event)));
     }

@@ -69,7 +69,7 @@ public final class PubSub {
   final PublishQueue publishQueue;
   final BatchPublisher batches;
   final EventDispatcher events;
-  final Rebroadcaster.CopyObservers copyObservers = new Rebroadcaster.CopyObservers();
+  final Rebroadcasts rebroadcasts;
   final LongAdder duplicates = new LongAdder();
   final Map<PeerId, Double> appScores = new ConcurrentHashMap<>();
   volatile Map<PeerId, Score> scores = Map.of();
@@ -183,6 +183,7 @@ public final class PubSub {
     this.publishQueue =
         new PublishQueue(
             settings.maxWaiting(), settings.maxWaitingBytes(), executor, this::wakeRouter);
+    this.rebroadcasts = new Rebroadcasts(settings.maxWaiting());
     this.batches = new BatchPublisher(this, identity.peerId(), author, tools);
     this.events = new EventDispatcher(this, tools);
   }

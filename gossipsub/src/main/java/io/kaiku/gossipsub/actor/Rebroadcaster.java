@@ -5,14 +5,18 @@ import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.protocol.SwarmException;
 import java.util.LinkedHashMap;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -24,9 +28,18 @@ public final class Rebroadcaster {
   /** The limit for the validator, and for the wait for room in the publish queue. */
   private static final long TIMEOUT_MS = 10_000;
 
+  /** The most topics that one author may use within {@link #TOPIC_IDLE_MS}. */
+  private static final int MAX_TOPICS = 256;
+
+  private static final long TOPIC_IDLE_MS = 60_000;
+
   private final PubSub pubSub;
+
   private final PeerId author;
   private final MessageVerifier verifier = new MessageVerifier();
+
+  /** When each topic was last used, oldest first. */
+  private final LinkedHashMap<String, Long> topicsUsedMs = new LinkedHashMap<>();
 
   /** Observes the copies of a message, also those that arrive after its publish has a result. */
   @FunctionalInterface
@@ -36,35 +49,6 @@ public final class Rebroadcaster {
      * acknowledgements. Called in the router's actor, so it must neither block nor throw.
      */
     void onCopy(boolean acknowledged);
-  }
-
-  /** The observers of the latest messages of all authors, by message id. Thread-safe. */
-  static final class CopyObservers {
-    private static final int MAX_MESSAGES = 16_384;
-
-    private final LinkedHashMap<Bytes, CopyObserver> observers = new LinkedHashMap<>();
-
-    /** Spares the routers of all other peers the lock. */
-    private volatile boolean used;
-
-    synchronized void put(Bytes id, CopyObserver observer) {
-      used = true;
-      observers.putLast(id, observer);
-      if (observers.size() > MAX_MESSAGES) {
-        observers.pollFirstEntry();
-      }
-    }
-
-    void onCopy(Bytes id, boolean acknowledged) {
-      CopyObserver observer = used ? get(id) : null;
-      if (observer != null) {
-        observer.onCopy(acknowledged);
-      }
-    }
-
-    private synchronized @Nullable CopyObserver get(Bytes id) {
-      return observers.get(id);
-    }
   }
 
   /** Creates an instance for an authenticated peer. */
@@ -99,16 +83,55 @@ public final class Rebroadcaster {
     if (id == null || !verifier.verify(message)) {
       return reject(topic, "its id or signature is invalid");
     }
+    if (!useTopic(topic)) {
+      return reject(topic, "an uplink may use at most " + MAX_TOPICS + " topics per minute");
+    }
     ValidationResult validated = validate(id, message);
     if (validated == null) {
-      return CompletableFuture.failedFuture(
-          new PublishException.Unconfirmed("the topic's validator failed"));
+      return unconfirmed("the topic's validator failed");
     }
     if (validated != ValidationResult.ACCEPT) {
       return reject(topic, "the topic's validator has not accepted it");
     }
-    pubSub.copyObservers.put(id, observer);
-    return pubSub.publishQueue.publish(message, TIMEOUT_MS);
+    if (!pubSub.rebroadcasts.observe(id, Objects.requireNonNull(message.signature()), observer)) {
+      return reject(topic, "another message has the same sequence number");
+    }
+    return enqueue(message);
+  }
+
+  private boolean useTopic(String topic) {
+    long nowMs = pubSub.tools.clock().nowMs();
+    while (!topicsUsedMs.isEmpty()
+        && nowMs - topicsUsedMs.firstEntry().getValue() >= TOPIC_IDLE_MS) {
+      topicsUsedMs.pollFirstEntry();
+    }
+    if (topicsUsedMs.size() == MAX_TOPICS && !topicsUsedMs.containsKey(topic)) {
+      return false;
+    }
+    topicsUsedMs.putLast(topic, nowMs);
+    return true;
+  }
+
+  /** What the router rejects depends on this peer's state, so another relay may still accept it. */
+  private CompletionStage<PublishResult> enqueue(GossipMessage message) {
+    Semaphore permits = pubSub.rebroadcasts.queuePermits;
+    try {
+      if (!permits.tryAcquire(TIMEOUT_MS, TimeUnit.MILLISECONDS)) {
+        return unconfirmed("the relay's publish queue is full");
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return unconfirmed("the relay was interrupted");
+    }
+    return pubSub
+        .publishQueue
+        .publish(message, TIMEOUT_MS)
+        .whenComplete((result, failure) -> permits.release())
+        .exceptionallyCompose(
+            failure ->
+                SwarmException.causeOf(failure) instanceof PublishException.Rejected rejected
+                    ? unconfirmed(rejected.reason())
+                    : CompletableFuture.failedFuture(failure));
   }
 
   /**
@@ -119,6 +142,10 @@ public final class Rebroadcaster {
     if (config.policy() != SignaturePolicy.STRICT_SIGN || !config.policy().allows(message)) {
       return "an uplink carries only signed messages: use the signature policy strict-sign for this"
           + " topic";
+    }
+    if (!config.messageId().equals(MessageIdFunction.ORIGIN)) {
+      return "an uplink identifies messages by author and sequence number: use the default message"
+          + " id for this topic";
     }
     return sender.bytes().equals(message.from())
         ? config.refusalOf(sender, message.data().size())
@@ -155,6 +182,10 @@ public final class Rebroadcaster {
               return null;
             })
         .join();
+  }
+
+  private static CompletionStage<PublishResult> unconfirmed(String reason) {
+    return CompletableFuture.failedFuture(new PublishException.Unconfirmed(reason));
   }
 
   private static CompletionStage<PublishResult> reject(String topic, String reason) {

@@ -102,8 +102,7 @@ final class Publisher {
     for (GossipMessage message : command.messages()) {
       if (isForeign(message) && exceedsTopicLimit(message.topic())) {
         context.out.emit(
-            new GossipsubEvent.PublishRejected(
-                token++, "too many topics are in use: publish to fewer topics"));
+            new GossipsubEvent.PublishRejected(token++, "too many topics are in use at the relay"));
       } else {
         tracker.add(token++, message);
       }
@@ -298,7 +297,14 @@ final class Publisher {
       return null;
     }
     if (isForeign(message)) {
-      return acceptForeign(topic, id, message);
+      Entry cached = context.cache.get(topic.name, id);
+      if (cached != null && !Objects.equals(cached.message.signature(), message.signature())) {
+        // Sending the cached message again would bill it at the size of the new one.
+        tracker.reject(publication, "another message has the same sequence number");
+        return null;
+      }
+      deliverForeign(topic, id, message);
+      return cached != null ? cached : cache(topic, id, message);
     }
     if (!topic.seen.add(id, context.nowMs) && !publication.deliveredLocally) {
       tracker.reject(
@@ -319,11 +325,11 @@ final class Publisher {
   }
 
   /**
-   * Caches another author's message, which the caller has validated, and delivers it locally if it
-   * is new. A known message is sent again, because its author repeats it only if no neighbour is
-   * known to have it.
+   * Delivers another author's message, which the caller has validated, locally if it is new. A
+   * known message is sent again, because its author repeats it only if no neighbour is known to
+   * have it.
    */
-  private Entry acceptForeign(LocalTopic topic, Bytes id, GossipMessage message) {
+  private void deliverForeign(LocalTopic topic, Bytes id, GossipMessage message) {
     SeenMessages seen = context.retained.seen();
     if (topic.joined
         && !seen.isReplay(message, context.nowMs)
@@ -331,8 +337,6 @@ final class Publisher {
       seen.recordSeqno(topic.name, message, topic.seen.newest());
       context.out.emit(new GossipsubEvent.Delivered(id, message, authorOf(message)));
     }
-    Entry cached = context.cache.get(topic.name, id);
-    return cached != null ? cached : cache(topic, id, message);
   }
 
   private static PeerId authorOf(GossipMessage message) {

@@ -238,7 +238,8 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
     private void onFailure(int relay, Throwable failure) {
       Throwable cause = SwarmException.causeOf(failure);
       command(
-          cause instanceof TransportException.NegotiationFailed
+          cause instanceof TransportException.NegotiationFailed failed
+                  && failed.code() == ErrorCode.PROTOCOL_NEGOTIATION_FAILED
               ? new UplinkClient.Ended(
                   relay,
                   true,
