@@ -34,7 +34,8 @@ final class ArchitectureRules {
     "io.kaiku..actor..",
     "io.kaiku.streams..",
     "io.kaiku.testkit..",
-    "io.kaiku.kafka..", "io.kaiku.persona..",
+    "io.kaiku.kafka..",
+    "io.kaiku.persona..",
     "io.kaiku.app..",
     "io.kaiku.lab..",
     "io.kaiku.examples..",
@@ -109,7 +110,7 @@ final class ArchitectureRules {
     allowed.put("spring", List.of("streams", "node.metrics", "kernel"));
     allowed.put("kafka", List.of("streams", "node.metrics", "kernel"));
     allowed.put("persona", List.of("streams", "nat", "node", "swarm", "kernel"));
-allowed.put("app", List.of("persona", "streams", "node.config", "reach", "kernel"));
+    allowed.put("app", List.of("persona", "streams", "node.config", "reach", "kernel"));
     allowed.put("app.bridge", List.of("app", "kafka", "streams"));
     allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
     allowed.put(

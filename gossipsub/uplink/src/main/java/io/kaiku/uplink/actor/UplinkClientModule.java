@@ -239,7 +239,7 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
       Throwable cause = SwarmException.causeOf(failure);
       command(
           cause instanceof TransportException.NegotiationFailed failed
-                  && failed.code() == ErrorCode.PROTOCOL_NEGOTIATION_FAILED
+                  && failed.code().equals(ErrorCode.PROTOCOL_NEGOTIATION_FAILED)
               ? new UplinkClient.Ended(
                   relay,
                   true,

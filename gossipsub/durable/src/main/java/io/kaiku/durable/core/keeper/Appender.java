@@ -119,7 +119,9 @@ final class Appender {
         refuse(id, events, refusal);
       }
     }
-    if (known == null && streams.get(id) instanceof StreamIndex.KeptStream created) {
+    StreamIndex.KeptStream created = known == null ? streams.get(id) : null;
+    if (created != null) {
+
       onStable(created, request.stable());
     }
   }
