@@ -3,6 +3,7 @@ package io.kaiku.node.config;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
@@ -172,7 +173,8 @@ public final class DeprecatedSettings {
    * default.
    */
   public static boolean isSet(Config settings, String key) {
-    if (!settings.hasPath(key)) {
+    if (!settings.hasPath(key)
+        || (settings.getValue(key) instanceof ConfigObject section && section.isEmpty())) {
       return false;
     }
     // A value that is substituted from another default has the origin of a default, so the
