@@ -262,7 +262,8 @@ public final class PersonaCommand implements Runnable {
                 PIPE);
         me.onCall(
             caller ->
-                !first.isDone()
+                // The caller calls again when either side has changed networks.
+                (!first.isDone() || first.join().call.persona().equals(caller.persona()))
                         && caller.service().equals(service)
                         && (terms != null || me.book().knows(caller))
                     ? disclosure()
