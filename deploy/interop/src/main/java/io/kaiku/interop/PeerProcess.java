@@ -176,7 +176,7 @@ public final class PeerProcess implements AutoCloseable {
   }
 
   /** Waits for a recent log line that contains the text, and returns the line from that text on. */
-  synchronized String awaitLog(String text) {
+  public synchronized String awaitLog(String text) {
     long endNanos = System.nanoTime() + TIMEOUT.toNanos();
     while (!ended && System.nanoTime() - endNanos < 0) {
       for (String line : log) {

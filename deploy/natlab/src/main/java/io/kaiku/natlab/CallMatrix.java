@@ -3,6 +3,7 @@ package io.kaiku.natlab;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.interop.PeerProcess;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.SplittableRandom;
@@ -12,6 +13,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -28,6 +30,13 @@ final class CallMatrix implements Callable<Integer> {
 
   private static final long MIN_LEDGER_DELAY_MS = 3_000;
   private static final double MAX_TIME_RATIO = 1.5;
+
+  /** The mesh of a seed has room for all personas. */
+  private static final List<String> SEED_OPTIONS =
+      Stream.concat(Lab.SMALL_JVM.stream(), Stream.of("-Dkaiku.gossipsub.mesh.d-high=64")).toList();
+
+  /** Longer than the first attempt of a call, and shorter than the time until the second. */
+  private static final long CUT_SECONDS = 30;
 
   @Option(
       names = "--from",
@@ -57,11 +66,12 @@ final class CallMatrix implements Callable<Integer> {
   private boolean fallback;
 
   @Option(
-      names = "--roam",
-      description =
-          "Then move the first caller, and after it the first callee, to another network during a"
-              + " transfer.")
-  private boolean roam;
+      names = "--retry",
+      description = "Then call the first pair again, and drop the packets of its first hole punch.")
+  private boolean retry;
+
+  @Option(names = "--all", description = "Use all NAT types on both sides. This starts 30 JVMs.")
+  private boolean all;
 
   private record Site(int number, String kind, PeerProcess process) {}
 
@@ -72,6 +82,13 @@ final class CallMatrix implements Callable<Integer> {
 
   @Override
   public Integer call() {
+    if (all) {
+      rows =
+          HolePunchMatrix.KINDS.keySet().stream()
+              .filter(kind -> !quic || !kind.equals("no-udp"))
+              .toList();
+      columns = rows;
+    }
     List<String> seeds = IntStream.rangeClosed(1, 3).mapToObj(this::seed).toList();
     List<Site> callers = rows.stream().map(kind -> site(kind, seeds)).toList();
     List<Site> callees = columns.stream().map(kind -> site(kind, seeds)).toList();
@@ -91,12 +108,24 @@ final class CallMatrix implements Callable<Integer> {
           callTimes.size(),
           call,
           dcutr);
+      double[] ratios =
+          IntStream.range(0, callTimes.size())
+              .mapToDouble(i -> (double) callTimes.get(i) / dcutrTimes.get(i))
+              .sorted()
+              .toArray();
+      System.out.printf(
+          Locale.ROOT,
+          "the ratio per pair is %.2f at the median and %.2f at most; %d are above %.1f%n",
+          ratios[ratios.length / 2],
+          ratios[ratios.length - 1],
+          Arrays.stream(ratios).filter(ratio -> ratio > MAX_TIME_RATIO).count(),
+          MAX_TIME_RATIO);
       if (!ledger && call > MAX_TIME_RATIO * dcutr) {
         failures.add("a call takes more than " + MAX_TIME_RATIO + " times as long as DCUtR");
       }
     }
-    if (roam) {
-      roam(callers.getFirst(), callees.getFirst());
+    if (retry) {
+      retry(callers.getFirst(), callees.getFirst());
     }
     failures.forEach(System.out::println);
     return failures.isEmpty() ? 0 : 1;
@@ -104,8 +133,9 @@ final class CallMatrix implements Callable<Integer> {
 
   private String seed(int number) {
     PeerProcess seed =
-        Lab.kaiku(
-            Lab.site(number, "public"),
+        PeerProcess.start(
+            "seed",
+            Lab.javaCommand(Lab.site(number, "public"), SEED_OPTIONS, io.kaiku.app.Main.class),
             "relay",
             "--json",
             "--unlimited",
@@ -205,64 +235,18 @@ final class CallMatrix implements Callable<Integer> {
     }
   }
 
-  private void roam(Site from, Site to) {
-    String command = "transfer " + state(to).path("card").asText();
+  private void retry(Site from, Site to) {
+    String rule =
+        "priority 0 from 45." + from.number + ".0.0/16 to 45." + to.number + ".0.0/16 blackhole";
+    String command = "call " + state(to).path("card").asText() + " again";
+    Lab.sh("ip rule add " + rule);
     from.process.command(command);
-    awaitEcho(from, 10);
-    Lab.step("the transfer continues after the caller has moved", () -> move(from, from));
-    Lab.step("the transfer continues after the callee has moved", () -> move(to, from));
+    Lab.sh("sleep " + CUT_SECONDS + "; ip rule delete " + rule);
     JsonNode result = resultOf(from, command);
-    if (!result.path("intact").asBoolean() || !result.path("direct").asBoolean()) {
-      failures.add("the transfer has ended with " + result);
+    System.out.println("with the first hole punch dropped: " + result);
+    if (!result.path("direct").asBoolean() || result.path("ms").asLong() < CUT_SECONDS * 1_000) {
+      failures.add("no second hole punch has connected the call");
     }
-    for (Site site : List.of(from, to)) {
-      String first = state(site).path("transport").asText();
-      JsonNode later =
-          site.process.await(
-              "a new transport identity",
-              PeerProcess.is("state")
-                  .and(event -> !event.path("transport").asText().equals(first)));
-      System.out.println(
-          "the seeds saw "
-              + first
-              + " at 45."
-              + site.number
-              + ".0.2, and then "
-              + later.path("transport").asText()
-              + " at 45."
-              + site.number
-              + ".0.9");
-    }
-  }
-
-  /**
-   * Gives a site new local and public addresses, and waits until the caller receives data again.
-   */
-  private static void move(Site site, Site caller) {
-    String host = "ip -n host" + site.number;
-    String lan = "192.168." + site.number;
-    Lab.sh(
-        host
-            + " address flush eth0; \"$LAB\" renumber "
-            + site.number
-            + "; "
-            + host
-            + " address add "
-            + lan
-            + ".7/24 dev eth0; "
-            + host
-            + " route add default via "
-            + lan
-            + ".1");
-    awaitEcho(
-        caller,
-        caller.process.events(PeerProcess.is("echoed")).getLast().path("percent").asInt() + 5);
-  }
-
-  private static void awaitEcho(Site caller, int percent) {
-    var unused =
-        caller.process.await(
-            percent + " % of the echo", event -> event.path("percent").asInt() >= percent);
   }
 
   private static JsonNode run(Site site, String command) {

@@ -12,12 +12,10 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
-import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.SubmissionPublisher;
 import java.util.function.Supplier;
-import org.apache.pekko.stream.ThrottleMode;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
@@ -33,8 +31,6 @@ public final class CallProcess {
   static final String TOPIC = "calls";
 
   private static final String ECHO = "/echo/1.0.0";
-  private static final int TRANSFER_CHUNKS = 150;
-  private static final int CHUNK_BYTES = 16 << 10;
   private static final String SETTINGS =
       "kaiku { relay.auto-relays = 0, autonat.serve.enabled = off, peers.target-degree = 1 }";
 
@@ -93,7 +89,6 @@ public final class CallProcess {
           switch (words[0]) {
             case "entry" -> ledger.messages.submit(Bytes.fromHex(words[1]));
             case "call" -> measure(words, () -> call(persona, Card.parse(words[1])));
-            case "transfer" -> measure(words, () -> transfer(persona, Card.parse(words[1])));
             default -> measure(words, () -> dial(plain, words[1]));
           }
         });
@@ -140,34 +135,6 @@ public final class CallProcess {
           .toCompletableFuture()
           .join();
       return result;
-    }
-  }
-
-  /**
-   * Sends data at a steady rate, reports when a part has been echoed, and compares the whole echo.
-   */
-  private static Map<String, ?> transfer(Persona persona, Card card) {
-    byte[] data = new byte[TRANSFER_CHUNKS * CHUNK_BYTES];
-    new SplittableRandom(1).nextBytes(data);
-    ByteString sent = ByteString.fromArray(data);
-    try (Call call = persona.call(card, "echo").toCompletableFuture().join()) {
-      ByteString echoed =
-          Source.range(0, TRANSFER_CHUNKS - 1)
-              .throttle(1, Duration.ofMillis(100), 1, ThrottleMode.shaping())
-              .map(chunk -> sent.slice(chunk * CHUNK_BYTES, (chunk + 1) * CHUNK_BYTES))
-              .via(call.open(ECHO).toCompletableFuture().join().flow())
-              .runFold(
-                  ByteString.emptyByteString(),
-                  (all, chunk) -> {
-                    Lab.emit(
-                        "echoed",
-                        Map.of("percent", 100 * (all.size() + chunk.size()) / sent.size()));
-                    return all.concat(chunk);
-                  },
-                  persona.system())
-              .toCompletableFuture()
-              .join();
-      return Map.of("intact", echoed.equals(sent), "direct", call.isDirect());
     }
   }
 

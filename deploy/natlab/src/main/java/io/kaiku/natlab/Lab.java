@@ -36,6 +36,7 @@ import picocli.CommandLine.Command;
     subcommands = {
       HolePunchMatrix.class,
       CallMatrix.class,
+      PersonaDemo.class,
       EventBusCases.DataCentres.class,
       EventBusCases.Faults.class,
       EventBusCases.Cable.class,
@@ -50,6 +51,9 @@ import picocli.CommandLine.Command;
       UplinkCase.class
     })
 public final class Lab {
+  static final List<String> SMALL_JVM =
+      List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m");
+
   private static final JsonMapper JSON = new JsonMapper();
 
   private Lab() {}
@@ -98,8 +102,7 @@ public final class Lab {
    * Starts a main class in a namespace, in a JVM that is tuned for fast startup and low memory use.
    */
   static PeerProcess java(String namespace, Class<?> main, String... arguments) {
-    List<String> options = List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m");
-    return PeerProcess.start(namespace, javaCommand(namespace, options, main), arguments);
+    return PeerProcess.start(namespace, javaCommand(namespace, SMALL_JVM, main), arguments);
   }
 
   /** Returns the command that runs a main class in a namespace, with the given JVM options. */

@@ -49,6 +49,8 @@ final class CallSetup implements AutoCloseable {
 
   private final List<Registration> resources = new ArrayList<>();
   private boolean isEstablished;
+  private boolean hasPunched;
+
   private volatile String dialFailure = "";
 
   CallSetup(
@@ -76,10 +78,16 @@ final class CallSetup implements AutoCloseable {
     Endpoint local = acquire(disclose, false);
     resources.add(table.link(local, answer.remote().peer(), call));
     SignalledOutcome punch = local.punch(Role.INITIATOR, local.candidates(), answer, route);
+    hasPunched = punch.isPromising();
     machine.accept(
         new SignalCommand.Confirm(
             id, local.self().identity(), local.disclosure(punch.response()), punch.isPromising()));
     connect(local, answer.remote());
+  }
+
+  /** Returns whether the caller has begun a hole punch that was likely to succeed. */
+  boolean hasPunched() {
+    return hasPunched;
   }
 
   /** Runs the callee's side, after its policy has accepted the call. */

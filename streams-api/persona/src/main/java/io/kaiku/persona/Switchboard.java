@@ -51,6 +51,12 @@ final class Switchboard implements SignallingModule.Listener {
    */
   private static final long FIRST_POLICY_MS = 2_000;
 
+  /**
+   * The pause before the second hole punch. The last dial of the first has ended 11 s earlier, and
+   * a NAT remembers an unexpected UDP packet for 30 s.
+   */
+  private static final long RETRY_DELAY_MS = 20_000;
+
   private static final long IDLE_SWEEP_MS = 60_000;
 
   private record Requester(PeerId persona, String service) implements Caller {}
@@ -69,6 +75,7 @@ final class Switchboard implements SignallingModule.Listener {
   private final OfferBoard offers = new OfferBoard(this::tell);
   private final LogThrottle failureLog = new LogThrottle();
   private final CountDownLatch hasPolicy = new CountDownLatch(1);
+  private final CountDownLatch closing = new CountDownLatch(1);
   private final Endpoint door;
   private final Slot<SignalCommand> actor;
   private final CallTable table;
@@ -167,6 +174,7 @@ final class Switchboard implements SignallingModule.Listener {
   private void interruptCalls(boolean forGood) {
     if (forGood) {
       closed = true;
+      closing.countDown();
     }
     setups.forEach(
         (id, setup) -> setup.onEvent(new SignalEvent.Failed(id, SignalEvent.Failure.INTERRUPTED)));
@@ -289,11 +297,11 @@ final class Switchboard implements SignallingModule.Listener {
       routes.add(DoorMessages.ROUTE);
     }
     for (ChannelRoute route : routes) {
-      Bytes id = Bytes.utf8(UUID.randomUUID().toString());
-      Registration visit = route.equals(DoorMessages.ROUTE) ? visit(id, doors) : () -> {};
-      try (visit;
-          CallSetup setup = newSetup(id, route)) {
-        setup.call(call, callee, disclose);
+      try {
+        if (!attempt(call, callee, disclose, route, doors, true)) {
+          awaitRetry();
+          attempt(call, callee, disclose, route, doors, false);
+        }
         return;
       } catch (CallSetup.FailedException e) {
         if (closed) {
@@ -302,8 +310,6 @@ final class Switchboard implements SignallingModule.Listener {
         if (e.failure != SignalEvent.Failure.UNANSWERED || route.equals(routes.getLast())) {
           throw new KaikuException.Unreachable("the persona " + new Card(callee), e);
         }
-      } finally {
-        setups.remove(id);
       }
     }
     throw new KaikuException.Misconfigured(
@@ -315,6 +321,47 @@ final class Switchboard implements SignallingModule.Listener {
             + ", whose card has no usable door",
         "add one of these channels; with Disclose.RELAYED, a door must be at one of your own"
             + " relays");
+  }
+
+  /**
+   * Sets up a call with new one-time keys.
+   *
+   * @return false if {@code mayRetry} and a promising hole punch has failed
+   */
+  private boolean attempt(
+      CallTable.Handle call,
+      SignedCard callee,
+      Disclose disclose,
+      ChannelRoute route,
+      List<Multiaddr> doors,
+      boolean mayRetry)
+      throws CallSetup.FailedException {
+    Bytes id = Bytes.utf8(UUID.randomUUID().toString());
+    Registration visit = route.equals(DoorMessages.ROUTE) ? visit(id, doors) : () -> {};
+    CallSetup setup = newSetup(id, route);
+    try (visit;
+        setup) {
+      setup.call(call, callee, disclose);
+      return true;
+    } catch (CallSetup.FailedException e) {
+      if (mayRetry && e.failure == SignalEvent.Failure.NOT_CONNECTED && setup.hasPunched()) {
+        return false;
+      }
+      throw e;
+    } finally {
+      setups.remove(id);
+    }
+  }
+
+  private void awaitRetry() {
+    try {
+      if (!closing.await(RETRY_DELAY_MS, TimeUnit.MILLISECONDS)) {
+        return;
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    throw new KaikuException.Stopped("the call");
   }
 
   /**
