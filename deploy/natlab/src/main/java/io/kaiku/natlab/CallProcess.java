@@ -32,7 +32,7 @@ public final class CallProcess {
 
   private static final String ECHO = "/echo/1.0.0";
   private static final String SETTINGS =
-      "kaiku { relay.auto-relays = 0, autonat.serve.enabled = off, peers.target-degree = 1 }";
+      "kaiku { relay.auto-relays = 0, autonat.serve.enabled = off, peers.enabled = off }";
 
   /** A ledger that the lab keeps: entries leave through stdout and arrive through stdin. */
   private record Ledger(SubmissionPublisher<Bytes> messages) implements Channel {
