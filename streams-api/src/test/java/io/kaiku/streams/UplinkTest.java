@@ -321,14 +321,17 @@ class UplinkTest {
   }
 
   @Test
-  void anUplinkUsesALimitedNumberOfTopics() {
-    Peer device = start(device(start(relay())).config("kaiku.uplink.window = 64 KiB"));
-
+  void aDeviceUsesALimitedNumberOfTopicsEvenIfItReconnects() {
+    PeerBuilder builder =
+        device(start(relay())).identity(newIdentity()).config("kaiku.uplink.window = 64 KiB");
+    Peer first = start(builder);
     IntStream.range(0, 256)
-        .mapToObj(i -> device.topic("t" + i).publish(DATA))
+        .mapToObj(i -> first.topic("t" + i).publish(DATA))
         .toList()
         .forEach(Poll::done);
+    first.close();
 
+    Peer device = start(builder);
     assertFails(
         device.topic("another").publish(DATA), KaikuException.PublishRefused.class, "256 topics");
     assertThat(Poll.done(device.topic("t0").publish(DATA)).received()).isEmpty();

@@ -12,7 +12,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.SwarmException;
-import java.util.LinkedHashMap;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -28,18 +27,10 @@ public final class Rebroadcaster {
   /** The limit for the validator, and for the wait for room in the publish queue. */
   private static final long TIMEOUT_MS = 10_000;
 
-  /** The most topics that one author may use within {@link #TOPIC_IDLE_MS}. */
-  private static final int MAX_TOPICS = 256;
-
-  private static final long TOPIC_IDLE_MS = 60_000;
-
   private final PubSub pubSub;
 
   private final PeerId author;
   private final MessageVerifier verifier = new MessageVerifier();
-
-  /** When each topic was last used, oldest first. */
-  private final LinkedHashMap<String, Long> topicsUsedMs = new LinkedHashMap<>();
 
   /** Observes the copies of a message, also those that arrive after its publish has a result. */
   @FunctionalInterface
@@ -83,8 +74,10 @@ public final class Rebroadcaster {
     if (id == null || !verifier.verify(message)) {
       return reject(topic, "its id or signature is invalid");
     }
-    if (!useTopic(topic)) {
-      return reject(topic, "an uplink may use at most " + MAX_TOPICS + " topics per minute");
+    if (!pubSub.rebroadcasts.useTopic(author, topic, pubSub.tools.clock().nowMs())) {
+      return reject(
+          topic,
+          "a device may use at most " + Rebroadcasts.MAX_TOPICS_PER_AUTHOR + " topics per minute");
     }
     ValidationResult validated = validate(id, message);
     if (validated == null) {
@@ -97,19 +90,6 @@ public final class Rebroadcaster {
       return reject(topic, "another message has the same sequence number");
     }
     return enqueue(message);
-  }
-
-  private boolean useTopic(String topic) {
-    long nowMs = pubSub.tools.clock().nowMs();
-    while (!topicsUsedMs.isEmpty()
-        && nowMs - topicsUsedMs.firstEntry().getValue() >= TOPIC_IDLE_MS) {
-      topicsUsedMs.pollFirstEntry();
-    }
-    if (topicsUsedMs.size() == MAX_TOPICS && !topicsUsedMs.containsKey(topic)) {
-      return false;
-    }
-    topicsUsedMs.putLast(topic, nowMs);
-    return true;
   }
 
   /** What the router rejects depends on this peer's state, so another relay may still accept it. */
