@@ -498,7 +498,7 @@ public final class PeerBuilder {
       node = node.withListen(listen);
     }
     if (ProxySettings.proxy(all).isPresent()) {
-      ProxySettings.checkAddresses(node, seeds);
+      ProxySettings.checkAddresses(all, node, seeds);
     }
     StreamsConfig streams = StreamsConfig.parse(streamsSection(kaiku));
     Identity keyPair = identity == null ? defaultIdentity(node.dataFolder()) : identity.get();

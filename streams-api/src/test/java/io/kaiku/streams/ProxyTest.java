@@ -250,7 +250,7 @@ class ProxyTest {
     assertThatThrownBy(
             () -> {
               Config all = new ReloadableSettings(List.of(given.atKey("kaiku"))).initial();
-              ProxySettings.checkAddresses(PeerConfig.parse(all), List.of());
+              ProxySettings.checkAddresses(all, PeerConfig.parse(all), List.of());
             })
         .isInstanceOfSatisfying(
             KaikuException.Misconfigured.class,
@@ -258,7 +258,10 @@ class ProxyTest {
   }
 
   @Test
-  void seedsThatNeedUdpFailTheStart() {
+  void seedsAndRelaysThatNeedUdpFailTheStart() {
+    assertThatThrownBy(() -> start(proxied().uplink("/ip4/127.0.0.1/udp/1/quic-v1")))
+        .hasMessageContainingAll("kaiku.uplink.relays", "needs UDP or a DNS query");
+
     for (String seed : List.of("/dnsaddr/" + ONION + ".onion", "_kaiku._tcp." + ONION + ".onion")) {
       assertThatThrownBy(() -> start(proxied().seeds(seed)))
           .hasMessageContaining("needs UDP or a DNS query");

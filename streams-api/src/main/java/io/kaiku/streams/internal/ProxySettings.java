@@ -83,7 +83,7 @@ public final class ProxySettings {
   }
 
   /** Checks the addresses of a peer that has a proxy, and its seeds, each with its alternatives. */
-  public static void checkAddresses(PeerConfig node, List<List<Multiaddr>> seeds) {
+  public static void checkAddresses(Config settings, PeerConfig node, List<List<Multiaddr>> seeds) {
     for (Multiaddr address : node.listen()) {
       if (address.scope() != AddressScope.LOOPBACK
           || address.ip().isEmpty()
@@ -108,15 +108,25 @@ public final class ProxySettings {
           "a peer with a proxy can be dialed only through an onion service or an I2P tunnel",
           "announce its address, such as /onion3/NAME:4001, or do not listen");
     }
-    for (List<Multiaddr> seed : seeds) {
-      if (seed.stream().allMatch(ProxySettings::needsUdp)) {
-        throw new KaikuException.Misconfigured(
-            "seeds",
-            "the seed "
-                + seed.getFirst()
-                + " needs UDP or a DNS query, which a peer with a proxy does not send",
-            "use its TCP, WebSocket, /onion3 or /garlic32 address");
+    seeds.forEach(seed -> requireTcp("seeds", seed));
+    for (String key : List.of("kaiku.uplink.relays", "kaiku.relay.static-relays")) {
+      List<Multiaddr> relays =
+          settings.getStringList(key).stream()
+              .flatMap(relay -> AddressParser.dialAddresses(key, relay).stream())
+              .toList();
+      if (!relays.isEmpty()) {
+        requireTcp(key, relays);
       }
+    }
+  }
+
+  private static void requireTcp(String setting, List<Multiaddr> alternatives) {
+    if (alternatives.stream().allMatch(ProxySettings::needsUdp)) {
+      throw new KaikuException.Misconfigured(
+          setting,
+          alternatives.getFirst()
+              + " needs UDP or a DNS query, which a peer with a proxy does not send",
+          "use its TCP, WebSocket, /onion3 or /garlic32 address");
     }
   }
 
