@@ -33,6 +33,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -81,6 +82,7 @@ final class Switchboard implements SignallingModule.Listener {
   private final CallTable table;
   private final Endpoints endpoints;
   private volatile Function<Caller, Disclose> policy = caller -> Disclose.NOTHING;
+  private volatile @Nullable Consumer<SignalCommand> machine;
   private volatile boolean closed;
 
   /** Starts the door and the actor, which stay idle until {@link #open}. Blocks. */
@@ -154,7 +156,12 @@ final class Switchboard implements SignallingModule.Listener {
   }
 
   private void tell(SignalCommand command) {
-    actor.tell(command);
+    Consumer<SignalCommand> latest = machine;
+    if (latest == null) {
+      actor.tell(command);
+    } else {
+      latest.accept(command);
+    }
   }
 
   private void deliver(ChannelRoute route, Bytes message) {
@@ -166,7 +173,9 @@ final class Switchboard implements SignallingModule.Listener {
   // The output of the actor
 
   @Override
-  public void onStart() {
+  public void onStart(Consumer<SignalCommand> started) {
+    machine = started;
+
     interruptCalls(false);
     offers.republish();
   }

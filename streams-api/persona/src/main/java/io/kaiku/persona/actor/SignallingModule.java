@@ -20,6 +20,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /** Runs the {@link Signalling} of one persona, as the actor {@code persona}. Thread-safe. */
@@ -33,8 +34,13 @@ public final class SignallingModule
     /** Handles an event of the state machine. */
     void onEvent(SignalEvent event);
 
-    /** Reports that a new state machine has started, which knows no call and no offer. */
-    void onStart();
+    /**
+     * Reports that a new state machine has started, which knows no call and no offer.
+     *
+     * @param machine reaches it, whereas the actor's {@link Slot} may still refer to its
+     *     predecessor
+     */
+    void onStart(Consumer<SignalCommand> machine);
   }
 
   private final PersonaKeys keys;
@@ -86,7 +92,7 @@ public final class SignallingModule
 
   @Override
   protected void began(Life<SignalCommand, Void> incarnation) {
-    listener.onStart();
+    listener.onStart(incarnation.self()::tell);
   }
 
   @Override
