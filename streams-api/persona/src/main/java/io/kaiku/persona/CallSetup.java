@@ -11,6 +11,7 @@ import io.kaiku.persona.core.SignalCommand;
 import io.kaiku.persona.core.SignalEvent;
 import io.kaiku.persona.core.Signalling;
 import io.kaiku.persona.core.SignedCard;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.PeerChange;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.flow.ApiFutures;
@@ -73,8 +74,10 @@ final class CallSetup implements AutoCloseable {
 
   /** Runs the caller's side. */
   void call(CallTable.Handle call, SignedCard callee, Disclose disclose) throws FailedException {
+    requireOpen(call);
     machine.accept(new SignalCommand.Request(id, route, callee, call.service()));
     var answer = (SignalEvent.Disclosed) next();
+    requireOpen(call);
     Endpoint local = acquire(disclose, false);
     resources.add(table.link(local, answer.remote().peer(), call));
     SignalledOutcome punch = local.punch(Role.INITIATOR, local.candidates(), answer, route);
@@ -104,6 +107,13 @@ final class CallSetup implements AutoCloseable {
         new SignalCommand.Sync(
             id, local.punch(Role.RESPONDER, candidates, confirm, route).isPromising()));
     connect(local, confirm.remote());
+  }
+
+  /** A call that is closed while it reconnects must not disclose the new address. */
+  private static void requireOpen(CallTable.Handle call) {
+    if (call.isClosed()) {
+      throw new KaikuException.Stopped("the call");
+    }
   }
 
   private Endpoint acquire(Disclose disclose, boolean isForStranger) {

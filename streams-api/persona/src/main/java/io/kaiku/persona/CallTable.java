@@ -440,6 +440,10 @@ final class CallTable implements CarrierNetwork {
       return service;
     }
 
+    boolean isClosed() {
+      return isClosed;
+    }
+
     @Override
     public boolean isDirect() {
       return connections(persona).stream().anyMatch(connection -> !connection.relayed());
