@@ -46,7 +46,7 @@ final class PersonaDemo implements Callable<Integer> {
 
   private static final String RECEIVE = "\"$@\" < /dev/null > received";
 
-  private record Person(String name, int site, String id) {}
+  private record Person(CliPersona cli, String id) {}
 
   private Path directory = Path.of("");
 
@@ -70,26 +70,27 @@ final class PersonaDemo implements Callable<Integer> {
         IntStream.rangeClosed(1, 3)
             .mapToObj(site -> "--seed " + Lab.tcp(site, observers.get(site - 1)))
             .collect(Collectors.joining(" "));
+    String network = " --channel " + TOPIC + " " + seeds;
     Person alice = create("Alice", 4, "port-restricted");
     Person bob = create("Robert", 5, "restricted");
-    kaiku(alice, "\"$@\"", "add --book Alice.book Robert.card").awaitSuccess();
-    kaiku(bob, "\"$@\"", "add --book Robert.book Alice.card").awaitSuccess();
+    alice.cli.addContact(bob.cli);
+    bob.cli.addContact(alice.cli);
     System.out.println(
         "They know each other's cards and the topic '" + TOPIC + "', whose seeds are no relays.\n");
 
     byte[] file = new byte[CHUNKS * CHUNK_BYTES];
     new SplittableRandom(1).nextBytes(file);
     Files.write(directory.resolve("sent"), file);
-    PeerProcess callee = kaiku(bob, RECEIVE, "offer " + SERVICE + options(bob, seeds));
+    PeerProcess callee = bob.cli.start(RECEIVE, "offer " + SERVICE + network);
     var unused = callee.awaitLog("waiting for a call");
-    PeerProcess caller = kaiku(alice, SEND, "call Robert " + SERVICE + options(alice, seeds));
+    PeerProcess caller = alice.cli.start(SEND, "call Robert " + SERVICE + network);
     Lab.step("Alice calls Robert, and begins to send a file", () -> awaitProgress(caller));
     Lab.require(caller.awaitLog("connected to").endsWith("directly"), "the call is not direct");
     for (Person mover : List.of(alice, bob)) {
       Lab.step(
-          mover.name + " moves to another network, and the transfer continues",
+          mover.cli.name() + " moves to another network, and the transfer continues",
           () -> {
-            move(mover.site);
+            move(mover.cli.site());
             awaitProgress(caller);
           });
     }
@@ -104,38 +105,10 @@ final class PersonaDemo implements Callable<Integer> {
 
   private Person create(String name, int site, String nat) {
     var unused = Lab.site(site, nat);
-    var unnamed = new Person(name, site, "");
-    String id =
-        kaiku(unnamed, "\"$@\"", "create --json " + name + ".key")
-            .await("its ID", PeerProcess.is("persona"))
-            .path("persona")
-            .asText();
-    kaiku(
-            unnamed,
-            "\"$@\" > " + name + ".card",
-            "card --persona " + name + ".key --card-name " + name + " --channel " + TOPIC)
-        .awaitSuccess();
+    var cli = new CliPersona(directory, name, site);
+    String id = cli.create("--channel " + TOPIC);
     System.out.println(name + " is " + id + ", behind a " + nat + " NAT.");
-    return new Person(name, site, id);
-  }
-
-  private static String options(Person person, String seeds) {
-    return " --persona "
-        + person.name
-        + ".key --book "
-        + person.name
-        + ".book --channel "
-        + TOPIC
-        + " "
-        + seeds;
-  }
-
-  /** Runs a shell script in which {@code "$@"} is {@code kaiku persona} with the arguments. */
-  private PeerProcess kaiku(Person person, String script, String arguments) {
-    List<String> command =
-        new ArrayList<>(List.of("env", "-C", directory.toString(), "sh", "-ec", script, "sh"));
-    command.addAll(Lab.javaCommand("host" + person.site, Lab.SMALL_JVM, io.kaiku.app.Main.class));
-    return PeerProcess.start(person.name, command, ("persona " + arguments).split(" "));
+    return new Person(cli, id);
   }
 
   /** Waits for more data than can have been on its way. */
@@ -186,21 +159,22 @@ final class PersonaDemo implements Callable<Integer> {
     for (Person person : persons) {
       Lab.require(
           clients.stream().noneMatch(client -> client.endsWith(person.id)),
-          person.name + " has connected as the persona");
+          person.cli.name() + " has connected as the persona");
       Lab.require(
-          identitiesAt(clients, "45." + person.site + ".0.9 ").count() > 0,
-          "no seed saw " + person.name + " in the new network");
+          identitiesAt(clients, "45." + person.cli.site() + ".0.9 ").count() > 0,
+          "no seed saw " + person.cli.name() + " in the new network");
       Lab.require(
-          identitiesAt(clients, "45." + person.site + ".0.2 ")
+          identitiesAt(clients, "45." + person.cli.site() + ".0.2 ")
               .noneMatch(
                   old ->
-                      identitiesAt(clients, "45." + person.site + ".0.9 ").anyMatch(old::equals)),
-          "a transport identity of " + person.name + " was seen in both networks");
-      secrets.add(Bytes.utf8(person.name));
+                      identitiesAt(clients, "45." + person.cli.site() + ".0.9 ")
+                          .anyMatch(old::equals)),
+          "a transport identity of " + person.cli.name() + " was seen in both networks");
+      secrets.add(Bytes.utf8(person.cli.name()));
       secrets.add(PeerId.parse(person.id).bytes().slice(8, 24));
       for (String ip : List.of("45.N.0.2", "45.N.0.9", "192.168.N.2", "192.168.N.7")) {
         secrets.add(
-            Multiaddr.parse("/ip4/" + ip.replace("N", String.valueOf(person.site))).bytes());
+            Multiaddr.parse("/ip4/" + ip.replace("N", String.valueOf(person.cli.site()))).bytes());
       }
     }
     Lab.require(!messages.isEmpty(), "the observers have received nothing");

@@ -72,7 +72,13 @@ final class ProxyCases {
             filter.requireNoLeak();
           });
       Lab.step(
-          "nor one whose proxy has died",
+          "nor a persona with KAIKU_PROXY that takes a call at its door",
+          () -> {
+            callProxiedPersona();
+            filter.requireNoLeak();
+          });
+      Lab.step(
+          "nor a peer whose proxy has died",
           () -> {
             proxy.kill();
             for (String address : List.of("go.example:4001", "45.3.0.2:4001")) {
@@ -90,6 +96,23 @@ final class ProxyCases {
             Lab.require(
                 filter.dnsQueries() > 0 && filter.otherPackets() > 0, "nothing was counted");
           });
+    }
+
+    private static void callProxiedPersona() {
+      String door = "--door " + Lab.tcp(4, Lab.relay(4));
+      var unusedHost = Lab.site(5, "port-restricted");
+      Path directory = Path.of("/run"); // The lab has its own.
+      var callee = new CliPersona(directory, "Bob", 1);
+      var caller = new CliPersona(directory, "Alice", 5);
+      List.of(callee, caller).forEach(persona -> persona.create(door));
+      callee.addContact(caller);
+      caller.addContact(callee);
+      PeerProcess offer =
+          callee.start(
+              "echo hello | KAIKU_PROXY=" + URL + " \"$@\"", "offer greeting --relayed " + door);
+      var unused = offer.awaitLog("waiting for a call");
+      caller.start("test \"$(\"$@\" < /dev/null)\" = hello", "call Bob greeting").awaitSuccess();
+      offer.awaitSuccess();
     }
 
     /** Lets the peer meet a liar, and then redial it at the addresses that it has announced. */

@@ -35,7 +35,9 @@ record PeerFactory(
         relay { serve.enabled = off, auto-relays = 0 }
         autonat.serve.enabled = off
         gossipsub { gossip.flood-publish = off, score.thresholds.accept-px = 1e300 }
-        streams.overlay = off
+                streams.overlay = off
+        uplink { relays = [], serve.enabled = off }
+
       }
       kaiku.dht { instances {}, more {} }
       """;

@@ -158,6 +158,15 @@ public final class PersonaBuilder {
     return this;
   }
 
+  /**
+   * Makes all connections of the persona through a SOCKS5 proxy, as {@link PeerBuilder#proxy} does.
+   * There is then no hole punching, so its calls need {@link #doors} or {@link #relays}.
+   */
+  public PersonaBuilder proxy(String url) {
+    settings.add(builder -> builder.proxy(url));
+    return this;
+  }
+
   /** Adds settings like {@link #config(String)}. */
   public PersonaBuilder config(Config config) {
     settings.add(builder -> builder.config(config));

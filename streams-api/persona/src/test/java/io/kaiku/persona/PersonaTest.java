@@ -125,7 +125,7 @@ class PersonaTest {
     String revealing =
         "kaiku { dht.more.lan { mode = server, protocol = \"/lan/kad/1.0.0\" }, dht.instances.wan {"
             + " mode = server, protocol = \"/wan/kad/1.0.0\" }, relay.find = 2, relay.serve.mode ="
-            + " on }";
+            + " on, uplink.relays = [\"127.0.0.1:1\"] }";
     Channel topic = Channel.topic("calls", fixture.address);
     Peer transport =
         fixture
@@ -136,6 +136,7 @@ class PersonaTest {
     assertThatThrownBy(() -> transport.dht("wan")).hasMessageContaining("no DHT");
     assertThat(transport.settings())
         .containsEntry("kaiku.relay.auto-relays", "0")
+        .containsEntry("kaiku.uplink.relays", "[]")
         .containsEntry("kaiku.relay.serve.enabled", "\"off\"");
     assertThat(
             Double.parseDouble(

@@ -10,6 +10,7 @@ import io.kaiku.app.cli.PasswordOptions;
 import io.kaiku.app.peer.AddressListConsumer;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.PeerOptions;
+import io.kaiku.app.peer.ProxyMode;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.KeyType;
@@ -18,6 +19,7 @@ import io.kaiku.persona.Card;
 import io.kaiku.persona.ContactBook;
 import io.kaiku.persona.Disclose;
 import io.kaiku.persona.Persona;
+import io.kaiku.persona.PersonaBuilder;
 import io.kaiku.streams.PeerSubstream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -181,6 +183,14 @@ public final class PersonaCommand implements Runnable {
         description = "Connect through these circuit relays if no hole punch succeeds.")
     private List<String> relays = new ArrayList<>();
 
+    @Option(
+        names = "--proxy",
+        paramLabel = "URL",
+        description =
+            "Make all connections through this SOCKS5 proxy, such as socks5://127.0.0.1:9050 for"
+                + " Tor. Calls then need --door or --static-relay.")
+    private @Nullable String proxy;
+
     ContactBook readBook() {
       if (Files.notExists(book)) {
         throw new CommandException(
@@ -199,16 +209,21 @@ public final class PersonaCommand implements Runnable {
         throw new CommandException(ExitCode.USAGE, "--relayed needs a relay; add --door");
       }
       Logging.initialize();
-      return options
-          .builder()
-          .book(contacts)
-          .seeds(seeds.toArray(String[]::new))
-          .relays(relays.toArray(String[]::new))
-          .listen(
-              listen.isEmpty()
-                  ? new PeerOptions().wildcardAddresses(0)
-                  : listen.toArray(String[]::new))
-          .start();
+      PersonaBuilder builder =
+          options
+              .builder()
+              .book(contacts)
+              .seeds(seeds.toArray(String[]::new))
+              .relays(relays.toArray(String[]::new));
+      if (proxy != null) {
+        builder.proxy(proxy);
+      }
+      if (!listen.isEmpty()) {
+        builder.listen(listen.toArray(String[]::new));
+      } else if (!ProxyMode.isOn(proxy)) {
+        builder.listen(new PeerOptions().wildcardAddresses(0));
+      }
+      return builder.start();
     }
 
     Disclose disclosure() {

@@ -49,7 +49,7 @@ public final class ProxyMode {
   }
 
   /** Returns whether the value of {@code --proxy} or the settings name a proxy. */
-  static boolean isOn(@Nullable String option) {
+  public static boolean isOn(@Nullable String option) {
     return option != null || !setting(ProxyUrl.SETTING).isEmpty();
   }
 
