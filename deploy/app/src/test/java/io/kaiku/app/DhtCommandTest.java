@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests {@code kaiku dht} against two server nodes. */
-@Tag("system")
+@Tag("long")
 class DhtCommandTest {
   private static KaikuProcess first;
   private static KaikuProcess second;

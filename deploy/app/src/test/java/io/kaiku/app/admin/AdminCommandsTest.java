@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests {@code top}, {@code trace} and {@code support-bundle} against a node that has two
  * neighbours and every kind of secret.
  */
-@Tag("system")
+@Tag("long")
 class AdminCommandsTest {
   private static final String TOKEN = "a-token-of-the-node";
   private static final String PASSWORD = "a-password-of-a-key";

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the commands that benchmarks send to their worker processes. */
-@Tag("system")
+@Tag("long")
 class ContenderTest {
   private static final CpuAffinity ANY = CpuAffinity.unpinned("");
 
