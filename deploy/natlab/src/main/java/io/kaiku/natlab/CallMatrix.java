@@ -82,6 +82,9 @@ final class CallMatrix implements Callable<Integer> {
 
   @Override
   public Integer call() {
+    Lab.require(
+        !retry || !fallback, "--retry excludes --fallback, whose relay would take the call");
+
     if (all) {
       rows =
           HolePunchMatrix.KINDS.keySet().stream()
