@@ -154,6 +154,24 @@
           </systemPropertyVariables>
         </configuration>
       </plugin>
+      <!-- The optional transports run the same contracts. -->
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <executions>
+          <execution>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+            <configuration>
+              <includes>
+                <include>io/kaiku/netty/*Contract*</include>
+                <include>io/kaiku/netty/testing/**</include>
+              </includes>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
     </plugins>
   </build>
 </project>

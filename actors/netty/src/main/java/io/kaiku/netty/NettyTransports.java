@@ -10,6 +10,7 @@ import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.Security;
 import io.kaiku.netty.connection.FairMemoryBudget;
+import io.kaiku.netty.connection.Libp2pQuic;
 import io.kaiku.netty.connection.QuicTls;
 import io.kaiku.netty.connection.SharedConnectionState;
 import io.kaiku.netty.connection.TransportObserver;
@@ -23,6 +24,8 @@ import io.kaiku.netty.socket.NettyCircuitUpgrader;
 import io.kaiku.netty.socket.QuicTransport;
 import io.kaiku.netty.socket.Socks5ChannelType;
 import io.kaiku.netty.socket.TcpChannelType;
+import io.kaiku.netty.socket.TransportEnvironment;
+import io.kaiku.netty.socket.TransportProvider;
 import io.kaiku.netty.websocket.WebSocketInitializer;
 import io.kaiku.wire.pnet.NetworkKey;
 import io.netty.channel.EventLoopGroup;
@@ -31,7 +34,10 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.local.LocalIoHandler;
 import io.netty.handler.ssl.OpenSsl;
 import io.netty.util.concurrent.DefaultThreadFactory;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.ServiceConfigurationError;
+import java.util.ServiceLoader;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -45,6 +51,9 @@ import java.util.function.Supplier;
  * closed before this instance. Thread-safe.
  */
 public final class NettyTransports {
+  private static final String UNUSABLE_TRANSPORT =
+      "an optional transport on the class path is skipped, because it cannot be loaded: ";
+
   private final NettyConfig config;
   private final TransportObserver observer;
   private final IoEngine engine;
@@ -53,6 +62,7 @@ public final class NettyTransports {
   private final NameResolver resolver;
   private final FairMemoryBudget memory;
   private final WebSocketInitializer webSockets;
+  private final List<TransportProvider> providers;
 
   private NettyTransports(NettyConfig config, DnsConfig dns, TransportObserver observer) {
     this.config = config;
@@ -65,9 +75,21 @@ public final class NettyTransports {
     this.memoryLoops = eventLoops("memory", LocalIoHandler.newFactory());
     this.memory = new FairMemoryBudget(config.substreams().maxBufferedBytes());
     this.webSockets = new WebSocketInitializer(config.webSocket());
+    this.providers = findProviders(observer);
     this.resolver = new DnsResolver(socketLoops.next(), engine, dns);
     var unused =
         socketLoops.next().schedule(NettyTransports::loadNativeCrypto, 1, TimeUnit.SECONDS);
+  }
+
+  private static List<TransportProvider> findProviders(TransportObserver observer) {
+    List<TransportProvider> found = new ArrayList<>();
+    try {
+      ServiceLoader.load(TransportProvider.class, NettyTransports.class.getClassLoader())
+          .forEach(found::add);
+    } catch (ServiceConfigurationError | LinkageError e) {
+      observer.onWarning(UNUSABLE_TRANSPORT + e);
+    }
+    return found;
   }
 
   /** Creates an event loop group whose daemon threads start on first use. */
@@ -145,12 +167,36 @@ public final class NettyTransports {
    */
   public Transport quic(Identity identity, String network) {
     return new QuicTransport(
-        engine,
-        socketLoops,
-        config,
-        resolver,
-        () -> context(identity, network),
-        () -> new QuicTls(identity, network));
+        environment(identity, network), new Libp2pQuic(() -> new QuicTls(identity, network)));
+  }
+
+  /**
+   * Creates a peer's instance of each optional transport that is on the class path. One that cannot
+   * be loaded is skipped with a warning.
+   *
+   * @param network the peer's network name, or empty if it has none
+   */
+  public List<Transport> optional(Identity identity, String network) {
+    TransportEnvironment environment = environment(identity, network);
+    List<Transport> transports = new ArrayList<>();
+    for (TransportProvider provider : providers) {
+      try {
+        transports.add(provider.create(environment));
+      } catch (LinkageError e) {
+        observer.onWarning(UNUSABLE_TRANSPORT + e);
+      }
+    }
+    return transports;
+  }
+
+  /**
+   * Returns what a transport of a peer is created from.
+   *
+   * @param network the peer's network name, or empty if it has none
+   */
+  public TransportEnvironment environment(Identity identity, String network) {
+    return new TransportEnvironment(
+        identity, network, engine, socketLoops, config, resolver, () -> context(identity, network));
   }
 
   /**

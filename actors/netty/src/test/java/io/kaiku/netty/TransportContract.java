@@ -34,7 +34,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** The behaviour of every transport and its connections. */
-interface TransportContract {
+public interface TransportContract {
   /** Returns the expected security protocol. */
   default String security() {
     return "/noise";

@@ -99,13 +99,15 @@ public final class Membership {
   /**
    * Checks that an address may be used for dialing or listening.
    *
-   * @throws RefusedException if it is a QUIC address and the network is protected only by a
-   *     pre-shared key, which QUIC does not support
+   * @throws RefusedException if it is a QUIC, WebTransport or WebRTC address and the network is
+   *     protected only by a pre-shared key, which these do not support
    */
   public void check(Multiaddr address) throws RefusedException {
-    if (keys.isPresent() && members.isEmpty() && address.has(Protocol.QUIC_V1)) {
+    boolean webRtc = address.has(Protocol.WEBRTC_DIRECT);
+    if (keys.isPresent() && members.isEmpty() && (webRtc || address.has(Protocol.QUIC_V1))) {
       String detail =
-          "QUIC cannot be protected by "
+          (webRtc ? "WebRTC" : "QUIC")
+              + " cannot be protected by "
               + keys.get().setting
               + ": also list all members in kaiku.node."
               + MEMBERS

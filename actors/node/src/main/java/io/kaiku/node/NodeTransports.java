@@ -5,6 +5,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Circuits;
+import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.config.NettyConfig;
@@ -19,6 +20,7 @@ import io.kaiku.node.metrics.RateLimitedLog;
 import io.kaiku.swarm.limits.Limits;
 import io.kaiku.wire.pnet.NetworkKey;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -32,8 +34,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Creates TCP, QUIC and in-memory transports for any number of peers, on shared event loops. Close
- * it after the last of those peers has stopped.
+ * Creates TCP, QUIC, in-memory and optional transports for any number of peers, on shared event
+ * loops. Close it after the last of those peers has stopped.
  */
 public final class NodeTransports implements TransportFactory {
 
@@ -69,12 +71,12 @@ public final class NodeTransports implements TransportFactory {
 
   @Override
   public Transports create(Identity identity, String network, Supplier<List<NetworkKey>> keys) {
-    return new Transports(
-        List.of(
-            netty.tcp(identity, network, keys),
-            netty.quic(identity, network),
-            netty.memory(identity, network)),
-        netty.resolver());
+    List<Transport> transports = new ArrayList<>();
+    transports.add(netty.tcp(identity, network, keys));
+    transports.add(netty.quic(identity, network));
+    transports.add(netty.memory(identity, network));
+    transports.addAll(netty.optional(identity, network));
+    return new Transports(List.copyOf(transports), netty.resolver());
   }
 
   @Override

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * fewer than the maximum are being negotiated; outbound ones wait until the muxer can open another
  * stream.
  */
-final class MuxedConnection implements Connection, SubstreamExecutor {
+public final class MuxedConnection implements Connection, SubstreamExecutor {
   private static final AtomicLong IDS = new AtomicLong();
 
   private final long id = IDS.incrementAndGet();
@@ -49,14 +49,14 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
   private @Nullable End end;
   private @Nullable Muxer muxer;
 
-  MuxedConnection(RawConnection raw, Facts facts, ConnectionCounters counters) {
+  public MuxedConnection(RawConnection raw, Facts facts, ConnectionCounters counters) {
     this.raw = raw;
     this.facts = facts;
     this.counters = counters;
   }
 
   /** Sets the muxer. Must be called once, before any other method. */
-  void setMuxer(Muxer newMuxer) {
+  public void setMuxer(Muxer newMuxer) {
     muxer = newMuxer;
   }
 
@@ -199,7 +199,7 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
   // Called by the muxer.
 
   /** Queues a stream opened by the remote peer. The muxer's backlog bounds the queue. */
-  void onInboundStream(MuxStream stream) {
+  public void onInboundStream(MuxStream stream) {
     counters.inbound.increment();
     pendingInbound.removeIf(InboundNegotiation::isDone);
     pendingInbound.add(new InboundNegotiation(this, stream));
@@ -207,7 +207,7 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
   }
 
   /** Opens waiting outbound substreams, now that the muxer is below its stream limit. */
-  void onCanOpen() {
+  public void onCanOpen() {
     while (!pendingOutbound.isEmpty()) {
       OutboundNegotiation next = pendingOutbound.element();
       if (!next.isDone() && !tryOpen(next)) {
@@ -225,7 +225,7 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
     failPendingOutbound(goAwayReceived());
   }
 
-  void onPingAck(long rttNanos) {
+  public void onPingAck(long rttNanos) {
     List<CompletableFuture<Duration>> pending = pings;
     pings = List.of();
     pending.forEach(ping -> ping.complete(Duration.ofNanos(rttNanos)));
@@ -234,7 +234,7 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
   /**
    * Writes the proposals of lazily negotiated substreams. The muxer calls this before it flushes.
    */
-  void sendPendingProposals() {
+  public void sendPendingProposals() {
     for (MuxedSubstream next = pendingProposals.poll();
         next != null;
         next = pendingProposals.poll()) {
@@ -245,7 +245,7 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
   /**
    * Fails waiting opens and pings. All streams have ended; only {@link #onChannelClosed} follows.
    */
-  void onSessionEnded(End reason) {
+  public void onSessionEnded(End reason) {
     end = reason;
     TransportException cause = new TransportException.ConnectionClosed(reason);
     failPendingOutbound(cause);
@@ -254,7 +254,7 @@ final class MuxedConnection implements Connection, SubstreamExecutor {
     failed.forEach(ping -> ping.completeExceptionally(cause));
   }
 
-  void onChannelClosed() {
+  public void onChannelClosed() {
     closed.complete(Objects.requireNonNull(end));
   }
 

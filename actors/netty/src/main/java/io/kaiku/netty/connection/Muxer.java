@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * implementations are Yamux over an encrypted byte stream, and QUIC's native streams. Confined to
  * the connection's event loop.
  */
-interface Muxer {
+public interface Muxer {
   /**
    * Schedules a flush of pending output and events. Repeated calls before the flush are coalesced.
    */

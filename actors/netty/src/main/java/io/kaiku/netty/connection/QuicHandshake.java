@@ -2,6 +2,7 @@ package io.kaiku.netty.connection;
 
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.netty.tls.TlsProtocol;
@@ -21,13 +22,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Waits, with a timeout, for a QUIC handshake to complete, and then replaces itself with a {@link
- * QuicMuxer}. It is the QUIC counterpart of {@link UpgradeHandler}.
+ * QuicMuxer}. It is the QUIC counterpart of {@link UpgradeHandler}. A subclass can authenticate the
+ * remote peer after TLS, by overriding {@link #channelActive}.
  */
-public final class QuicHandshake extends ChannelInboundHandlerAdapter {
+public class QuicHandshake extends ChannelInboundHandlerAdapter {
   /** The transport error code of a server that refuses a connection (RFC 9000, 20.1). */
   public static final int CONNECTION_REFUSED = 2;
-
-  private static final String STEP = "the QUIC handshake";
 
   private final RawConnection raw;
   private final Executor afterRead;
@@ -111,16 +111,30 @@ public final class QuicHandshake extends ChannelInboundHandlerAdapter {
       fail(diagnoseFailure());
       return;
     }
+    complete(
+        raw.facts(identity.key(), identity.network(), TlsProtocol.ID, QuicMuxer.QUIC),
+        DirectQuicMapping.INSTANCE);
+  }
+
+  /** Returns the current step of the handshake, for error messages. */
+  protected String step() {
+    return "the QUIC handshake";
+  }
+
+  /**
+   * Replaces this handler with the muxer and passes on the connection, unless the handshake has
+   * failed.
+   */
+  protected final void complete(Connection.Facts facts, QuicMapping mapping) {
+    if (done) {
+      return;
+    }
     markDone();
-    MuxedConnection connection =
-        new MuxedConnection(
-            raw,
-            raw.facts(identity.key(), identity.network(), TlsProtocol.ID, QuicMuxer.QUIC),
-            counters);
-    QuicMuxer muxer = new QuicMuxer(raw, afterRead, counters, connection);
+    MuxedConnection connection = new MuxedConnection(raw, facts, counters);
+    QuicMuxer muxer = new QuicMuxer(raw, mapping, afterRead, counters, connection);
     connection.setMuxer(muxer);
     muxer.datagrams().setRemoteMaxSize(maxDatagramSize);
-    ctx.pipeline().replace(this, null, muxer);
+    raw.channel().pipeline().replace(this, null, muxer);
     raw.context().observer().onUpgraded(raw.direction(), System.nanoTime() - startNanos);
     callback.onUpgraded(connection);
     muxer.start();
@@ -131,7 +145,9 @@ public final class QuicHandshake extends ChannelInboundHandlerAdapter {
     if (event instanceof QuicDatagramExtensionEvent extension) {
       maxDatagramSize = extension.maxLength();
     } else if (event instanceof QuicConnectionCloseEvent closed) {
-      fail(new TransportException.HandshakeFailed(ErrorCode.NO_ERROR, STEP, describeClose(closed)));
+      fail(
+          new TransportException.HandshakeFailed(
+              ErrorCode.NO_ERROR, step(), describeClose(closed)));
     }
   }
 
@@ -149,23 +165,34 @@ public final class QuicHandshake extends ChannelInboundHandlerAdapter {
   }
 
   private void onTimeout() {
-    raw.reportIncident("upgrade.timeout", "after " + timeoutMs + " ms, during " + STEP);
-    fail(new TransportException.DialTimeout(raw.remote(), STEP, timeoutMs));
+    raw.reportIncident("upgrade.timeout", "after " + timeoutMs + " ms, during " + step());
+    fail(new TransportException.DialTimeout(raw.remote(), step(), timeoutMs));
   }
 
   private TransportException diagnoseFailure() {
     WireException rejection = QuicTls.rejection((QuicChannel) raw.channel());
     if (rejection != null) {
-      raw.reportIncident("upgrade", rejection);
-      return rejection instanceof UnexpectedPeer mismatch
-          ? new TransportException.PeerIdMismatch(
-              raw.remote(), mismatch.expected(), mismatch.actual())
-          : new TransportException.HandshakeFailed(
-              rejection.code(), STEP, String.valueOf(rejection.getMessage()));
+      return report(rejection);
     }
     String detail = "the connection was lost" + (cause == null ? "" : ": " + cause.getMessage());
     raw.reportIncident("upgrade.ended_early", detail);
-    return new TransportException.HandshakeFailed(ErrorCode.NO_ERROR, STEP, detail);
+    return new TransportException.HandshakeFailed(ErrorCode.NO_ERROR, step(), detail);
+  }
+
+  /** Fails the handshake because of a fault of the remote peer, unless it has finished. */
+  protected final void reject(WireException rejection) {
+    if (!done) {
+      fail(report(rejection));
+    }
+  }
+
+  private TransportException report(WireException rejection) {
+    raw.reportIncident("upgrade", rejection);
+    return rejection instanceof UnexpectedPeer mismatch
+        ? new TransportException.PeerIdMismatch(
+            raw.remote(), mismatch.expected(), mismatch.actual())
+        : new TransportException.HandshakeFailed(
+            rejection.code(), step(), String.valueOf(rejection.getMessage()));
   }
 
   private void markDone() {

@@ -1,8 +1,10 @@
 package io.kaiku.netty.connection;
 
+import io.kaiku.netty.engine.ChannelOperations;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.handler.codec.quic.QuicChannel;
+import io.netty.handler.codec.quic.QuicStreamChannel;
 import io.netty.util.Version;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
@@ -44,9 +46,16 @@ public final class QuicInternals {
   private static final @Nullable MethodHandle NEXT_TIMEOUT =
       findQuicheFunction("quiche_conn_timeout_as_nanos", long.class);
   private static final @Nullable MethodHandle SEND_DATAGRAM = findSendDatagram();
+  private static final @Nullable MethodHandle SHUT_DOWN_STREAM =
+      findQuicheFunction(
+          "quiche_conn_stream_shutdown", int.class, long.class, int.class, long.class);
   private static final @Nullable MethodHandle IDS_LEFT =
       findQuicheFunction("quiche_conn_scids_left", int.class);
   private static final @Nullable MethodHandle RECEIVE = findReceive(codecVersion());
+
+  // The values of quiche's enum quiche_shutdown.
+  private static final int SHUTDOWN_READ = 0;
+  private static final int SHUTDOWN_WRITE = 1;
 
   /** QUICHE_ERR_DONE: quiche had nothing to do for a packet, which is not an error. */
   private static final int DONE = -1;
@@ -81,6 +90,9 @@ public final class QuicInternals {
     }
     if (STREAM_CAPACITY == null) {
       effects.add("STOP_SENDING is noticed only by a write");
+    }
+    if (SHUT_DOWN_STREAM == null) {
+      effects.add("resets of WebTransport streams have no error code");
     }
     if (NEXT_TIMEOUT == null) {
       effects.add("data lost just before a close is not retransmitted");
@@ -158,6 +170,25 @@ public final class QuicInternals {
     } catch (Throwable e) {
       throw new IllegalStateException(e);
     }
+  }
+
+  /**
+   * Resets both directions of a stream. The public API takes error codes of only 31 bits, so a
+   * larger one is passed to quiche first; quiche then ignores the second shutdown.
+   */
+  public static void resetStream(QuicStreamChannel stream, long code) {
+    boolean large = code > Integer.MAX_VALUE;
+    QuicChannel connection = stream.parent();
+    if (large && SHUT_DOWN_STREAM != null && connection.isOpen()) {
+      try {
+        long id = stream.streamId();
+        var unused = (int) SHUT_DOWN_STREAM.invokeExact(connection, id, SHUTDOWN_READ, code);
+        unused = (int) SHUT_DOWN_STREAM.invokeExact(connection, id, SHUTDOWN_WRITE, code);
+      } catch (Throwable e) {
+        throw new IllegalStateException(e);
+      }
+    }
+    ChannelOperations.ignoreResult(stream.shutdown(large ? 0 : (int) code));
   }
 
   /**
@@ -297,16 +328,18 @@ public final class QuicInternals {
     }
   }
 
-  /** Finds a native quiche function whose only argument is the connection. */
-  private static @Nullable MethodHandle findQuicheFunction(String name, Class<?> result) {
+  /** Finds a native quiche function whose first argument is the connection. */
+  private static @Nullable MethodHandle findQuicheFunction(
+      String name, Class<?> result, Class<?>... further) {
     return findOnConnection(
         (channel, connection) ->
-            MethodHandles.filterReturnValue(
-                channel.findVirtual(connection, "address", MethodType.methodType(long.class)),
+            MethodHandles.filterArguments(
                 channel.findStatic(
                     Class.forName(CODEC + "Quiche"),
                     name,
-                    MethodType.methodType(result, long.class))));
+                    MethodType.methodType(result, long.class, further)),
+                0,
+                channel.findVirtual(connection, "address", MethodType.methodType(long.class))));
   }
 
   private static @Nullable MethodHandle findProcessReceived() {

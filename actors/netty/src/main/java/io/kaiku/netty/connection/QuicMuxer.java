@@ -35,6 +35,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>It also detects dead peers: after one keep-alive interval without a received packet it sends
  * an ack-eliciting probe, and after a second one it closes the connection.
+ *
+ * <p>An earlier handler reports a close that the remote peer has {@linkplain
+ * QuicMapping#announceClose announced} by firing its {@link End} as a user event.
  */
 final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   /** The muxer name that QUIC connections report. */
@@ -59,6 +62,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
 
   private final RawConnection raw;
   private final QuicChannel channel;
+  private final QuicMapping mapping;
   private final Executor afterRead;
   private final ConnectionCounters counters;
   private final MuxedConnection owner;
@@ -86,6 +90,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
   private @Nullable End end;
   private ErrorCode closeCode = ErrorCode.NO_ERROR;
   private boolean closing;
+  private boolean closeAnnounced;
   private @Nullable ScheduledFuture<?> keepAliveTimer;
   private long checkedNanos;
   private long packetsBefore;
@@ -99,9 +104,14 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
    * @param afterRead runs tasks once the event loop has read all available packets
    */
   QuicMuxer(
-      RawConnection raw, Executor afterRead, ConnectionCounters counters, MuxedConnection owner) {
+      RawConnection raw,
+      QuicMapping mapping,
+      Executor afterRead,
+      ConnectionCounters counters,
+      MuxedConnection owner) {
     this.raw = raw;
     this.channel = (QuicChannel) raw.channel();
+    this.mapping = mapping;
     this.afterRead = afterRead;
     this.counters = counters;
     this.owner = owner;
@@ -143,6 +153,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     }
     outboundStreams++;
     add(stream);
+    stream.write(mapping.streamHeader());
     return stream;
   }
 
@@ -159,7 +170,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     if (!pinging) {
       pinging = true;
       packetsAtPing = packetsReceived();
-      probe();
+      mapping.probe(channel);
       pollForPingAck(1);
     }
   }
@@ -189,6 +200,10 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       markDirty.add(stream);
       scheduleFlush();
     }
+  }
+
+  QuicMapping mapping() {
+    return mapping;
   }
 
   QuicDatagrams datagrams() {
@@ -263,7 +278,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
    * @param writing whether the codec still holds an incomplete write of the stream
    */
   void resetStream(QuicStreamChannel stream, ErrorCode code, boolean writing) {
-    ChannelOperations.ignoreResult(stream.shutdown(toQuicCode(code)));
+    QuicInternals.resetStream(stream, mapping.encodeReset(code));
     releaseStream(stream);
     resetStreams.add(stream);
     if (writing) {
@@ -319,10 +334,8 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
         canOpen = true;
         scheduleFlush();
       }
-      case QuicConnectionCloseEvent closed -> {
-        remoteEnd = endOf(closed);
-        scheduleFlush();
-      }
+      case QuicConnectionCloseEvent closed -> onRemoteClose(endOf(closed));
+      case End announced -> onRemoteClose(announced);
       case QuicPathEvent.PeerMigrated migration -> {
         if (end == null && !migration.remote().equals(remoteAddress)) {
           end(new End(End.By.NETWORK, ErrorCode.NO_ERROR, "the remote peer's address has changed"));
@@ -356,6 +369,13 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       onInternalError(cause);
     } else {
       raw.reportIncident("connection.muxer_violation", cause.toString());
+    }
+  }
+
+  private void onRemoteClose(End reason) {
+    if (remoteEnd == null) {
+      remoteEnd = reason;
+      scheduleFlush();
     }
   }
 
@@ -417,7 +437,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
    * close.
    */
   private void closeWhenAcknowledged(long delayMs) {
-    if (!channel.isOpen() || QuicInternals.isAllAcknowledged(channel)) {
+    if (!channel.isOpen() || (QuicInternals.isAllAcknowledged(channel) && !announceClose())) {
       closeChannel();
     } else {
       long nextMs = Math.min(2 * delayMs, MAX_POLL_MS);
@@ -425,10 +445,17 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     }
   }
 
+  /** Announces the close on the first call, and returns whether that has sent anything. */
+  private boolean announceClose() {
+    boolean first = !closeAnnounced;
+    closeAnnounced = true;
+    return first && mapping.announceClose(closeCode);
+  }
+
   private void closeChannel() {
     if (channel.isOpen()) {
       ChannelOperations.ignoreResult(
-          channel.close(true, toQuicCode(closeCode), Unpooled.EMPTY_BUFFER));
+          channel.close(true, mapping.encodeClose(closeCode), Unpooled.EMPTY_BUFFER));
     }
   }
 
@@ -451,7 +478,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       closeAsDead();
       return;
     } else {
-      probed = probe();
+      probed = mapping.probe(channel);
     }
     packetsBefore = packets;
     checkedNanos = now;
@@ -463,15 +490,6 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     raw.reportIncident("connection.dead", reason);
     end(new End(End.By.NETWORK, ErrorCode.NO_ERROR, "the remote peer is unresponsive: " + reason));
     closeChannel();
-  }
-
-  /** Sends an ack-eliciting packet by opening a stream and resetting it before its first byte. */
-  private boolean probe() {
-    if (channel.peerAllowedStreams(QuicStreamType.BIDIRECTIONAL) <= 0) {
-      return false;
-    }
-    var unused = channel.createStream(QuicStreamType.BIDIRECTIONAL, new Probe());
-    return true;
   }
 
   private void pollForPingAck(long delayMs) {
@@ -509,29 +527,9 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     return stats.recv();
   }
 
-  private static End endOf(QuicConnectionCloseEvent closed) {
+  private End endOf(QuicConnectionCloseEvent closed) {
     return closed.isApplicationClose()
-        ? new End(End.By.PEER, ErrorCode.ofWire(closed.error()), "")
+        ? mapping.decodeClose(closed)
         : new End(End.By.PEER, ErrorCode.NO_ERROR, QuicHandshake.describeClose(closed));
-  }
-
-  /** Maps an error code to 31 bits, because a larger one makes the codec abort the process. */
-  static int toQuicCode(ErrorCode code) {
-    long value = code.value();
-    return (int) (value > Integer.MAX_VALUE ? ErrorCode.CODE_OUT_OF_RANGE.value() : value);
-  }
-
-  /** Resets a probe stream immediately, and releases it when the remote peer has reset it too. */
-  private final class Probe extends ChannelInboundHandlerAdapter {
-    @Override
-    public void channelActive(ChannelHandlerContext ctx) {
-      ChannelOperations.ignoreResult(((QuicStreamChannel) ctx.channel()).shutdownOutput(0));
-    }
-
-    @Override
-    public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-      ChannelOperations.close(ctx);
-      releaseStream((QuicStreamChannel) ctx.channel());
-    }
   }
 }

@@ -270,10 +270,12 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
     if (cause instanceof RuntimeException) {
       muxer.onInternalError(cause);
     } else if (end == null) {
-      long code =
-          cause instanceof QuicStreamResetException reset ? reset.applicationProtocolCode() : 0;
-      terminate(new End(End.By.PEER, ErrorCode.ofWire(code), ""));
-      muxer.resetStream(channel(), ErrorCode.ofWire(code), writing);
+      ErrorCode code =
+          cause instanceof QuicStreamResetException reset
+              ? muxer.mapping().decodeReset(reset.applicationProtocolCode())
+              : ErrorCode.NO_ERROR;
+      terminate(new End(End.By.PEER, code, ""));
+      muxer.resetStream(channel(), code, writing);
       notifyEnded(false);
     }
   }

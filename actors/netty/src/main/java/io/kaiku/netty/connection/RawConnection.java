@@ -52,7 +52,7 @@ public record RawConnection(
   }
 
   /** Returns the properties of the connection once the remote peer is authenticated. */
-  Connection.Facts facts(PublicKey key, String network, String security, String muxer) {
+  public Connection.Facts facts(PublicKey key, String network, String security, String muxer) {
     return new Connection.Facts(
         direction,
         PeerId.of(key),
@@ -67,7 +67,7 @@ public record RawConnection(
   }
 
   /** Schedules a task on the event loop. An exception from the task closes this connection. */
-  ScheduledFuture<?> schedule(long delayMs, Runnable task) {
+  public ScheduledFuture<?> schedule(long delayMs, Runnable task) {
     return channel
         .eventLoop()
         .schedule(
@@ -83,14 +83,14 @@ public record RawConnection(
   }
 
   /** Reports an incident caused by the remote peer. */
-  void reportIncident(String name, String detail) {
+  public void reportIncident(String name, String detail) {
     context.observer().onIncident(name, remote, detail);
   }
 
   /**
    * Reports a protocol error as an incident named after it, such as {@code upgrade.forged_record}.
    */
-  void reportIncident(String scope, WireException fault) {
+  public void reportIncident(String scope, WireException fault) {
     String name = scope + "." + fault.fault().name().toLowerCase(Locale.ROOT);
     reportIncident(name, Objects.requireNonNull(fault.getMessage()));
   }

@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * Tracks the open channels of a transport, each with an action that closes it. An action may run
  * more than once. Thread-safe.
  */
-final class ChannelRegistry {
+public final class ChannelRegistry {
   private final Map<Channel, Runnable> closers = new ConcurrentHashMap<>();
   private final CompletableFuture<Void> allClosed = new CompletableFuture<>();
   private volatile boolean closing;
@@ -22,7 +22,7 @@ final class ChannelRegistry {
    *
    * @param closer initiates closing the channel
    */
-  void add(Channel channel, Runnable closer) {
+  public void add(Channel channel, Runnable closer) {
     closers.put(channel, closer);
     channel.closeFuture().addListener(closed -> remove(channel));
     if (closing) {
@@ -38,7 +38,7 @@ final class ChannelRegistry {
     }
   }
 
-  boolean isClosing() {
+  public boolean isClosing() {
     return closing;
   }
 
@@ -47,7 +47,7 @@ final class ChannelRegistry {
   }
 
   /** Closes all channels. The future completes when the last one has closed. */
-  CompletionStage<Void> close() {
+  public CompletionStage<Void> close() {
     closing = true;
     closers.values().forEach(Runnable::run);
     completeIfClosed();
@@ -58,7 +58,7 @@ final class ChannelRegistry {
    * Stops tracking a channel that has closed, or that never opened and so will never report a
    * close.
    */
-  void remove(Channel channel) {
+  public void remove(Channel channel) {
     closers.remove(channel);
     completeIfClosed();
   }

@@ -11,14 +11,14 @@ import io.netty.channel.Channel;
  * Holds the admission permit of an inbound connection during its upgrade. Hands the connection and
  * the permit to {@link Inbound} on success, and releases the permit on failure.
  */
-final class InboundUpgrade implements UpgradeHandler.Callback {
+public final class InboundUpgrade implements UpgradeHandler.Callback {
   private final ChannelRegistry channels;
   private final Channel accepted;
   private final Inbound inbound;
   private final Inbound.Permit permit;
   private final Runnable onFinished;
 
-  InboundUpgrade(
+  public InboundUpgrade(
       ChannelRegistry channels,
       Channel accepted,
       Inbound inbound,

@@ -9,6 +9,7 @@ import io.kaiku.kernel.net.Inbound;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.kernel.net.TransportException;
+import io.kaiku.netty.connection.QuicApplication;
 import io.kaiku.netty.connection.QuicHandshake;
 import io.kaiku.netty.connection.QuicInternals;
 import io.kaiku.netty.connection.QuicTls;
@@ -95,7 +96,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
   private static final long CLOSING_PERIOD_MS = 15_000;
 
   private final QuicTransport transport;
-  private final QuicTls tls;
+  private final QuicApplication application;
 
   /** Routes by connection ID tag. */
   private final LongObjectMap<Route> routes = new LongObjectHashMap<>();
@@ -174,9 +175,9 @@ final class QuicEndpoint extends ChannelDuplexHandler
    *
    * @param accepts whether the endpoint accepts inbound connections
    */
-  QuicEndpoint(QuicTransport transport, QuicTls tls, boolean accepts) {
+  QuicEndpoint(QuicTransport transport, QuicApplication application, boolean accepts) {
     this.transport = transport;
-    this.tls = tls;
+    this.application = application;
     this.accepts = accepts;
   }
 
@@ -188,7 +189,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
       ctx.pipeline()
           .addLast(
               configure(new QuicServerCodecBuilder())
-                  .sslEngineProvider(tls::serverEngine)
+                  .sslEngineProvider(quic -> application.newEngine(quic, Direction.INBOUND))
                   .connectionIdAddressGenerator(this)
                   .tokenHandler(tokens)
                   .option(QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, segmentAllocator())
@@ -198,7 +199,9 @@ final class QuicEndpoint extends ChannelDuplexHandler
     }
     ctx.pipeline()
         .addLast(
-            configure(new QuicClientCodecBuilder()).sslEngineProvider(tls::clientEngine).build());
+            configure(new QuicClientCodecBuilder())
+                .sslEngineProvider(quic -> application.newEngine(quic, Direction.OUTBOUND))
+                .build());
   }
 
   @Override
@@ -434,7 +437,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
     if (cause instanceof PortUnreachableException) {
       for (Route route : List.copyOf(routes.values())) {
         if (route.handshake != null) {
-          Multiaddr remote = QuicTransport.addressOf(route.peer);
+          Multiaddr remote = transport.addressOf(route.peer);
           route.handshake.fail(new TransportException.Refused(remote, cause));
         }
       }
@@ -545,7 +548,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
   private void admit(DatagramPacket packet, ByteBuf from, ByteBuf to) {
     Inbound receiver = inbound;
     Route route = new Route(packet.sender(), Direction.INBOUND, ByteBufUtil.getBytes(to));
-    Multiaddr remote = QuicTransport.addressOf(packet.sender());
+    Multiaddr remote = transport.addressOf(packet.sender());
     Optional<Inbound.Permit> granted;
     try {
       granted =
@@ -652,7 +655,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
     add(
         route,
         channel,
-        QuicTransport.addressOf(route.peer),
+        transport.addressOf(route.peer),
         transport.timeouts().upgradeMs(),
         new InboundUpgrade(
             transport.channels(), channel, receiver, granted, () -> onHandshakeDone(channel)));
@@ -680,10 +683,10 @@ final class QuicEndpoint extends ChannelDuplexHandler
             transport.name(),
             route.direction,
             outbound ? Role.INITIATOR : Role.RESPONDER,
-            QuicTransport.addressOf(QuicTransport.sourceAddress(route.peer, local)),
+            transport.addressOf(QuicTransport.sourceAddress(route.peer, local)),
             remote,
             false);
-    QuicHandshake handshake = new QuicHandshake(raw, this, timeoutMs, callback);
+    QuicHandshake handshake = application.newHandshake(raw, this, timeoutMs, callback);
     route.channel = channel;
     route.handshake = handshake;
     routes.put(tag(route.firstId), route);

@@ -11,10 +11,9 @@ import io.kaiku.kernel.net.StunPorts;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
+import io.kaiku.netty.connection.QuicApplication;
 import io.kaiku.netty.connection.QuicHandshake;
 import io.kaiku.netty.connection.QuicInternals;
-import io.kaiku.netty.connection.QuicTls;
-import io.kaiku.netty.connection.SharedConnectionState;
 import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.engine.NativeLibrary;
@@ -51,17 +50,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The QUIC version 1 transport, at {@code /ip4/…/udp/…/quic-v1} (libp2p specs: quic). Dials use a
- * listening port if a suitable one exists; otherwise each dial gets its own port.
+ * A transport over QUIC version 1, for one {@link QuicApplication}. Dials use a listening port if a
+ * suitable one exists; otherwise each dial gets its own port.
  */
 public final class QuicTransport extends AbstractTransport {
-  private static final Multiaddr QUIC = Multiaddr.of("/quic-v1");
-
   /** QUIC's idle timeout. It applies in addition to the muxer's keep-alive check. */
   private static final long IDLE_TIMEOUT_SECONDS = 30;
 
@@ -89,63 +86,56 @@ public final class QuicTransport extends AbstractTransport {
   private final EventLoopGroup loops;
   private final NettyConfig config;
   private final NameResolver resolver;
-  private final Supplier<QuicTls> newTls;
+  private final QuicApplication application;
   private final List<BoundEndpoint> listening = new CopyOnWriteArrayList<>();
   private final StunDemultiplexer stun;
-  private @Nullable QuicTls tls;
+  private final AtomicBoolean internalsChecked = new AtomicBoolean();
 
   private record BoundEndpoint(QuicEndpoint socket, Channel channel, InetSocketAddress address) {}
 
-  /**
-   * Creates the transport of one peer.
-   *
-   * @param newContext creates the state that the peer's connections share on one event loop
-   * @param newTls creates the peer's TLS contexts on first use
-   */
-  public QuicTransport(
-      IoEngine engine,
-      EventLoopGroup loops,
-      NettyConfig config,
-      NameResolver resolver,
-      Supplier<SharedConnectionState> newContext,
-      Supplier<QuicTls> newTls) {
-    super(newContext);
-    this.engine = engine;
-    this.loops = loops;
-    this.config = config;
-    this.resolver = resolver;
-    this.newTls = newTls;
+  /** Creates the transport of one peer. */
+  public QuicTransport(TransportEnvironment environment, QuicApplication application) {
+    super(environment.newContext());
+    this.engine = environment.engine();
+    this.loops = environment.loops();
+    this.config = environment.config();
+    this.resolver = environment.resolver();
+    this.application = application;
     this.stun = new StunDemultiplexer(engine);
   }
 
   @Override
   public String name() {
-    return "quic";
+    return application.name();
   }
 
   @Override
   public boolean listens(Multiaddr address) {
-    return SocketAddresses.isHostAndPort(withoutQuic(address), Protocol.UDP);
+    return SocketAddresses.isHostAndPort(withoutSuffix(address), Protocol.UDP);
   }
 
   @Override
   public boolean limitsHops() {
-    return engine.supportsTtl();
+    return application.dials() && engine.supportsTtl();
   }
 
   @Override
   public Optional<StunPorts> stunPorts() {
-    return Optional.of(stun);
+    return application.dials() ? Optional.of(stun) : Optional.empty();
   }
 
   @Override
   Optional<SocketAddress> connectAddress(Multiaddr address) {
-    return SocketAddresses.of(withoutQuic(address), Protocol.UDP);
+    return application.dials() ? socketAddress(address) : Optional.empty();
+  }
+
+  private Optional<SocketAddress> socketAddress(Multiaddr address) {
+    return SocketAddresses.of(withoutSuffix(address), Protocol.UDP);
   }
 
   @Override
   CompletionStage<SocketAddress> bindAddress(Multiaddr address) {
-    return SocketAddresses.resolve(address, resolver, this::connectAddress);
+    return SocketAddresses.resolve(address, resolver, this::socketAddress);
   }
 
   @Override
@@ -167,7 +157,7 @@ public final class QuicTransport extends AbstractTransport {
         .initialMaxStreamDataBidirectionalLocal(YamuxConfig.INITIAL_WINDOW)
         .initialMaxStreamDataBidirectionalRemote(YamuxConfig.INITIAL_WINDOW)
         .initialMaxStreamsBidirectional(config.yamux().limits().maxInboundStreams())
-        .initialMaxStreamsUnidirectional(0)
+        .initialMaxStreamsUnidirectional(application.maxUnidirectionalStreams())
         .datagram(DATAGRAM_QUEUE_LENGTH, DATAGRAM_QUEUE_LENGTH)
         .flushStrategy(FlushStrategy.afterNumBytes(64 * 1024));
   }
@@ -191,14 +181,16 @@ public final class QuicTransport extends AbstractTransport {
   }
 
   List<Multiaddr> listenAddresses(InetSocketAddress bound) {
+    Multiaddr hashes = application.certificateHashes();
     return SocketAddresses.reachableIps(bound.getAddress(), engine.ip6OnlyOption().isPresent())
         .stream()
-        .map(ip -> addressOf(new InetSocketAddress(ip, bound.getPort())))
+        .map(ip -> addressOf(new InetSocketAddress(ip, bound.getPort())).encapsulate(hashes))
         .toList();
   }
 
-  static Multiaddr addressOf(InetSocketAddress socket) {
-    return Multiaddr.of(socket.getAddress(), Protocol.UDP, socket.getPort()).encapsulate(QUIC);
+  Multiaddr addressOf(InetSocketAddress socket) {
+    return Multiaddr.of(socket.getAddress(), Protocol.UDP, socket.getPort())
+        .encapsulate(application.suffix());
   }
 
   /** Returns whether a socket bound to {@code bound} can send to {@code to}. */
@@ -252,12 +244,12 @@ public final class QuicTransport extends AbstractTransport {
         : "raise the limit for UDP socket buffers to " + SOCKET_BUFFER + " bytes";
   }
 
-  private synchronized QuicTls tls(EventLoop loop) {
-    if (tls == null) {
-      tls = newTls.get();
+  private QuicEndpoint newEndpoint(EventLoop loop, boolean accepts) {
+    application.prepare();
+    if (internalsChecked.compareAndSet(false, true)) {
       QuicInternals.warning().ifPresent(contextOf(loop).observer()::onWarning);
     }
-    return tls;
+    return new QuicEndpoint(this, application, accepts);
   }
 
   @Override
@@ -272,7 +264,7 @@ public final class QuicTransport extends AbstractTransport {
       return;
     }
     EventLoop loop = loops.next();
-    QuicEndpoint socket = new QuicEndpoint(this, tls(loop), true);
+    QuicEndpoint socket = newEndpoint(loop, true);
     ChannelFuture bound =
         bootstrap((InetSocketAddress) socketAddress, loop).handler(socket).bind(socketAddress);
     Consumer<Throwable> failed =
@@ -291,7 +283,9 @@ public final class QuicTransport extends AbstractTransport {
 
   /** Starts to accept connections on a bound channel. */
   private Listener accept(QuicEndpoint socket, Channel channel, Inbound inbound) {
-    channel.pipeline().addFirst(stun);
+    if (application.dials()) {
+      channel.pipeline().addFirst(stun);
+    }
     warnIfBufferIsSmall(channel);
     BoundEndpoint entry =
         new BoundEndpoint(socket, channel, (InetSocketAddress) channel.localAddress());
@@ -327,14 +321,19 @@ public final class QuicTransport extends AbstractTransport {
   }
 
   /**
-   * Returns the components before {@code /quic-v1}, or an empty list if the address does not end
-   * with it.
+   * Returns the components before the application's suffix, or an empty list if the address does
+   * not end with it. Certificate hashes after the suffix are ignored.
    */
-  private static List<Component> withoutQuic(Multiaddr address) {
+  private List<Component> withoutSuffix(Multiaddr address) {
     List<Component> parts = address.withoutPeerId().components();
-    int last = parts.size() - 1;
-    return last > 0 && parts.get(last).protocol() == Protocol.QUIC_V1
-        ? parts.subList(0, last)
+    List<Component> suffix = application.suffix().components();
+    int end = parts.size();
+    while (end > 0 && parts.get(end - 1).protocol() == Protocol.CERTHASH) {
+      end--;
+    }
+    int start = end - suffix.size();
+    return start > 0 && parts.subList(start, end).equals(suffix)
+        ? parts.subList(0, start)
         : List.of();
   }
 
@@ -387,7 +386,7 @@ public final class QuicTransport extends AbstractTransport {
       if (result.isDone()) {
         return;
       }
-      QuicEndpoint socket = new QuicEndpoint(QuicTransport.this, tls(eventLoop), false);
+      QuicEndpoint socket = newEndpoint(eventLoop, false);
       Bootstrap bootstrap = bootstrap(to, eventLoop).handler(socket);
       ChannelFuture connected =
           dial.fromPort() <= 0

@@ -20,11 +20,11 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 /** Converts multiaddrs to IP socket addresses, for both TCP and UDP. */
-final class SocketAddresses {
+public final class SocketAddresses {
   private SocketAddresses() {}
 
   /** Returns whether the components are an IP address or DNS name followed by a port. */
-  static boolean isHostAndPort(List<Component> parts, Protocol transport) {
+  public static boolean isHostAndPort(List<Component> parts, Protocol transport) {
     return of(parts, transport).isPresent()
         || (parts.size() == 2 && isName(parts.get(0)) && parts.get(1).protocol() == transport);
   }
@@ -32,7 +32,7 @@ final class SocketAddresses {
   /**
    * Converts an IP address and port to a socket address. Returns empty for any other components.
    */
-  static Optional<SocketAddress> of(List<Component> parts, Protocol transport) {
+  public static Optional<SocketAddress> of(List<Component> parts, Protocol transport) {
     int at = parts.size() == 3 && parts.get(0).protocol() == Protocol.IP6ZONE ? 1 : 0;
     if (parts.size() != at + 2 || parts.get(at + 1).protocol() != transport) {
       return Optional.empty();
@@ -47,7 +47,7 @@ final class SocketAddresses {
   }
 
   /** Converts a multiaddr to a socket address, resolving its DNS name if it has one. */
-  static CompletionStage<SocketAddress> resolve(
+  public static CompletionStage<SocketAddress> resolve(
       Multiaddr address,
       NameResolver resolver,
       Function<Multiaddr, Optional<SocketAddress>> socketOf) {
@@ -75,7 +75,7 @@ final class SocketAddresses {
    *
    * @param ip6Only whether a socket bound to {@code ::} accepts only IPv6
    */
-  static List<InetAddress> reachableIps(InetAddress bound, boolean ip6Only) {
+  public static List<InetAddress> reachableIps(InetAddress bound, boolean ip6Only) {
     if (!bound.isAnyLocalAddress()) {
       return List.of(bound);
     }

@@ -10,28 +10,34 @@ import javax.net.ssl.X509ExtendedKeyManager;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A key manager that always presents one {@link PeerCertificate}. It replaces a key store, whose
- * password-based key derivation, once to store the key and once to read it, takes longer than ten
- * handshakes.
+ * A key manager that always presents one certificate. It replaces a key store, whose password-based
+ * key derivation, once to store the key and once to read it, takes longer than ten handshakes.
  */
 public final class PeerKeyManager extends X509ExtendedKeyManager {
   private static final String ALIAS = "peer";
 
-  private final PeerCertificate certificate;
+  private final X509Certificate certificate;
+  private final PrivateKey key;
 
   /** Creates a key manager that presents this certificate. */
   public PeerKeyManager(PeerCertificate certificate) {
+    this(certificate.certificate(), certificate.key());
+  }
+
+  /** Creates a key manager that presents this certificate, and signs with its key. */
+  public PeerKeyManager(X509Certificate certificate, PrivateKey key) {
     this.certificate = certificate;
+    this.key = key;
   }
 
   @Override
   public X509Certificate[] getCertificateChain(String alias) {
-    return new X509Certificate[] {certificate.certificate()};
+    return new X509Certificate[] {certificate};
   }
 
   @Override
   public PrivateKey getPrivateKey(String alias) {
-    return certificate.key();
+    return key;
   }
 
   @Override

@@ -10,17 +10,12 @@ import io.kaiku.kernel.net.TransportException.ListenFailed;
 import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.connection.FairMemoryBudget;
-import io.kaiku.netty.connection.SharedConnectionState;
+import io.kaiku.netty.connection.Libp2pQuic;
 import io.kaiku.netty.connection.TransportObserver;
-import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.testing.AdmissionGate;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.Wait;
-import io.netty.channel.EventLoopGroup;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -33,18 +28,15 @@ class SetupFailureTest {
   private static final Multiaddr QUIC = Multiaddr.of("/ip4/127.0.0.1/udp/0/quic-v1");
 
   private static NettyTransports netty;
-  private static EventLoopGroup loops;
 
   @BeforeAll
   static void start() {
     netty = NettyTransports.start(CONFIG, DnsConfig.defaults(), TransportObserver.NONE);
-    loops = new MultiThreadIoEventLoopGroup(1, IoEngine.NIO.ioHandlers());
   }
 
   @AfterAll
   static void stop() {
     Wait.value(netty.close());
-    loops.shutdownGracefully(0, 5, TimeUnit.SECONDS).syncUninterruptibly();
   }
 
   @Test
@@ -90,19 +82,10 @@ class SetupFailureTest {
         1,
         identity ->
             new QuicTransport(
-                IoEngine.NIO,
-                loops,
-                CONFIG,
-                netty.resolver(),
-                () ->
-                    new SharedConnectionState(
-                        identity,
-                        "",
-                        CONFIG,
-                        TransportObserver.NONE,
-                        new FairMemoryBudget(1 << 24)),
-                () -> {
-                  throw new NoSuchMethodError("newerMethod");
-                }));
+                netty.environment(identity, ""),
+                new Libp2pQuic(
+                    () -> {
+                      throw new NoSuchMethodError("newerMethod");
+                    })));
   }
 }

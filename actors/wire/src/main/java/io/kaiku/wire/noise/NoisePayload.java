@@ -21,8 +21,14 @@ import java.util.List;
  * @param muxers the muxer IDs in order of preference; empty if the sender does not use early muxer
  *     negotiation
  * @param network the network name, or empty if the sender has none
+ * @param certificateHashes the multihashes of a WebTransport server's certificates
  */
-record NoisePayload(Bytes identityKey, Bytes signature, List<String> muxers, String network) {
+record NoisePayload(
+    Bytes identityKey,
+    Bytes signature,
+    List<String> muxers,
+    String network,
+    List<Bytes> certificateHashes) {
   private static final Bytes SIGNED_PREFIX = Bytes.utf8("noise-libp2p-static-key:");
   private static final int MAX_BYTES = 12 * 1024;
   private static final int MAX_EXTENSIONS_BYTES = 8 * 1024;
@@ -50,7 +56,11 @@ record NoisePayload(Bytes identityKey, Bytes signature, List<String> muxers, Str
   /** Creates a payload in which the identity key signs the static key. */
   static NoisePayload create(Identity identity, String network, Bytes staticKey) {
     return new NoisePayload(
-        identity.publicKey().encoded(), identity.sign(signedBytes(staticKey)), List.of(), network);
+        identity.publicKey().encoded(),
+        identity.sign(signedBytes(staticKey)),
+        List.of(),
+        network,
+        List.of());
   }
 
   static NoisePayload decode(Bytes encoded) throws WireException {
@@ -60,14 +70,21 @@ record NoisePayload(Bytes identityKey, Bytes signature, List<String> muxers, Str
           ProtoBytes.fromByteString(message.getIdentityKey()),
           ProtoBytes.fromByteString(message.getIdentitySig()),
           List.copyOf(message.getExtensions().getStreamMuxersList()),
-          message.getExtensions().getKaikuNetwork());
+          message.getExtensions().getKaikuNetwork(),
+          message.getExtensions().getWebtransportCerthashesList().stream()
+              .map(ProtoBytes::fromByteString)
+              .toList());
     } catch (MalformedException e) {
       throw new WireException(Fault.MALFORMED_HANDSHAKE, "noise: " + e.getMessage());
     }
   }
 
   NoisePayload withMuxers(List<String> offered) {
-    return new NoisePayload(identityKey, signature, offered, network);
+    return new NoisePayload(identityKey, signature, offered, network, certificateHashes);
+  }
+
+  NoisePayload withCertificateHashes(List<Bytes> hashes) {
+    return new NoisePayload(identityKey, signature, muxers, network, hashes);
   }
 
   Bytes encode() {
@@ -80,7 +97,9 @@ record NoisePayload(Bytes identityKey, Bytes signature, List<String> muxers, Str
     if (!network.isEmpty()) {
       extensions.setKaikuNetwork(network);
     }
-    if (!muxers.isEmpty() || !network.isEmpty()) {
+    certificateHashes.forEach(
+        hash -> extensions.addWebtransportCerthashes(ProtoBytes.toByteString(hash)));
+    if (!muxers.isEmpty() || !network.isEmpty() || !certificateHashes.isEmpty()) {
       message.setExtensions(extensions);
     }
     return ProtoBytes.encode(message.build());

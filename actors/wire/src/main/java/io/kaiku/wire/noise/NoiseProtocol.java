@@ -57,7 +57,22 @@ public final class NoiseProtocol implements SecurityProtocol {
 
   @Override
   public Handshake newHandshake(Role role, Optional<PeerId> expected, List<String> muxers) {
-    return new NoiseHandshake(role, expected, muxers);
+    return new NoiseHandshake(role, expected, Bytes.EMPTY, payload.withMuxers(muxers));
+  }
+
+  /**
+   * Creates a handshake that only authenticates the peers of a connection that is already encrypted
+   * and multiplexed. Either parameter binds the handshake to the certificates of that connection.
+   *
+   * @param expected the required remote peer, or empty to accept any
+   * @param prologue the fingerprints of a WebRTC connection, which both sides must agree on
+   * @param certificateHashes the multihashes of a WebTransport server's certificates, which the
+   *     client checks
+   */
+  public Handshake newAuthentication(
+      Role role, Optional<PeerId> expected, Bytes prologue, List<Bytes> certificateHashes) {
+    return new NoiseHandshake(
+        role, expected, prologue, payload.withCertificateHashes(certificateHashes));
   }
 
   /**
@@ -77,11 +92,12 @@ public final class NoiseProtocol implements SecurityProtocol {
     private final Optional<PeerId> expected;
     private final NoiseFrameDecoder frames = new NoiseFrameDecoder(Fault.MALFORMED_HANDSHAKE);
 
-    NoiseHandshake(Role role, Optional<PeerId> expected, List<String> muxers) {
+    NoiseHandshake(
+        Role role, Optional<PeerId> expected, Bytes prologue, NoisePayload localPayload) {
       this.role = role;
       this.noise =
-          new NoiseXX(role, Bytes.EMPTY, staticKeys, DhKeyPair.generate(curve, random), cipher);
-      this.localPayload = payload.withMuxers(muxers);
+          new NoiseXX(role, prologue, staticKeys, DhKeyPair.generate(curve, random), cipher);
+      this.localPayload = localPayload;
       this.expected = expected;
     }
 

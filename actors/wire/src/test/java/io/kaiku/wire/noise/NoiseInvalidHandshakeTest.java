@@ -74,7 +74,8 @@ class NoiseInvalidHandshakeTest {
                         PEER.publicKey().encoded(),
                         p.signedPayload(identity(43)).signature(),
                         List.of(),
-                        "")
+                        "",
+                        List.of())
                     .encode()),
         bad(
             "a signature without the prefix",
@@ -266,10 +267,11 @@ class NoiseInvalidHandshakeTest {
   }
 
   private static Bytes payload(Bytes signature) {
-    return new NoisePayload(PEER.publicKey().encoded(), signature, List.of(), "").encode();
+    return new NoisePayload(PEER.publicKey().encoded(), signature, List.of(), "", List.of())
+        .encode();
   }
 
   private static Bytes payloadWithKey(Bytes key) {
-    return new NoisePayload(key, Bytes.wrap(new byte[64]), List.of(), "").encode();
+    return new NoisePayload(key, Bytes.wrap(new byte[64]), List.of(), "", List.of()).encode();
   }
 }
