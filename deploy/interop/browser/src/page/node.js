@@ -12,8 +12,8 @@ import { createLibp2p } from 'libp2p'
 
 /** @typedef {Awaited<ReturnType<typeof createNode>>} Node */
 
-/** Long enough for a busy machine. The library's default is 10 s. */
-const TIMEOUT_MS = 60_000
+/** Long enough for a busy machine. The library's defaults are 5 to 10 s. */
+const TIMEOUT_MS = 45_000
 
 /**
  * Creates a node with every transport that a page has. It is not started.
@@ -37,7 +37,13 @@ export async function createNode (options) {
     connectionEncrypters: [noise()],
     streamMuxers: [yamux()],
     connectionGater: { denyDialMultiaddr: () => false }, // In a browser, the default denies private addresses and /ws.
-    connectionManager: { dialTimeout: TIMEOUT_MS, inboundUpgradeTimeout: TIMEOUT_MS },
+    connectionManager: {
+      dialTimeout: TIMEOUT_MS,
+      addressDialTimeout: TIMEOUT_MS,
+      inboundUpgradeTimeout: TIMEOUT_MS,
+      inboundStreamProtocolNegotiationTimeout: TIMEOUT_MS,
+      outboundStreamProtocolNegotiationTimeout: TIMEOUT_MS
+    },
     connectionMonitor: { enabled: false },
     services: {
       identify: identify({ timeout: TIMEOUT_MS }),
