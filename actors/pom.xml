@@ -21,6 +21,7 @@
     <module>wire</module>
     <module>swarm</module>
     <module>netty</module>
+    <module>webtransport</module>
     <module>node</module>
     <module>discovery</module>
     <module>nat</module>

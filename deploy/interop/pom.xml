@@ -22,6 +22,11 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-webtransport</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
       <artifactId>kaiku-persona</artifactId>
       <scope>provided</scope>
     </dependency>
@@ -69,6 +74,25 @@
   </properties>
 
   <profiles>
+    <!-- With -DskipTests there is no test jar. -->
+    <profile>
+      <id>checks</id>
+      <activation>
+        <property>
+          <name>skipTests</name>
+          <value>!true</value>
+        </property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>io.kaiku</groupId>
+          <artifactId>kaiku-netty</artifactId>
+          <version>${project.version}</version>
+          <type>test-jar</type>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
     <profile>
       <id>interop</id>
       <properties>

@@ -94,8 +94,8 @@ public abstract sealed class KaikuException extends RuntimeException {
       super(
           "kaiku.node.listen",
           messageOf(cause),
-          cause instanceof TransportException.Unsupported
-              ? TransportException.Unsupported.REMEDY
+          cause instanceof TransportException.Unsupported unsupported
+              ? unsupported.remedy()
               : cause instanceof TransportException.ListenFailed failed
                   ? failed.remedy()
                   : "use an address of this host and a free port, or port 0 for any free port",

@@ -2,7 +2,9 @@ package io.kaiku.node;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.node.config.ConfigValues;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.node.config.UnknownSettings;
@@ -13,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 
 /**
  * The validated configuration of a peer. {@code reference.conf} documents each setting below {@code
@@ -55,6 +58,23 @@ public record PeerConfig(
         PeerLabels.clean(network));
     require(
         identifyDeadline.isPositive(), "identify-timeout", "must be positive", identifyDeadline);
+    for (Multiaddr address : listen) {
+      require(
+          listen.stream().noneMatch(other -> sharesBrowserPort(address, other)),
+          "listen",
+          "must give WebTransport and WebRTC-direct a UDP port of their own",
+          address);
+    }
+  }
+
+  /** Returns whether an address for browsers has the host and the UDP port of another transport. */
+  private static boolean sharesBrowserPort(Multiaddr address, Multiaddr other) {
+    OptionalInt port = address.port(Protocol.UDP);
+    return BrowserAddresses.contains(address)
+        && !BrowserAddresses.transportOf(address).equals(BrowserAddresses.transportOf(other))
+        && port.orElse(0) != 0
+        && port.equals(other.port(Protocol.UDP))
+        && address.components().getFirst().equals(other.components().getFirst());
   }
 
   /**

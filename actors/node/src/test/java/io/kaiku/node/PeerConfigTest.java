@@ -58,6 +58,15 @@ class PeerConfigTest {
   }
 
   @Test
+  void webTransportCannotShareTheQuicPort() {
+    String quic = "/ip4/0.0.0.0/udp/4001/quic-v1";
+    String both = "kaiku.node.listen = [\"" + quic + "\", \"" + quic + "/webtransport\"]";
+
+    assertThatThrownBy(() -> parse(both)).hasMessageContaining("a UDP port of their own");
+    assertThat(parse(both.replace("4001", "0")).listen()).hasSize(2);
+  }
+
+  @Test
   void watermarksAreConfigurable() {
     var pruning = parse("kaiku.swarm.connections { low = 5, high = 9 }").swarm().connections();
 

@@ -70,6 +70,7 @@ final class ArchitectureRules {
     allowed.put("wire", List.of("kernel"));
     allowed.put("swarm", List.of("kernel"));
     allowed.put("netty", List.of("wire", "kernel"));
+    allowed.put("webtransport", List.of("netty", "wire", "kernel"));
     allowed.put("node", List.of("netty", "wire", "swarm", "kernel"));
     for (String protocol : List.of("identify", "kademlia", "gossipsub", "discovery")) {
       allowed.put(protocol, List.of("node", "swarm", "kernel"));
@@ -241,7 +242,7 @@ final class ArchitectureRules {
   private static ArchRule onlyTransportsUseChannels() {
     return noClasses()
         .that()
-        .resideOutsideOfPackages("io.kaiku.netty..", NETTY_BASELINE)
+        .resideOutsideOfPackages("io.kaiku.netty..", "io.kaiku.webtransport..", NETTY_BASELINE)
         .should()
         .dependOnClassesThat()
         .resideInAnyPackage(
@@ -256,7 +257,11 @@ final class ArchitectureRules {
     return noClasses()
         .that()
         .resideOutsideOfPackages(
-            "io.kaiku.wire..", "io.kaiku.netty..", "io.kaiku.node..", NETTY_BASELINE)
+            "io.kaiku.wire..",
+            "io.kaiku.netty..",
+            "io.kaiku.webtransport..",
+            "io.kaiku.node..",
+            NETTY_BASELINE)
         .should()
         .dependOnClassesThat()
         .resideInAPackage("io.netty..")

@@ -11,7 +11,8 @@ import java.util.List;
  * dialing.
  *
  * @param listenAddress the address on which the dialed peer listens
- * @param security the security protocol that the foreign peer uses over TCP
+ * @param security the security protocol that the foreign peer uses over TCP, or empty if it has no
+ *     such option
  */
 record ConnectivityCases(String listenAddress, String security) {
   private static final int PINGS = 5;
@@ -107,7 +108,9 @@ record ConnectivityCases(String listenAddress, String security) {
 
   private JsonNode runProbe(String language, String address, String... probe) {
     var dial = join(List.of("dial", address), probe);
-    try (var foreign = PeerProcess.foreign(language, join(List.of(dial), "--security", security))) {
+    try (var foreign =
+        PeerProcess.foreign(
+            language, security.isEmpty() ? dial : join(List.of(dial), "--security", security))) {
       var result = foreign.await("result", is("result"));
       if (!result.path("ok").asBoolean()) {
         throw foreign.failed("reported " + result);

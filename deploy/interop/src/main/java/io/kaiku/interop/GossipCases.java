@@ -64,6 +64,24 @@ final class GossipCases {
     return summary();
   }
 
+  /**
+   * Like {@link #foreignDials}, on a transport that Kaiku only listens on. {@code kaiku pub}
+   * reaches the node over TCP, which the foreign peer cannot dial.
+   */
+  String foreignDialsListener(String language) {
+    try (var kaiku =
+            PeerProcess.kaikuNode(
+                "--topic", TOPIC, "--listen", listenAddress, "--listen", PeerProcess.LOCAL);
+        var foreign =
+            PeerProcess.foreign(language, "listen", "--topic", TOPIC, "--seed", kaiku.address())) {
+      awaitMesh(foreign, kaiku.peerId());
+      publishFromForeign(burst("theirs", "sign", foreign), foreign, kaiku);
+      String tcp = kaiku.await("ready", is("ready")).path("addresses").path(1).asText();
+      publish(tcp, "sign", List.of(kaiku, foreign));
+    }
+    return summary();
+  }
+
   /** Connects all foreign peers and a Kaiku node, which is the seed, in a full mesh. */
   String mesh(List<String> languages, String policy) {
     try (var kaiku = kaikuNode(policy)) {

@@ -16,7 +16,11 @@ import picocli.CommandLine.Parameters;
 /** Runs the interop matrix: Kaiku against peers built on go-libp2p, rust-libp2p and js-libp2p. */
 @Command(name = "run")
 public final class Interop implements Callable<Integer> {
-  static final List<String> LANGUAGES = List.of("go", "rust", "js");
+  static final List<String> LANGUAGES = List.of("go", "rust", "js", "browser", "go-0.36");
+
+  /** The peers that have only the transports for browsers. */
+  private static final List<String> CLIENTS = List.of("browser", "go-0.36");
+
   static final int MESSAGES = 1_000;
 
   @Option(names = "--json")
@@ -28,7 +32,7 @@ public final class Interop implements Callable<Integer> {
   @Option(names = "--case")
   private List<String> names = List.of();
 
-  @Parameters(arity = "0..3")
+  @Parameters(arity = "0..5")
   private List<String> languages = LANGUAGES;
 
   /** Exits with 0 if all cases pass. Stops all child processes on exit. */
@@ -66,7 +70,8 @@ public final class Interop implements Callable<Integer> {
    * discovery, relays and NAT traversal. With several implementations, a mixed mesh and a mixed DHT
    * are added.
    */
-  static List<InteropCase> cases(List<String> languages, int messages) {
+  static List<InteropCase> cases(List<String> peers, int messages) {
+    List<String> languages = peers.stream().filter(peer -> !CLIENTS.contains(peer)).toList();
     var connectivity = new ConnectivityCases(PeerProcess.LOCAL, "noise");
     var gossip = new GossipCases(messages, PeerProcess.LOCAL, "noise");
     List<InteropCase> cases = new ArrayList<>();
@@ -130,6 +135,9 @@ public final class Interop implements Callable<Integer> {
         cases.add(new InteropCase(peer, inbound, "network-key", () -> gossip.withNetworkKey(peer)));
       }
     }
+    for (var peer : peers.stream().filter(CLIENTS::contains).toList()) {
+      cases.addAll(listenerCases("webtransport", PeerProcess.LOCAL_WEBTRANSPORT, peer, messages));
+    }
     if (languages.size() > 1) {
       cases.add(
           new InteropCase("all", "mesh", "gossip-signed", () -> gossip.mesh(languages, "sign")));
@@ -139,6 +147,22 @@ public final class Interop implements Callable<Integer> {
       cases.add(new InteropCase("all", "mesh", "dht-mixed", () -> DhtCases.mixed(languages)));
     }
     return cases;
+  }
+
+  /** Returns the cases of a transport that Kaiku only listens on. */
+  private static List<InteropCase> listenerCases(
+      String transport, String listenAddress, String peer, int messages) {
+    var connectivity = new ConnectivityCases(listenAddress, "");
+    var gossip = new GossipCases(messages, listenAddress, "");
+    var inbound = "they-dial";
+    return List.of(
+        new InteropCase(peer, inbound, "ping-" + transport, () -> connectivity.foreignPings(peer)),
+        new InteropCase(
+            peer, inbound, "identify-" + transport, () -> connectivity.foreignIdentifies(peer)),
+        new InteropCase(
+            peer, inbound, "echo-" + transport, () -> connectivity.foreignSendsEcho(peer)),
+        new InteropCase(
+            peer, inbound, "gossip-" + transport, () -> gossip.foreignDialsListener(peer)));
   }
 
   private static List<InteropCase> transportCases(
@@ -177,7 +201,7 @@ public final class Interop implements Callable<Integer> {
   private static String text(InteropCase.Row row) {
     return String.format(
         Locale.ROOT,
-        "%-4s %-4s %-9s %-15s %6d ms  %s",
+        "%-4s %-7s %-9s %-21s %6d ms  %s",
         row.skipped() != null ? "SKIP" : row.ok() ? "ok" : "FAIL",
         row.peer(),
         row.direction(),

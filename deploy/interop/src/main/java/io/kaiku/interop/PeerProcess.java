@@ -32,6 +32,9 @@ public final class PeerProcess implements AutoCloseable {
   /** An ephemeral QUIC port on the loopback interface. */
   static final String LOCAL_QUIC = "/ip4/127.0.0.1/udp/0/quic-v1";
 
+  /** An ephemeral WebTransport port on the loopback interface. */
+  static final String LOCAL_WEBTRANSPORT = LOCAL_QUIC + "/webtransport";
+
   private static final JsonMapper JSON = new JsonMapper();
   private static final int LOG_LINES = 40;
   private static final long STOP_TIMEOUT_SECONDS = 10;

@@ -1,6 +1,8 @@
 package io.kaiku.kernel.net;
 
+import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import java.net.BindException;
@@ -69,8 +71,25 @@ public abstract sealed class TransportException extends Exception {
     public static final String REMEDY =
         "write /tcp/4001, /udp/4001/quic-v1, /tcp/4001/ws or /tcp/443/tls/ws after the host";
 
+    private final String remedy;
+
     public Unsupported(Multiaddr address) {
       super(ErrorCode.NO_ERROR, "no transport of this peer supports " + address);
+      this.remedy =
+          BrowserAddresses.transportOf(address).map(Unsupported::remedyFor).orElse(REMEDY);
+    }
+
+    /** Returns advice for a user who wants to listen on the address. */
+    public String remedy() {
+      return remedy;
+    }
+
+    private static String remedyFor(Protocol transport) {
+      return transport == Protocol.WEBTRANSPORT
+          ? "write /udp/4002/quic-v1/webtransport after the host, and have"
+                + " io.kaiku:kaiku-webtransport on the class path"
+          : "write /udp/4003/webrtc-direct after the host, and have io.kaiku:kaiku-webrtc on the"
+                + " class path";
     }
   }
 

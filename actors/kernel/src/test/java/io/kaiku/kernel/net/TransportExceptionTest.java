@@ -14,6 +14,20 @@ import org.junit.jupiter.api.Test;
 
 class TransportExceptionTest {
   @Test
+  void theRemedyForAnOptionalTransportNamesItsArtifact() {
+    String host = "/ip4/127.0.0.1/udp/1";
+
+    assertThat(
+            new TransportException.Unsupported(Multiaddr.of(host + "/quic-v1/webtransport"))
+                .remedy())
+        .contains("kaiku-webtransport");
+    assertThat(new TransportException.Unsupported(Multiaddr.of(host + "/webrtc-direct")).remedy())
+        .contains("kaiku-webrtc");
+    assertThat(new TransportException.Unsupported(Multiaddr.of(host)).remedy())
+        .isEqualTo(TransportException.Unsupported.REMEDY);
+  }
+
+  @Test
   void aMissingRouteIsRecognizedInAnyLanguage() {
     var unreachable = new SocketException("Das Netzwerk ist nicht erreichbar");
 

@@ -122,12 +122,12 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
   }
 
   /**
-   * Replaces this handler with the muxer and passes on the connection, unless the handshake has
-   * failed.
+   * Replaces this handler with the muxer, and passes on the connection. Returns false if the
+   * handshake has already failed.
    */
-  protected final void complete(Connection.Facts facts, QuicMapping mapping) {
+  protected final boolean complete(Connection.Facts facts, QuicMapping mapping) {
     if (done) {
-      return;
+      return false;
     }
     markDone();
     MuxedConnection connection = new MuxedConnection(raw, facts, counters);
@@ -138,6 +138,7 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
     raw.context().observer().onUpgraded(raw.direction(), System.nanoTime() - startNanos);
     callback.onUpgraded(connection);
     muxer.start();
+    return true;
   }
 
   @Override

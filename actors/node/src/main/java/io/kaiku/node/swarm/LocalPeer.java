@@ -1,6 +1,7 @@
 package io.kaiku.node.swarm;
 
 import io.kaiku.kernel.addr.AddressScope;
+import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
@@ -108,8 +109,9 @@ public final class LocalPeer {
    * addresses or else the {@link #listenAddresses}, plus mapped and observed addresses.
    */
   public List<Multiaddr> candidates() {
-    Set<Multiaddr> addresses =
-        new LinkedHashSet<>(announced.isEmpty() ? listenAddresses() : announced);
+    List<Multiaddr> listening = listenAddresses();
+    Set<Multiaddr> addresses = new LinkedHashSet<>(announced.isEmpty() ? listening : List.of());
+    announced.forEach(address -> addresses.add(BrowserAddresses.withHashes(address, listening)));
     addresses.removeIf(address -> address.scope() == AddressScope.UNSPECIFIED);
     synchronized (this) {
       addresses.addAll(mapped);
@@ -148,6 +150,7 @@ public final class LocalPeer {
   private Stream<Multiaddr> publicAddresses() {
     Map<Multiaddr, Boolean> tested = verdicts();
     return Stream.concat(listenAddresses().stream(), forwarded().stream())
+        .filter(at -> !BrowserAddresses.contains(at))
         .filter(
             at ->
                 at.scope() == AddressScope.PUBLIC
@@ -217,19 +220,23 @@ public final class LocalPeer {
   }
 
   /**
-   * Starts polling the network interfaces. A change runs {@code onChanged} and the change
-   * listeners.
+   * Starts polling the listen addresses, which change with the network interfaces and when a
+   * certificate is replaced. A change runs {@code onChanged} and the change listeners.
    */
   void watchInterfaces(Runnable onChanged) {
-    List<Multiaddr> before = listenAddresses();
+    watchInterfaces(listenAddresses(), onChanged);
+  }
+
+  private void watchInterfaces(List<Multiaddr> before, Runnable onChanged) {
     Runnable poll =
         () -> {
           if (!stopped) {
-            if (!listenAddresses().equals(before)) {
+            List<Multiaddr> current = listenAddresses();
+            if (!current.equals(before)) {
               onChanged.run();
               notifyChanged();
             }
-            watchInterfaces(onChanged);
+            watchInterfaces(current, onChanged);
           }
         };
     var unused = tools.alarms().in(INTERFACE_POLL_MS, poll);

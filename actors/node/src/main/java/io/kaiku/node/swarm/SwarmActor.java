@@ -1,6 +1,7 @@
 package io.kaiku.node.swarm;
 
 import io.kaiku.kernel.addr.AddressScope;
+import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
@@ -375,6 +376,9 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     if (swarm.settings.isProxied()) {
       return "a proxy carries only TCP, and cannot look up dnsaddr or SRV records; use a TCP,"
           + " WebSocket, /onion3 or /garlic32 address";
+    }
+    if (BrowserAddresses.contains(address)) {
+      return "this address is for browsers; dial a TCP or QUIC address of that peer";
     }
     return address.scope() == AddressScope.OVERLAY
         ? "Tor and I2P addresses are reachable only through a proxy; set " + ProxyUrl.SETTING

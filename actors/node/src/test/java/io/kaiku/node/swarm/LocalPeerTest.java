@@ -34,6 +34,26 @@ class LocalPeerTest {
   }
 
   @Test
+  void announcesTheCurrentCertificateHashes() {
+    String named = "/dns4/example.org/udp/443/quic-v1/webtransport";
+    String bound = "/ip4/10.0.0.1/udp/4002/quic-v1/webtransport";
+    String first = "/certhash/uEiAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
+    String second = "/certhash/uEiAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAQ";
+    var announcing =
+        new LocalPeer(Keys.of(1), "", List.of(Multiaddr.of(named + second)), tools.tools());
+    var listener = new AllInterfaces();
+    listener.addresses.add(Multiaddr.of(bound + first));
+    announcing.addListener(listener);
+    assertThat(announcing.advertisedAddresses()).containsExactly(Multiaddr.of(named + first));
+
+    listener.addresses.set(0, Multiaddr.of(bound + first + second));
+
+    assertThat(announcing.advertisedAddresses())
+        .containsExactly(Multiaddr.of(named + first + second));
+    assertThat(announcing.isPublic()).as("other Kaiku peers cannot dial it").isFalse();
+  }
+
+  @Test
   void notifiesListenersWhenAnInterfaceChanges() {
     var listener = new AllInterfaces();
     listener.addresses.add(Multiaddr.of("/ip4/10.0.0.1/tcp/4001"));

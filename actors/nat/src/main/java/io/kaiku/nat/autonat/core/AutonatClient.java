@@ -1,6 +1,7 @@
 package io.kaiku.nat.autonat.core;
 
 import io.kaiku.kernel.addr.AddressScope;
+import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.IpPrefix;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
@@ -142,6 +143,8 @@ public final class AutonatClient
     List<Multiaddr> tested =
         addresses.stream()
             .filter(address -> Port.isOutside(address, allowPrivate))
+            // Most servers cannot dial these, and would report them as unreachable.
+            .filter(address -> !BrowserAddresses.contains(address))
             .limit(MAX_ADDRESSES)
             .toList();
     votesByAddress.keySet().retainAll(tested);

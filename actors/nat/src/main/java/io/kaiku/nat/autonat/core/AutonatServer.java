@@ -1,5 +1,6 @@
 package io.kaiku.nat.autonat.core;
 
+import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.id.PeerId;
@@ -181,6 +182,7 @@ public final class AutonatServer
   /** Excludes DNS names, which could resolve to another host by the time of the dial. */
   private boolean isDialable(Multiaddr address) {
     return Port.isOutside(address, allowPrivate)
+        && !BrowserAddresses.contains(address)
         && (address.has(Protocol.TCP) || address.has(Protocol.QUIC_V1));
   }
 

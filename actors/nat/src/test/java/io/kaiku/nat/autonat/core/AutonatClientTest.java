@@ -109,6 +109,15 @@ class AutonatClientTest {
   }
 
   @Test
+  void anAddressForBrowsersIsNotTested() {
+    addServer("/ip4/9.9.9.1/tcp/1", address -> Outcome.DIAL_ERROR);
+
+    run(30, Multiaddr.of("/ip4/8.8.8.8/udp/4002/quic-v1/webtransport"));
+
+    assertThat(client.sent).isEmpty();
+  }
+
+  @Test
   void aPrivateAddressIsNotTested() {
     addServer("/ip4/9.9.9.1/tcp/1", AutonatClientTest::honest);
     run(30, Multiaddr.of("/ip4/192.168.1.2/tcp/4001"));
