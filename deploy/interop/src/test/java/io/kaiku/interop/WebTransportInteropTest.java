@@ -172,15 +172,16 @@ class WebTransportInteropTest {
   @Test
   void theFirstResponseTakesAtMostSixRoundTrips() {
     try (UdpProxy proxy = new UdpProxy(listener)) {
-      proxy.delay(150);
+      // Acknowledgements add to the count if the processes are slow compared with this delay.
+      proxy.delay(400);
       int port = address().port(Protocol.UDP).orElseThrow();
       String through =
           address().toString().replace("/udp/" + port, "/udp/" + proxy.socketAddress().getPort());
 
-      request("first " + through, "answered");
+      JsonNode answered = request("first " + through, "answered");
 
       System.out.println(
-          language + ": first response after " + proxy.roundTrips() + " round trips");
+          language + ": first response after " + proxy.roundTrips() + " round trips: " + answered);
       assertThat(proxy.roundTrips()).isBetween(3, 6);
     }
   }
