@@ -169,8 +169,12 @@ class WebTransportInteropTest {
     client.await("the failure of an expired address", is("error"));
   }
 
+  /**
+   * QUIC, HTTP/3's settings, CONNECT and Noise take one each. The page adds one each to close the
+   * Noise stream, to negotiate and to echo; go adds identify, the echo and its close.
+   */
   @Test
-  void theFirstResponseTakesAtMostSixRoundTrips() {
+  void theFirstResponseTakesAtMostSevenRoundTrips() {
     try (UdpProxy proxy = new UdpProxy(listener)) {
       // Acknowledgements add to the count if the processes are slow compared with this delay.
       proxy.delay(400);
@@ -178,11 +182,9 @@ class WebTransportInteropTest {
       String through =
           address().toString().replace("/udp/" + port, "/udp/" + proxy.socketAddress().getPort());
 
-      JsonNode answered = request("first " + through, "answered");
+      request("first " + through, "answered");
 
-      System.out.println(
-          language + ": first response after " + proxy.roundTrips() + " round trips: " + answered);
-      assertThat(proxy.roundTrips()).isBetween(3, 6);
+      assertThat(proxy.roundTrips()).isBetween(5, 7);
     }
   }
 
