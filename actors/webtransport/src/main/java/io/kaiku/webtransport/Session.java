@@ -6,7 +6,6 @@ import io.kaiku.kernel.net.End;
 import io.kaiku.netty.connection.QuicMapping;
 import io.kaiku.netty.connection.RawConnection;
 import io.kaiku.netty.engine.ChannelOperations;
-import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
@@ -132,16 +131,16 @@ final class Session implements QuicMapping {
   }
 
   /**
-   * Sends a meaningless frame on the control stream. A stream that is reset before its header, as
-   * plain QUIC uses, is an error in HTTP/3.
+   * Sends an empty frame on the control stream. A stream that is reset before its header, as plain
+   * QUIC uses, is an error in HTTP/3.
    */
   @Override
   public boolean probe(QuicChannel connection) {
     QuicStreamChannel control = Http3.getLocalControlStream(connection);
     if (control != null && (lastProbe == null || lastProbe.isDone())) {
-      // The codec never completes the write of a frame without a payload.
-      ByteBuf payload = Unpooled.wrappedBuffer(new byte[1]);
-      lastProbe = control.writeAndFlush(new DefaultHttp3UnknownFrame(RESERVED_FRAME, payload));
+      lastProbe =
+          control.writeAndFlush(
+              new DefaultHttp3UnknownFrame(RESERVED_FRAME, Unpooled.EMPTY_BUFFER));
     }
     return control != null;
   }

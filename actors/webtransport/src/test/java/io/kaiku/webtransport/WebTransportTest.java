@@ -12,11 +12,12 @@ import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.SubstreamContract;
 import io.kaiku.netty.TransportContract;
 import io.kaiku.netty.config.DnsConfig;
-import io.kaiku.netty.config.NettyConfig;
+import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.LeakRecorder;
+import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.UdpProxy;
 import io.kaiku.netty.testing.Wait;
@@ -32,8 +33,11 @@ class WebTransportTest implements TransportContract, SubstreamContract {
 
   @BeforeAll
   static void start() {
+    // The first handshake loads all of HTTP/3, which takes long on a busy machine.
+    TimeoutConfig timeouts = new TimeoutConfig(60_000, 60_000, 10_000, 2_000, 15_000);
     netty =
-        NettyTransports.start(NettyConfig.defaults(), DnsConfig.defaults(), TransportObserver.NONE);
+        NettyTransports.start(
+            NettyConfigs.with(timeouts), DnsConfig.defaults(), TransportObserver.NONE);
   }
 
   @AfterAll

@@ -65,6 +65,9 @@ public final class QuicTransport extends AbstractTransport {
   /** Initial flow-control window of a connection. The codec grows it as needed. */
   private static final long CONNECTION_WINDOW = 1 << 20;
 
+  /** Initial flow-control window of a unidirectional stream, which carries only control frames. */
+  private static final long UNIDIRECTIONAL_WINDOW = 16 * 1024;
+
   /** Length of the codec's send and receive queues for datagrams; excess ones are dropped. */
   private static final int DATAGRAM_QUEUE_LENGTH = 256;
 
@@ -158,6 +161,7 @@ public final class QuicTransport extends AbstractTransport {
         .initialMaxStreamDataBidirectionalRemote(YamuxConfig.INITIAL_WINDOW)
         .initialMaxStreamsBidirectional(config.yamux().limits().maxInboundStreams())
         .initialMaxStreamsUnidirectional(application.maxUnidirectionalStreams())
+        .initialMaxStreamDataUnidirectional(UNIDIRECTIONAL_WINDOW)
         .datagram(DATAGRAM_QUEUE_LENGTH, DATAGRAM_QUEUE_LENGTH)
         .flushStrategy(FlushStrategy.afterNumBytes(64 * 1024));
   }
