@@ -60,20 +60,23 @@ func run(ctx context.Context, h host.Host, g *gossip, words []string) error {
 		return first(ctx, words[1])
 	case is("drain", 0):
 		return drain()
-	case is("echo", 2), is("reset", 2), is("flood", 3):
+	case is("echo", 2), is("reset", 2), is("flood", 3), is("hangup", 1):
 		id, err := peer.Decode(words[1])
 		if err != nil {
 			return err
 		}
 		return runOnPeer(ctx, h, id, words[0], words[2:])
 	}
-	return errors.New("unknown command: use peers, burst, first, echo, reset, flood or drain")
+	return errors.New("unknown command: use peers, burst, first, echo, reset, flood, drain or hangup")
 }
 
 func runOnPeer(ctx context.Context, h host.Host, id peer.ID, command string, arguments []string) error {
 	switch command {
 	case "reset":
 		return reset(ctx, h, id, arguments[0])
+	case "hangup":
+		defer emit("hungup", fields{"peerId": id})
+		return h.Network().ClosePeer(id)
 	case "flood":
 		return flood(ctx, h, id, arguments[0], number(arguments[1]))
 	}

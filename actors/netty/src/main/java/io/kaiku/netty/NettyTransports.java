@@ -182,7 +182,7 @@ public final class NettyTransports {
     for (TransportProvider provider : providers) {
       try {
         transports.add(provider.create(environment));
-      } catch (LinkageError e) {
+      } catch (RuntimeException | LinkageError e) {
         observer.onWarning(UNUSABLE_TRANSPORT + e);
       }
     }

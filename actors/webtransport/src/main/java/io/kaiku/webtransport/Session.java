@@ -60,6 +60,7 @@ final class Session implements QuicMapping {
   private @Nullable QuicStreamChannel connectStream;
   private @Nullable ChannelFuture lastProbe;
   private int unidirectionalStreams;
+  private boolean acceptsDatagrams;
   private boolean ended;
 
   Session(RawConnection raw) {
@@ -132,7 +133,8 @@ final class Session implements QuicMapping {
 
   /**
    * Sends an empty frame on the control stream. A stream that is reset before its header, as plain
-   * QUIC uses, is an error in HTTP/3.
+   * QUIC uses, is an error in HTTP/3. If unread substreams have used up the connection's window, it
+   * sends an empty datagram instead, which needs no credit but which the page can see.
    */
   @Override
   public boolean probe(QuicChannel connection) {
@@ -141,8 +143,15 @@ final class Session implements QuicMapping {
       lastProbe =
           control.writeAndFlush(
               new DefaultHttp3UnknownFrame(RESERVED_FRAME, Unpooled.EMPTY_BUFFER));
+      if (lastProbe.isSuccess()) {
+        return true;
+      }
     }
-    return control != null;
+    if (acceptsDatagrams) {
+      ChannelOperations.ignoreResult(
+          connection.writeAndFlush(connection.alloc().directBuffer(1).writeByte((int) ID)));
+    }
+    return acceptsDatagrams;
   }
 
   @Override
@@ -192,7 +201,9 @@ final class Session implements QuicMapping {
 
     @Override
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
-      if (!(event instanceof QuicDatagramExtensionEvent)) {
+      if (event instanceof QuicDatagramExtensionEvent) {
+        acceptsDatagrams = true;
+      } else {
         ctx.fireUserEventTriggered(event);
       }
     }

@@ -9,12 +9,15 @@ import io.kaiku.netty.connection.QuicApplication;
 import io.kaiku.netty.connection.QuicHandshake;
 import io.kaiku.netty.connection.RawConnection;
 import io.kaiku.netty.connection.UpgradeHandler;
+import io.kaiku.netty.engine.NettyVersion;
 import io.kaiku.netty.tls.PeerKeyManager;
 import io.kaiku.netty.tls.PeerTrustManager;
 import io.kaiku.webtransport.CertificateSchedule.Certificates;
 import io.kaiku.wire.noise.ChaChaPoly;
 import io.kaiku.wire.noise.NoiseProtocol;
 import io.kaiku.wire.tls.DerivedCertificate;
+import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.EventLoop;
 import io.netty.handler.codec.http3.Http3ServerConnectionHandler;
 import io.netty.handler.codec.quic.QuicChannel;
@@ -75,6 +78,12 @@ final class WebTransportServer implements QuicApplication {
 
   @Override
   public void prepare() {
+    try {
+      var unused = http3(new ChannelInboundHandlerAdapter());
+    } catch (LinkageError e) {
+      throw new IllegalStateException(
+          "this version of Netty's HTTP/3 codec is too old; " + NettyVersion.REMEDY, e);
+    }
     var unused = tls();
   }
 
@@ -87,16 +96,7 @@ final class WebTransportServer implements QuicApplication {
   public QuicHandshake newHandshake(
       RawConnection raw, Executor afterRead, long timeoutMs, UpgradeHandler.Callback callback) {
     Session session = new Session(raw);
-    session.install(
-        new Http3ServerConnectionHandler(
-            new ConnectRequestHandler(session),
-            null,
-            null,
-            Http3Profile.settings(),
-            true,
-            null,
-            null,
-            Http3Profile.MAX_FRAME_BYTES));
+    session.install(http3(new ConnectRequestHandler(session)));
     List<Bytes> hashes = schedule.now().confirmed();
     EventLoop loop = raw.channel().eventLoop();
     return new SessionHandshake(
@@ -106,6 +106,18 @@ final class WebTransportServer implements QuicApplication {
         afterRead,
         timeoutMs,
         callback);
+  }
+
+  private static Http3ServerConnectionHandler http3(ChannelHandler requests) {
+    return new Http3ServerConnectionHandler(
+        requests,
+        null,
+        null,
+        Http3Profile.settings(),
+        true,
+        null,
+        null,
+        Http3Profile.MAX_FRAME_BYTES);
   }
 
   private NoiseProtocol noise(EventLoop loop) {

@@ -8,6 +8,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Listener;
+import io.kaiku.kernel.net.Role;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.NettyTransports;
@@ -26,7 +27,12 @@ import io.kaiku.netty.testing.LeakRecorder;
 import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.Wait;
+import io.kaiku.wire.SecurityProtocol.Handshake;
+import io.kaiku.wire.WireException;
+import io.kaiku.wire.noise.ChaChaPoly;
+import io.kaiku.wire.noise.NoiseProtocol;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -39,8 +45,9 @@ import io.netty.handler.codec.quic.QuicStreamChannel;
 import io.netty.handler.codec.quic.QuicStreamResetException;
 import io.netty.handler.codec.quic.QuicStreamType;
 import io.netty.util.ReferenceCountUtil;
-import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
@@ -188,7 +195,7 @@ class WebTransportHostileTest {
   }
 
   @Test
-  void aSessionWithoutNoiseTimesOut() {
+  void aClientThatOpensNoSessionTimesOut() {
     NettyTransports impatient = start(500);
     CountingGate permits = new CountingGate();
     try (TransportHost host =
@@ -217,6 +224,28 @@ class WebTransportHostileTest {
 
     awaitClosed(channel, "upgrade.malformed_handshake");
     assertThat(early.response).isNotDone();
+  }
+
+  @Test
+  void aStreamThatPrecedesTheEndOfNoiseIsServedAfterIt() throws WireException {
+    QuicChannel channel = connectQuic(listener);
+    Wait.value(request(channel, TestClient.connectRequest()).status);
+    Handshake noise =
+        new NoiseProtocol(hostile.identity(), "", new ChaChaPoly(), new SplittableRandom(1))
+            .newAuthentication(
+                Role.INITIATOR, Optional.of(server.peerId()), Bytes.EMPTY, List.of());
+    List<Bytes> messages = new ArrayList<>();
+    noise.start(messages);
+    Probe stream =
+        open(channel, QuicStreamType.BIDIRECTIONAL, "404100" + messages.getFirst().hex());
+    Probe early = open(channel, QuicStreamType.BIDIRECTIONAL, "404100" + proposal());
+    assertThat(noise.receive(buffer(Wait.value(stream.response).hex()), messages)).isNotNull();
+    assertEchoes(honestConnection);
+    assertThat(early.response).isNotDone();
+
+    stream.send(messages.getLast().hex());
+
+    assertThat(Wait.value(early.response).utf8()).contains("/multistream/1.0.0");
   }
 
   @Test
@@ -293,7 +322,7 @@ class WebTransportHostileTest {
       slow.send(part);
     }
 
-    assertThat(Wait.value(slow.response)).contains("/multistream/1.0.0");
+    assertThat(Wait.value(slow.response).utf8()).contains("/multistream/1.0.0");
     assertThat(Wait.value(abandoned.resetCode)).isEqualTo(0x52e4a40fa8dbL);
   }
 
@@ -349,7 +378,7 @@ class WebTransportHostileTest {
     }
 
     Wait.until("only the honest peer has a permit", () -> gate.inUse() == 1);
-    assertThat(INCIDENTS).isNotEmpty();
+    assertThat(INCIDENTS).anyMatch(incident -> incident.startsWith("connection.muxer_violation"));
   }
 
   private CompletableFuture<Connection> dial(Listener to) {
@@ -418,7 +447,7 @@ class WebTransportHostileTest {
   /** A stream of the hostile client, which records the server's reaction. */
   private static final class Probe extends ChannelInboundHandlerAdapter {
     final CompletableFuture<String> status = new CompletableFuture<>();
-    final CompletableFuture<String> response = new CompletableFuture<>();
+    final CompletableFuture<Bytes> response = new CompletableFuture<>();
     final CompletableFuture<Long> resetCode = new CompletableFuture<>();
     QuicStreamChannel stream;
 
@@ -437,7 +466,7 @@ class WebTransportHostileTest {
       if (message instanceof Http3HeadersFrame headers) {
         status.complete(headers.headers().status().toString());
       } else if (message instanceof ByteBuf bytes) {
-        response.complete(bytes.toString(StandardCharsets.UTF_8));
+        response.complete(Bytes.wrap(ByteBufUtil.getBytes(bytes)));
       }
       ReferenceCountUtil.release(message);
     }

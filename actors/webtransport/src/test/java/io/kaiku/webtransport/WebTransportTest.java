@@ -3,9 +3,14 @@ package io.kaiku.webtransport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Dial;
+import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.netty.NettyTransports;
@@ -14,14 +19,24 @@ import io.kaiku.netty.TransportContract;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
 import io.kaiku.netty.connection.TransportObserver;
+import io.kaiku.netty.socket.QuicTransport;
 import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.HashingSubscriber;
+import io.kaiku.netty.testing.HostPair;
 import io.kaiku.netty.testing.LeakRecorder;
 import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.UdpProxy;
 import io.kaiku.netty.testing.Wait;
+import io.netty.handler.codec.quic.QuicChannel;
+import io.netty.handler.codec.quic.QuicSslEngine;
+import java.security.GeneralSecurityException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
+import javax.net.ssl.SSLException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -88,6 +103,66 @@ class WebTransportTest implements TransportContract, SubstreamContract {
       assertThat(host.transport().dials(address)).isFalse();
       assertThat(host.transport().stunPorts()).isEmpty();
       assertThat(netty.quic(host.identity(), "").dials(address)).isFalse();
+    }
+  }
+
+  @Test
+  void aPingIsAnsweredWhileUnreadSubstreamsFillTheConnectionWindow() {
+    try (HostPair pair = pair()) {
+      Connection listening = pair.listener().nextInbound();
+      List<Substream> substreams = new ArrayList<>();
+      for (int i = 0; i < 100; i++) {
+        substreams.add(Wait.value(listening.open(List.of(TransportHost.KEEP))));
+      }
+      List<ChunkPublisher> writers = new ArrayList<>();
+      for (Substream substream : substreams) {
+        writers.add(new ChunkPublisher(() -> Bytes.wrap(new byte[10_000])));
+        writers.getLast().subscribe(substream.outbound());
+      }
+
+      int pingsWithoutProgress = 0;
+      while (pingsWithoutProgress < 5) {
+        long before = writers.stream().mapToLong(ChunkPublisher::sent).sum();
+        assertThat(Wait.value(listening.ping())).isPositive();
+        boolean stalled = writers.stream().mapToLong(ChunkPublisher::sent).sum() == before;
+        pingsWithoutProgress = stalled ? pingsWithoutProgress + 1 : 0;
+      }
+    }
+  }
+
+  @Test
+  void theServedCertificateFollowsTheAddress() throws GeneralSecurityException, SSLException {
+    AtomicReference<Instant> now = new AtomicReference<>(Instant.now());
+    AtomicReference<QuicChannel> dialed = new AtomicReference<>();
+    try (TransportHost listener =
+            new TransportHost(
+                1,
+                identity ->
+                    WebTransportProvider.create(
+                        netty.environment(identity, ""), CertificateSchedule.PERIOD, now::get));
+        TransportHost dialer =
+            new TransportHost(
+                2,
+                identity ->
+                    new QuicTransport(
+                        netty.environment(identity, ""),
+                        new TestClient(netty.environment(identity, "")) {
+                          @Override
+                          public QuicSslEngine newEngine(QuicChannel channel, Direction direction) {
+                            dialed.set(channel);
+                            return super.newEngine(channel, direction);
+                          }
+                        }))) {
+      Listener at = listener.listen(ANY_PORT);
+      for (int rotation = 0; rotation < 3; rotation++) {
+        dialer.dial(at, listener.peerId());
+
+        byte[] served = dialed.get().sslEngine().getSession().getPeerCertificates()[0].getEncoded();
+        assertThat(
+                at.addresses().getFirst().first(Protocol.CERTHASH).orElseThrow().value().slice(2))
+            .isEqualTo(Sha256.of(Bytes.wrap(served)));
+        now.set(now.get().plus(CertificateSchedule.PERIOD));
+      }
     }
   }
 

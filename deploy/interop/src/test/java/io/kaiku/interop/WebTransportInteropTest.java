@@ -189,10 +189,10 @@ class WebTransportInteropTest {
   }
 
   @Test
-  void theListenerNoticesAClientThatLeaves() {
-    client.close();
+  void theListenerReceivesTheCloseOfASession() {
+    request("hangup " + kaiku.peerId(), "hungup");
 
-    assertThat(Wait.value(connection.closed()).by()).isNotEqualTo(End.By.US);
+    assertThat(Wait.value(connection.closed()).by()).isEqualTo(End.By.PEER);
   }
 
   private Multiaddr address() {

@@ -35,8 +35,13 @@ public final class BrowserAddresses {
     return listening.stream()
         .filter(listener -> listener.has(transport.get()))
         .findFirst()
-        .map(listener -> select(announced, false).encapsulate(select(listener, true)))
+        .map(listener -> withoutHashes(announced).encapsulate(select(listener, true)))
         .orElse(announced);
+  }
+
+  /** Returns the address without its certificate hashes. */
+  public static Multiaddr withoutHashes(Multiaddr address) {
+    return select(address, false);
   }
 
   private static Multiaddr select(Multiaddr address, boolean hashes) {

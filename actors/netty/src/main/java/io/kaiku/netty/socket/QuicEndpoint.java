@@ -652,13 +652,20 @@ final class QuicEndpoint extends ChannelDuplexHandler
     halfOpen++;
     unfinished++;
     transport.channels().add(channel, () -> onLoop(() -> refuse(route)));
-    add(
-        route,
-        channel,
-        transport.addressOf(route.peer),
-        transport.timeouts().upgradeMs(),
+    InboundUpgrade upgrade =
         new InboundUpgrade(
-            transport.channels(), channel, receiver, granted, () -> onHandshakeDone(channel)));
+            transport.channels(), channel, receiver, granted, () -> onHandshakeDone(channel));
+    try {
+      add(
+          route,
+          channel,
+          transport.addressOf(route.peer),
+          transport.timeouts().upgradeMs(),
+          upgrade);
+    } catch (RuntimeException | LinkageError e) {
+      upgrade.abort(); // the codec closes the channel
+      throw e;
+    }
   }
 
   private void onHandshakeDone(QuicChannel channel) {

@@ -1,5 +1,6 @@
 package io.kaiku.netty.socket;
 
+import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Component;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
@@ -326,13 +327,15 @@ public final class QuicTransport extends AbstractTransport {
 
   /**
    * Returns the components before the application's suffix, or an empty list if the address does
-   * not end with it. Certificate hashes after the suffix are ignored.
+   * not end with it. WebTransport's certificate hashes are ignored.
    */
   private List<Component> withoutSuffix(Multiaddr address) {
     List<Component> parts = address.withoutPeerId().components();
     List<Component> suffix = application.suffix().components();
     int end = parts.size();
-    while (end > 0 && parts.get(end - 1).protocol() == Protocol.CERTHASH) {
+    while (end > 0
+        && BrowserAddresses.contains(address)
+        && parts.get(end - 1).protocol() == Protocol.CERTHASH) {
       end--;
     }
     int start = end - suffix.size();

@@ -12,6 +12,7 @@ import io.kaiku.kernel.record.PeerRecord;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -92,7 +93,8 @@ public final class LocalPeer {
   /**
    * Returns the addresses that this peer advertises: its {@link #candidates} and its {@linkplain
    * #relayed() relay addresses}. A candidate is omitted if AutoNAT has found it unreachable, or if
-   * it is an unconfirmed observation that AutoNAT has not found reachable yet.
+   * it is an unconfirmed observation that AutoNAT has not found reachable yet. Addresses for
+   * browsers come last, because some protocols keep only the first few.
    */
   public List<Multiaddr> advertisedAddresses() {
     List<Multiaddr> addresses = new ArrayList<>(candidates());
@@ -101,7 +103,10 @@ public final class LocalPeer {
           address -> !verdicts.getOrDefault(address, !unconfirmed.contains(address)));
       addresses.addAll(relayed);
     }
-    return addresses.stream().distinct().toList();
+    return addresses.stream()
+        .distinct()
+        .sorted(Comparator.comparing(BrowserAddresses::contains))
+        .toList();
   }
 
   /**
@@ -220,8 +225,8 @@ public final class LocalPeer {
   }
 
   /**
-   * Starts polling the listen addresses, which change with the network interfaces and when a
-   * certificate is replaced. A change runs {@code onChanged} and the change listeners.
+   * Starts polling the listen addresses, and notifies the change listeners of new interfaces and of
+   * new certificate hashes. Only the former run {@code onChanged}.
    */
   void watchInterfaces(Runnable onChanged) {
     watchInterfaces(listenAddresses(), onChanged);
@@ -232,14 +237,20 @@ public final class LocalPeer {
         () -> {
           if (!stopped) {
             List<Multiaddr> current = listenAddresses();
-            if (!current.equals(before)) {
+            if (!withoutHashes(current).equals(withoutHashes(before))) {
               onChanged.run();
+            }
+            if (!current.equals(before)) {
               notifyChanged();
             }
             watchInterfaces(current, onChanged);
           }
         };
     var unused = tools.alarms().in(INTERFACE_POLL_MS, poll);
+  }
+
+  private static List<Multiaddr> withoutHashes(List<Multiaddr> addresses) {
+    return addresses.stream().map(BrowserAddresses::withoutHashes).toList();
   }
 
   void stopListening() {

@@ -80,6 +80,34 @@ class NoiseHandshakeTest {
   }
 
   @Test
+  void anAuthenticationCarriesTheCertificateHashes() throws WireException {
+    SplittableRandom random = new SplittableRandom(1);
+    List<Bytes> hashes = List.of(Bytes.fromHex("1201aa"), Bytes.fromHex("1201bb"));
+    Bytes prologue = Bytes.utf8("fingerprints");
+    var responder =
+        new NoiseProtocol(Identity.ed25519(Bytes.wrap(new byte[32])), "", new ChaChaPoly(), random)
+            .newAuthentication(Role.RESPONDER, Optional.empty(), prologue, hashes);
+    X25519 curve = new X25519();
+    var initiator =
+        new NoiseXX(
+            Role.INITIATOR,
+            prologue,
+            DhKeyPair.generate(curve, random),
+            DhKeyPair.generate(curve, random),
+            new ChaChaPoly());
+    List<Bytes> response = new ArrayList<>();
+
+    responder.receive(
+        Unpooled.wrappedBuffer(
+            Bytes.fromHex("0020").concat(initiator.write(Bytes.EMPTY)).toArray()),
+        response);
+
+    assertThat(
+            NoisePayload.decode(initiator.read(response.getFirst().slice(2))).certificateHashes())
+        .isEqualTo(hashes);
+  }
+
+  @Test
   void sendsTheLocalNetworkName() throws WireException {
     Endpoint responder = new Endpoint(Role.RESPONDER);
     NoiseFixture.ScriptedPeer peer = new NoiseFixture.ScriptedPeer(Role.INITIATOR);

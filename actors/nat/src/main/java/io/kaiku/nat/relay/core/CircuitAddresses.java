@@ -1,6 +1,7 @@
 package io.kaiku.nat.relay.core;
 
 import io.kaiku.kernel.addr.AddressScope;
+import io.kaiku.kernel.addr.BrowserAddresses;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.reach.Port;
@@ -14,6 +15,9 @@ final class CircuitAddresses {
   private static final Multiaddr CIRCUIT = Multiaddr.of("/p2p-circuit");
   private static final int MAX_PER_RELAY = 4;
 
+  /** Further addresses of each relay, which only browsers can dial. */
+  private static final int MAX_FOR_BROWSERS = 2;
+
   private final Map<PeerId, List<Multiaddr>> byRelay = new LinkedHashMap<>();
 
   /**
@@ -25,8 +29,7 @@ final class CircuitAddresses {
    */
   void put(PeerId relay, List<Multiaddr> dialed, List<Multiaddr> reported) {
     boolean isPublic = dialed.stream().anyMatch(address -> address.scope() == AddressScope.PUBLIC);
-    byRelay.put(
-        relay,
+    List<Multiaddr> usable =
         Stream.concat(dialed.stream(), reported.stream().map(Multiaddr::withoutPeerId))
             .filter(
                 address ->
@@ -38,7 +41,14 @@ final class CircuitAddresses {
                     address.bytes().size() < Multiaddr.MAX_SIZE / 2
                         && address.components().size() < 8)
             .distinct()
-            .limit(MAX_PER_RELAY)
+            .toList();
+    byRelay.put(
+        relay,
+        Stream.concat(
+                usable.stream()
+                    .filter(address -> !BrowserAddresses.contains(address))
+                    .limit(MAX_PER_RELAY),
+                usable.stream().filter(BrowserAddresses::contains).limit(MAX_FOR_BROWSERS))
             .map(address -> address.withoutPeerId().withPeerId(relay).encapsulate(CIRCUIT))
             .toList());
   }
