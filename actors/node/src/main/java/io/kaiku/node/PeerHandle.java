@@ -2,8 +2,10 @@ package io.kaiku.node;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection.Stats;
+import io.kaiku.kernel.net.Transport;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
@@ -33,11 +35,15 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.Cancellable;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.Props;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -58,6 +64,7 @@ public final class PeerHandle {
   private final Tools tools;
   private final Map<ProtocolModule<?>, Slot<?>> modules = new LinkedHashMap<>();
   private final Map<String, Counters> counters = new ConcurrentHashMap<>();
+  private final Map<String, CompletableFuture<Void>> attached = new ConcurrentHashMap<>();
   private final List<Runnable> metricRemovers;
   private final CompletableFuture<Done> stopped = new CompletableFuture<>();
 
@@ -129,6 +136,11 @@ public final class PeerHandle {
         .toList();
   }
 
+  /** Returns the data directory, if this peer has one. */
+  public Optional<Path> dataFolder() {
+    return settings.config().dataFolder();
+  }
+
   /** Returns the peerstore. */
   public Peerbook peerstore() {
     return swarmState.peerstore();
@@ -191,6 +203,39 @@ public final class PeerHandle {
   }
 
   /**
+   * Starts an actor below the root actor of this running peer, which supervises it like a module.
+   *
+   * @param name names the actor and tags its counters
+   * @param behavior called for each start and restart of the actor
+   * @param until stops the actor when it completes
+   * @return completes when the actor has stopped, at the latest with the peer
+   * @throws IllegalStateException if an actor of this name is still attached
+   */
+  public <X> CompletionStage<Void> attach(
+      String name,
+      Props props,
+      Function<ProtocolContext, Behavior<X>> behavior,
+      CompletionStage<?> until) {
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    if (attached.putIfAbsent(name, ended) != null) {
+      throw new IllegalStateException("this peer already runs " + name);
+    }
+    Behavior<X> fresh = Behaviors.setup(actor -> behavior.apply(context(name)));
+    supervisor.tell(new PeerSupervisor.Attach<>(name, props, fresh, until, ended));
+    var unused = stopped.whenComplete((done, failure) -> ended.complete(null)); // if it is too late
+    return ended.thenRun(() -> attached.remove(name));
+  }
+
+  /**
+   * Creates transports that authenticate as another identity and declare no network name. They use
+   * this peer's proxy and network key, but their connections do not join the swarm. The caller must
+   * close them.
+   */
+  public List<Transport> newTransports(Identity identity) {
+    return settings.transports().create(identity, "", membership()::keys).all();
+  }
+
+  /**
    * Applies the resource limits and the gater lists of a new configuration, and closes the
    * connections that the lists no longer allow. All other settings are ignored.
    */
@@ -246,7 +291,10 @@ public final class PeerHandle {
   }
 
   ProtocolContext context(ProtocolModule<?> module) {
-    String name = module.name();
+    return context(module.name());
+  }
+
+  private ProtocolContext context(String name) {
     Tools moduleTools =
         new Tools(
             tools.clock(),
@@ -260,6 +308,7 @@ public final class PeerHandle {
 
   /** Releases the peer's resources after its root actor has stopped. */
   void onStopped(boolean requested) {
+    attached.values().forEach(ended -> ended.complete(null));
     modules.values().forEach(Slot::close);
     swarmState.onStopped();
     metricRemovers.forEach(Runnable::run);

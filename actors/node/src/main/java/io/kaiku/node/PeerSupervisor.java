@@ -83,6 +83,15 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
   /** Starts a graceful shutdown. */
   public record Stop() implements Command {}
 
+  /** Starts a child for {@link PeerHandle#attach}. */
+  record Attach<X>(
+      String name,
+      Props props,
+      Behavior<X> behavior,
+      CompletionStage<?> until,
+      CompletableFuture<Void> ended)
+      implements Command {}
+
   /** A task to run in the actor. */
   private record Task(Runnable action) implements Command {}
 
@@ -92,8 +101,10 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
   private final TimerScheduler<Command> timers;
   private final CompletableFuture<PeerHandle> started;
   private final AnchoredClock clock;
+  private final Supervision<Command> children;
   private final Set<String> unflushed = new LinkedHashSet<>();
   private long lastHousekeepingMs;
+  private int attachedChildren;
   // Whether the peer is shutting down. The field is volatile, because the supervisors of module
   // groups read it too.
   private volatile boolean stopping;
@@ -163,7 +174,7 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
     this.started = started;
     this.clock = peer.tools().clock();
 
-    var children = new Supervision<Command>(actor, timers, Task::new, peer, () -> stopping);
+    this.children = new Supervision<>(actor, timers, Task::new, peer, () -> stopping);
     Peerstore peerstore = new Peerstore(peer.id(), config.swarm().peerstore());
     PeerstorePersistence persistence =
         PeerstorePersistence.read(peer.datastoreOf("peerstore"), peerstore);
@@ -185,6 +196,7 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
   public Behavior<Command> onMessage(Command command) {
     switch (command) {
       case Stop() -> stop();
+      case Attach<?> request -> attach(request);
       case Task(Runnable action) -> action.run();
     }
     return finished ? Behaviors.stopped() : this;
@@ -199,6 +211,18 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
       peer.onStopped(stopping);
     }
     return this;
+  }
+
+  private <X> void attach(Attach<X> request) {
+    ActorRef<X> child =
+        getContext()
+            .spawn(
+                Behaviors.supervise(request.behavior()).onFailure(children.restartStrategy()),
+                // The name of a predecessor may still be reserved.
+                request.name() + "-" + ++attachedChildren,
+                request.props());
+    getContext().watchWith(child, new Task(() -> request.ended().complete(null)));
+    onComplete(request.until().thenRun(() -> {}), failure -> getContext().stop(child));
   }
 
   /** Runs {@code next} in the actor when a stage completes, with its failure or with null. */
