@@ -46,6 +46,8 @@ final class ApiTypes {
           "io/kaiku/spring/KaikuTemplate",
           "io/kaiku/kafka/KafkaBridge",
           "io/kaiku/persona/Persona",
+          "io/kaiku/telemetry/TelemetryAggregator",
+          "io/kaiku/telemetry/TelemetryReporter",
           "io/kaiku/testkit/Inbox",
           "io/kaiku/testkit/KaikuExtension",
           "io/kaiku/testkit/TestNetwork");
