@@ -40,6 +40,7 @@ import io.kaiku.app.durable.TopicCommand;
 import io.kaiku.app.peer.ProxyMode;
 import io.kaiku.app.perf.PerfCommand;
 import io.kaiku.app.perf.TrainCommand;
+import io.kaiku.app.telemetry.TelemetryCommands;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.ServiceLoader;
@@ -100,6 +101,7 @@ public final class Kaiku {
     BUILT_IN.put("stream", StreamCommand.class);
     BUILT_IN.put("listen", ListenCommand.class);
     BUILT_IN.put("persona", PersonaCommand.class);
+    BUILT_IN.put("telemetry", TelemetryCommands.class);
     BUILT_IN.put("perf", PerfCommand.class);
     BUILT_IN.put("peers", PeersCommand.class);
     BUILT_IN.put("discover", DiscoverCommand.class);

@@ -18,6 +18,7 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.RemotePeer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.topic.Topic;
+import io.kaiku.telemetry.TelemetryAggregator;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
@@ -54,6 +55,7 @@ final class AdminApi {
   private final Supplier<String> metrics;
   private final Supplier<SortedMap<String, Boolean>> reload;
   private final Supplier<List<String>> settings;
+  private @Nullable TelemetryAggregator aggregator;
 
   AdminApi(
       CommandPeer live,
@@ -72,6 +74,12 @@ final class AdminApi {
     this.metrics = metrics;
     this.reload = reload;
     this.settings = settings;
+  }
+
+  /** Sets the aggregator of private telemetry for later calls of {@link #routes}. */
+  AdminApi withResultsOf(@Nullable TelemetryAggregator running) {
+    aggregator = running;
+    return this;
   }
 
   List<HttpRoute> routes() {
@@ -101,6 +109,7 @@ final class AdminApi {
             "POST",
             "/api/dht/search",
             call -> call.respondWith(call.body().thenCompose(this::search))),
+        new HttpRoute("GET", "/api/telemetry", new TelemetryEndpoint(aggregator)::serve),
         new HttpRoute("GET", "/api/diagnosis", Scope.ADMIN, this::diagnose),
         new HttpRoute("PUT", "/api/log-levels/{logger}", AdminApi::logLevel),
         new HttpRoute("POST", "/api/reload", this::reload));

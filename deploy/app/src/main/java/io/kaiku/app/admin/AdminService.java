@@ -5,6 +5,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.telemetry.TelemetryAggregator;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -69,6 +70,7 @@ public final class AdminService implements AutoCloseable {
   @Mixin private final MetricsOptions metricsOptions = new MetricsOptions();
 
   private @Nullable Telemetry telemetry;
+  private @Nullable TelemetryAggregator aggregator;
   private @Nullable AdminServer server;
   private @Nullable AdminServer metricsServer;
 
@@ -97,6 +99,11 @@ public final class AdminService implements AutoCloseable {
         hosts);
   }
 
+  /** Makes the server show the results of private telemetry. Call it before {@link #start}. */
+  public void showResultsOf(TelemetryAggregator running) {
+    aggregator = running;
+  }
+
   /**
    * Starts the servers that the options enable.
    *
@@ -122,7 +129,8 @@ public final class AdminService implements AutoCloseable {
       }
     }
     if (address != null && telemetry != null) {
-      serve(address, new AdminApi(live, hasSeeds, telemetry::scrape, reload, settings).routes());
+      var api = new AdminApi(live, hasSeeds, telemetry::scrape, reload, settings);
+      serve(address, api.withResultsOf(aggregator).routes());
     }
   }
 

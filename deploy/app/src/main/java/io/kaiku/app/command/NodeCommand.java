@@ -9,6 +9,7 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.app.peer.UplinkOptions;
+import io.kaiku.app.telemetry.TelemetryOptions;
 import io.kaiku.streams.PeerBuilder;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -68,6 +69,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
   @Spec private CommandSpec spec = CommandSpec.create();
   @Mixin private final KeeperOptions keeper = new KeeperOptions();
   @Mixin private final UplinkOptions uplink = new UplinkOptions();
+  @Mixin private final TelemetryOptions telemetry = new TelemetryOptions();
   @Mixin private final AdminService admin = new AdminService();
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
@@ -76,6 +78,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
   @Override
   public Integer call() throws Exception {
     topicOptions.validate();
+    telemetry.prepare();
     if (!logLevels.isEmpty()) {
       Logging.setLevels(logLevels);
     }
@@ -94,6 +97,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       var peer = live.peer();
       Logging.setOrigin(peer.id().toString(), peer.dataCentre(peer.id()));
       var reload = new ConfigReloader(peer, spec);
+      telemetry.start(peer, admin);
       admin.start(live, reload::hasSeeds, reload, reload::settings);
       if (config != null) {
         reload.reloadOnSighup(output); // before announcing readiness: an unhandled SIGHUP is fatal
@@ -105,6 +109,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
             () -> "the key file did not exist, so a new key was generated");
       }
       keeper.announce(options, output);
+      telemetry.announce(peer, output);
       admin.announce(output);
       return EventPrinter.print(
           live, topicOptions, new EventPrinter.Options(topics, List.of(), 0, false, ""), output);

@@ -6,6 +6,7 @@ import { count, link, millis, percent, plural, time } from './words.js';
 import './dht.js';
 import './durable.js';
 import './reach.js';
+import './telemetry.js';
 import './graph.js';
 import './line.js';
 
@@ -25,7 +26,7 @@ takeToken();
 follow();
 addEventListener('hashchange', () => {
   draw();
-  document.querySelector(':is(.side, durable-view) h2')?.focus();
+  document.querySelector(':is(.side, durable-view, telemetry-view) h2')?.focus();
   const event = overlay.events.get(route().event);
   document.querySelector('overlay-graph')?.travel(event ? [event] : []);
 });
@@ -132,10 +133,11 @@ const signInForm = () =>
     <button>Sign in</button>
   </form>`;
 
-function page({ topic, peer, event, durable }) {
+function page({ topic, peer, event, durable, telemetry }) {
   const { self, atMs } = overlay.document;
   const live = connection === 'Live';
   const isDurable = durable !== undefined;
+  const isTelemetry = !isDurable && telemetry !== undefined;
   document.title = `${overlay.nameOf(peer ?? self)} · Kaiku`;
   return html`
     <header>
@@ -143,8 +145,9 @@ function page({ topic, peer, event, durable }) {
         <a href="#"><img src="icon.svg" alt="" />Kaiku</a>
       </h1>
       <nav>
-        <a href="#" aria-current=${!isDurable}>Overlay</a>
+        <a href="#" aria-current=${!isDurable && !isTelemetry}>Overlay</a>
         <a href="#durable" aria-current=${isDurable}>Durable topics</a>
+        <a href="#telemetry" aria-current=${isTelemetry}>Telemetry</a>
       </nav>
       <p>
         Seen from <a href=${link('peer', self)}><bdi>${overlay.nameOf(self)}</bdi></a>
@@ -153,7 +156,8 @@ function page({ topic, peer, event, durable }) {
         <span role="status">${connection}</span> <time>${time(atMs)}</time>
       </p>
     </header>
-    ${isDurable ? durableMain(durable) : overlayMain({ topic, peer, event }, live)}
+    ${isDurable ? durableMain(durable) : ''} ${isTelemetry ? telemetryMain() : ''}
+    ${isDurable || isTelemetry ? '' : overlayMain({ topic, peer, event }, live)}
   `;
 }
 
@@ -161,6 +165,8 @@ const durableMain = (topic) =>
   html`<main class="durable">
     <durable-view .nameOf=${(id) => overlay.nameOf(id)} .topic=${topic}></durable-view>
   </main>`;
+
+const telemetryMain = () => html`<main class="telemetry"><telemetry-view></telemetry-view></main>`;
 
 function overlayMain({ topic, peer, event }, live) {
   const { notes } = overlay.document;
