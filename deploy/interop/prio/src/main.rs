@@ -38,7 +38,11 @@ impl Party {
         match *request {
             ["shard", nonce, bucket] => {
                 let (public, inputs) = vdaf.shard(context, &bucket.parse()?, &array(nonce)?)?;
-                Ok(vec![encode(&public)?, encode(&inputs[0])?, encode(&inputs[1])?])
+                Ok(vec![
+                    encode(&public)?,
+                    encode(&inputs[0])?,
+                    encode(&inputs[1])?,
+                ])
             }
             ["init", aggregator, nonce, public, input] => {
                 let aggregator: usize = aggregator.parse()?;
@@ -57,7 +61,11 @@ impl Party {
             ["combine", nonce, leader, helper] => {
                 let state = self.pending.get(nonce).ok_or("unknown nonce")?;
                 let shares = [decode(state, leader)?, decode(state, helper)?];
-                Ok(vec![encode(&vdaf.verifier_shares_to_message(context, &(), shares)?)?])
+                Ok(vec![encode(&vdaf.verifier_shares_to_message(
+                    context,
+                    &(),
+                    shares,
+                )?)?])
             }
             ["finish", nonce, message] => {
                 let state = self.pending.remove(nonce).ok_or("unknown nonce")?;
@@ -72,7 +80,11 @@ impl Party {
             ["unshard", leader, helper] => {
                 let shares = [decode(&(vdaf, &()), leader)?, decode(&(vdaf, &()), helper)?];
                 // A histogram's result does not depend on the number of reports.
-                Ok(vdaf.unshard(&(), shares, 0)?.iter().map(u128::to_string).collect())
+                Ok(vdaf
+                    .unshard(&(), shares, 0)?
+                    .iter()
+                    .map(u128::to_string)
+                    .collect())
             }
             _ => Err("unknown request".into()),
         }

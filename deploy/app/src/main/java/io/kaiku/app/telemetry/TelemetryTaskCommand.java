@@ -26,8 +26,8 @@ import picocli.CommandLine.Parameters;
     description = "Create a task file, of which both aggregators and all reporters need a copy.",
     footer = {
       "",
-      "Example: kaiku telemetry task nat.task --metric nat-type --leader leader.key.pub --helper"
-          + " helper.key.pub"
+      "Example: kaiku telemetry task nat.task --metric nat-type \\",
+      "           --leader leader.key.pub --helper helper.key.pub"
     })
 final class TelemetryTaskCommand implements Runnable {
   @Parameters(paramLabel = "FILE", description = "The file to write; it must not exist.")

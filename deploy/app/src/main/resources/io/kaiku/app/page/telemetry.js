@@ -84,7 +84,7 @@ class TelemetryView extends HTMLElement {
         One report for each peer every ${duration(periodMs)}, with ε = ${epsilon}.
         ${
           role === 'leader'
-            ? `${plural(pendingReports, 'report')} pending.`
+            ? `Pending: ${plural(pendingReports, 'report')}.`
             : html`This node is the helper; the leader <code>${leader}</code> has the results.`
         }
       </p>

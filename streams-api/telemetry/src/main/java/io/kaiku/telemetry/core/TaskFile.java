@@ -55,7 +55,8 @@ public final class TaskFile {
     var file = new TaskFile();
     try (TextReader reader = TextReader.of(content)) {
       for (var line = reader.nextEntry(); line != null; line = reader.nextEntry()) {
-        String[] parts = line.text().split("=", 2);
+        // Lenient, because the strict decoder would advise converting what may be a key file.
+        String[] parts = line.bytes().utf8().split("=", 2);
         if (parts.length != 2) {
           throw new MalformedException("line " + line.number() + " is not of the form key = value");
         }

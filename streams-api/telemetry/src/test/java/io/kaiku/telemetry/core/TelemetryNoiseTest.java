@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class NoiseTest {
+class TelemetryNoiseTest {
   @ParameterizedTest
   @ValueSource(ints = {300, 1_000, 3_700})
   void samplesFollowTheDistributionAndKeepTheStatedBound(int epsilonMillis) {
