@@ -46,7 +46,7 @@ import org.slf4j.LoggerFactory;
  * so a restarted actor starts them again. Thread-safe.
  */
 public final class DurableModule implements ProtocolModule<DurableModule.Command> {
-  static final String PROTOCOL = "/kaiku/log/1.0.0";
+  static final String PROTOCOL = Envelope.PROTOCOL;
 
   /** Runs callbacks and handlers, each on a thread of its own. */
   static final Executor CALLBACKS = task -> Thread.ofVirtual().name("kaiku-callback").start(task);

@@ -135,6 +135,11 @@ final class Dispatcher implements StreamReader.Destination {
     return busy;
   }
 
+  /** Returns whether all buckets are active, and none has a queued event or a running task. */
+  boolean isIdleInAllBuckets() {
+    return active == -1 && busy == 0 && events == 0;
+  }
+
   /** Starts a generation, and discards all of the previous one. */
   void reset(Map<StreamId, Long> newStart) {
     deactivate(active);

@@ -138,11 +138,7 @@ final class StreamReader {
       primary = nearest;
     }
     // A keeper that has been away for long takes a live stream for an old one.
-    if (view.isMajority(
-        sources.entrySet().stream()
-            .filter(entry -> entry.getValue().complete)
-            .map(Map.Entry::getKey)
-            .toList())) {
+    if (view.isMajority(completeKeepers())) {
       sources.values().stream()
           .flatMap(source -> source.states.values().stream())
           .filter(this::isForgotten)
@@ -178,6 +174,36 @@ final class StreamReader {
     boolean result = hasRead;
     hasRead = false;
     return result;
+  }
+
+  /**
+   * Returns whether a majority of the keepers has announced all its streams, and none of those
+   * keepers can continue one.
+   */
+  boolean isCaughtUp() {
+    List<PeerId> complete = completeKeepers();
+    return view.isMajority(complete)
+        && complete.stream().map(sources::get).noneMatch(this::hasNews);
+  }
+
+  private List<PeerId> completeKeepers() {
+    return sources.entrySet().stream()
+        .filter(entry -> entry.getValue().complete)
+        .map(Map.Entry::getKey)
+        .toList();
+  }
+
+  private boolean hasNews(Source source) {
+    for (StreamId id : source.ahead) {
+      StreamState state = source.states.get(id);
+      long next = destination.next(id);
+      if (state != null
+          && !isForgotten(state)
+          && (state.held().contains(next) || state.gone().contains(next))) {
+        return true;
+      }
+    }
+    return false;
   }
 
   void onHorizon(long keepersHorizonMs) {

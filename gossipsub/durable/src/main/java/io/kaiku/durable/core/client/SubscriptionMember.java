@@ -83,6 +83,11 @@ public final class SubscriptionMember
   private long horizonMs;
   private long finalRequest = Long.MAX_VALUE;
   private long waitingSinceMs = Long.MAX_VALUE;
+  private boolean stopsWhenCaughtUp;
+
+  /** Whether it has stopped for that reason. Its last heartbeats then count as reading. */
+  private boolean hasCaughtUp;
+
   private boolean stopping;
   private boolean ended;
 
@@ -131,6 +136,12 @@ public final class SubscriptionMember
   /** Finishes the running tasks, commits, and releases the leases. */
   public record Stop() implements Command {}
 
+  /**
+   * Stops the member once it owns all buckets and has handled the events that a majority of the
+   * keepers has announced. That does not happen while the subscription has another member.
+   */
+  public record StopWhenCaughtUp() implements Command {}
+
   /** The only timer. */
   public enum Timer {
     TICK
@@ -172,6 +183,7 @@ public final class SubscriptionMember
                   SubscriptionChange.Kind.OPEN, options.name, options.subjects, options.startMs));
       case In.Do(Finished result) -> dispatcher.onFinished(result, nowMs);
       case In.Do(Stop stop) -> stopping = true;
+      case In.Do(StopWhenCaughtUp stop) -> stopsWhenCaughtUp = true;
       case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message, nowMs, out);
       case In.PeerDown(PeerId peer) -> reader.onDisconnected(peer);
       default -> {}
@@ -381,6 +393,10 @@ public final class SubscriptionMember
       long nowMs,
       Outbox<DurableMessage, Timer, MemberEvent> out) {
     dispatcher.deactivate(leases.expire(nowMs));
+    if (stopsWhenCaughtUp && dispatcher.isIdleInAllBuckets() && reader.isCaughtUp()) {
+      hasCaughtUp = true;
+      stopping = true;
+    }
     long wanted = stopping ? 0 : share;
     long claimedBefore = leases.claimed();
     leaving = (leaving | ~wanted) & leases.owned();
@@ -431,7 +447,7 @@ public final class SubscriptionMember
             options.name,
             current.generation(),
             isAvailable(nowMs),
-            leases.owned() != 0 && reader.takeHasRead(),
+            hasCaughtUp || (leases.owned() != 0 && reader.takeHasRead()),
             leases.claims(),
             offsets);
     view.keepers().forEach(keeper -> out.send(keeper, heartbeat));

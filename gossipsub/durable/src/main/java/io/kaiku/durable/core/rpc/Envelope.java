@@ -45,6 +45,9 @@ import org.jspecify.annotations.Nullable;
 /** A message with its topic, and their encoding. */
 public record Envelope(String topic, DurableMessage message) {
 
+  /** The ID of the protocol whose messages are envelopes. */
+  public static final String PROTOCOL = "/kaiku/log/1.0.0";
+
   /** The largest encoding. */
   public static final int MAX_BYTES = 8 << 20;
 
