@@ -207,6 +207,18 @@ class UplinkTest {
   }
 
   @Test
+  void aRelayThatIsTheOnlySubscriberConfirmsTheMessage() {
+    Peer relay = start(relay());
+    List<Received> inbox = subscribe(relay.topic(TOPIC));
+    Poll.done(relay.topic(TOPIC).ready(0, MINUTE));
+
+    Handed result = Poll.done(start(device(relay)).topic(TOPIC).publish(DATA));
+
+    assertThat(result.received()).containsExactly(relay.id());
+    assertThat(await(inbox, 1)).extracting(TopicMessage::data).containsExactly(DATA);
+  }
+
+  @Test
   void aCircuitRelayDoesNotServeUplinks() {
     Peer device = start(device(start(peer().relay(true))));
     assertFails(

@@ -12,6 +12,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.SwarmException;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -89,7 +90,21 @@ public final class Rebroadcaster {
     if (!pubSub.rebroadcasts.observe(id, Objects.requireNonNull(message.signature()), observer)) {
       return reject(topic, "another message has the same sequence number");
     }
-    return enqueue(message);
+    return isSubscribed(topic) ? enqueue(message).thenApply(this::withSelf) : enqueue(message);
+  }
+
+  /** Returns whether the router passes the messages of a topic to a subscriber of this peer. */
+  private boolean isSubscribed(String topic) {
+    return pubSub.state(topic).joined() && !pubSub.topics.get(topic).sinks.isEmpty();
+  }
+
+  /** Counts this peer as the recipient if it is the only subscriber. */
+  private PublishResult withSelf(PublishResult result) {
+    return result.acknowledged().isEmpty()
+            && result.sent().isEmpty()
+            && isSubscribed(result.topic())
+        ? new PublishResult(result.topic(), result.id(), List.of(pubSub.self), List.of(), List.of())
+        : result;
   }
 
   /** What the router rejects depends on this peer's state, so another relay may still accept it. */

@@ -37,7 +37,7 @@ public sealed interface UplinkResponse {
 
   /** What became of a message. */
   enum Status {
-    /** A neighbour of the relay has it. */
+    /** A neighbour of the relay has it, or the relay is the only subscriber. */
     CONFIRMED(0),
     /** It is invalid, or its topic does not allow it. */
     REJECTED(1),
