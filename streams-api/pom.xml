@@ -88,6 +88,12 @@
       <groupId>org.reactivestreams</groupId>
       <artifactId>reactive-streams</artifactId>
     </dependency>
+    <!-- kaiku-wire brings it, unless Maven resolves that through kaiku-leaf, which excludes it. -->
+    <dependency>
+      <groupId>org.conscrypt</groupId>
+      <artifactId>conscrypt-openjdk-uber</artifactId>
+      <scope>runtime</scope>
+    </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-simkit</artifactId>

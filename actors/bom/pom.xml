@@ -139,6 +139,11 @@
       </dependency>
       <dependency>
         <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-leaf</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
         <artifactId>kaiku-persona</artifactId>
         <version>${project.version}</version>
       </dependency>

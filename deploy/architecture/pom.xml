@@ -84,6 +84,10 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-leaf</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
       <artifactId>kaiku-persona</artifactId>
     </dependency>
     <dependency>

@@ -23,6 +23,10 @@
       <artifactId>kaiku-kafka</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-leaf</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.h2database</groupId>
       <artifactId>h2-mvstore</artifactId>
       <scope>runtime</scope>

@@ -110,6 +110,9 @@ final class ArchitectureRules {
     allowed.put("spring", List.of("streams", "node.metrics", "kernel"));
     allowed.put("kafka", List.of("streams", "node.metrics", "kernel"));
     allowed.put("persona", List.of("streams", "nat", "node", "swarm", "kernel"));
+    allowed.put(
+        "leaf",
+        List.of("uplink.core", "durable.core", "durable.file", "gossipsub.core", "wire", "kernel"));
     allowed.put("app", List.of("persona", "streams", "node.config", "reach", "kernel"));
     allowed.put("app.bridge", List.of("app", "kafka", "streams"));
     allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
@@ -125,7 +128,7 @@ final class ArchitectureRules {
             "wire",
             "simkit",
             "kernel"));
-    allowed.put("examples", List.of("kafka", "streams", "node.traffic", "kernel"));
+    allowed.put("examples", List.of("kafka", "leaf", "streams", "node.traffic", "kernel"));
     return allowed;
   }
 
@@ -142,6 +145,7 @@ final class ArchitectureRules {
     rules.put("only transports use Netty channels", onlyTransportsUseChannels());
     rules.put("protocols and the API use no Netty types", onlyLowerLayersUseNetty());
     rules.put("only actors and the layers above use Pekko", onlyActorsUsePekko());
+    rules.put("the leaf reaches neither Pekko nor virtual threads", leafNeedsNoRuntime());
     rules.put("no Java serialisation", noJavaSerialisation());
     return rules;
   }
@@ -256,7 +260,11 @@ final class ArchitectureRules {
     return noClasses()
         .that()
         .resideOutsideOfPackages(
-            "io.kaiku.wire..", "io.kaiku.netty..", "io.kaiku.node..", NETTY_BASELINE)
+            "io.kaiku.wire..",
+            "io.kaiku.netty..",
+            "io.kaiku.node..",
+            "io.kaiku.leaf.core..",
+            NETTY_BASELINE)
         .should()
         .dependOnClassesThat()
         .resideInAPackage("io.netty..")
@@ -271,6 +279,24 @@ final class ArchitectureRules {
         .dependOnClassesThat()
         .resideInAPackage("org.apache.pekko..")
         .allowEmptyShould(true);
+  }
+
+  /** The leaf shares jars with actors, so this covers the packages that it may use. */
+  private static ArchRule leafNeedsNoRuntime() {
+    return noClasses()
+        .that()
+        .resideInAnyPackage(
+            packages(Stream.concat(Stream.of("leaf"), allowedDependencies().get("leaf").stream())))
+        .should()
+        .dependOnClassesThat()
+        .resideInAnyPackage("org.apache.pekko..", "scala..", "io.kaiku.node..", "io.kaiku..actor..")
+        .orShould()
+        .accessTargetWhere(
+            DescribedPredicate.describe(
+                "starts virtual threads",
+                access ->
+                    access.getTargetOwner().getPackageName().startsWith("java.")
+                        && access.getName().contains("Virtual")));
   }
 
   private static ArchRule noJavaSerialisation() {

@@ -35,6 +35,8 @@ class RuleViolationsTest {
               Map.entry("only transports use Netty channels", "SwarmWithChannel"),
               Map.entry("protocols and the API use no Netty types", "StreamsWithBuffer"),
               Map.entry("only actors and the layers above use Pekko", "NettyWithPekko"),
+              Map.entry(
+                  "the leaf reaches neither Pekko nor virtual threads", "LeafWithVirtualThread"),
               Map.entry("no Java serialisation", "NodeUsingSerialisation")));
 
   @TestFactory

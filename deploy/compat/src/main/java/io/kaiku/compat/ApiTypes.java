@@ -45,6 +45,7 @@ final class ApiTypes {
           "io/kaiku/spring/KaikuService",
           "io/kaiku/spring/KaikuTemplate",
           "io/kaiku/kafka/KafkaBridge",
+          "io/kaiku/leaf/Leaf",
           "io/kaiku/persona/Persona",
           "io/kaiku/testkit/Inbox",
           "io/kaiku/testkit/KaikuExtension",

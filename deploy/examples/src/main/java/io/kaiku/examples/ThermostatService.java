@@ -1,0 +1,26 @@
+package io.kaiku.examples;
+
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.codec.Codec;
+import java.nio.file.Path;
+import java.util.function.Consumer;
+
+/** A service that is the gateway of its {@link Thermostat}s. */
+final class ThermostatService {
+  private ThermostatService() {}
+
+  static Peer start(String listen, Path data, Consumer<String> onReading) {
+    Peer gateway =
+        Peer.builder()
+            .listen(listen)
+            .dataFolder(data)
+            .uplinkRelay(true)
+            .keep("commands")
+            .startBlocking();
+    EventBus bus = EventBus.of(gateway);
+    bus.topic("readings", Codec.utf8()).subscribe(event -> onReading.accept(event.value()));
+    bus.topic("commands", Codec.utf8()).durable().publish("19").toCompletableFuture().join();
+    return gateway;
+  }
+}

@@ -1,0 +1,71 @@
+package io.kaiku.leaf;
+
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.time.Instant;
+import java.util.Map;
+
+/** An event of a durable topic, or a message of a postbox, whose signature is valid. Immutable. */
+public final class LeafEvent {
+  private final StreamId stream;
+  private final long number;
+  private final long timeMs;
+  private final EventAttributes attributes;
+  private final Bytes payload;
+
+  LeafEvent(Batch batch, int index, Batch.Entry entry) {
+    this.stream = batch.stream();
+    this.number = batch.first() + index;
+    this.timeMs = batch.header().timeMs();
+    this.attributes = EventAttributes.decode(entry.attributes());
+    this.payload = entry.payload().compact();
+  }
+
+  /** Returns the peer that has published it. */
+  public PeerId from() {
+    return stream.author();
+  }
+
+  /** Returns a copy of the payload. */
+  public byte[] payload() {
+    return payload.toArray();
+  }
+
+  /** Returns the payload as UTF-8, in which invalid sequences are replaced. */
+  public String text() {
+    return payload.utf8();
+  }
+
+  /** Returns the key, or an empty string. */
+  public String key() {
+    return attributes.key();
+  }
+
+  /** Returns the subject, or an empty string. */
+  public String subject() {
+    return attributes.subject();
+  }
+
+  /** Returns the headers, by their names in lower case. */
+  public Map<String, String> headers() {
+    return attributes.headers();
+  }
+
+  /** Returns when it was published, by the clocks of the keepers. */
+  public Instant time() {
+    return Instant.ofEpochMilli(timeMs);
+  }
+
+  /** Returns a text that is unique in the topic, and is the same if the event is repeated. */
+  public String id() {
+    return stream.author() + "/" + stream.epoch().hex() + "/" + number;
+  }
+
+  @Override
+  public String toString() {
+    return "LeafEvent(" + id() + ", " + payload.size() + " bytes)";
+  }
+}

@@ -1,0 +1,234 @@
+package io.kaiku.leaf;
+
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Out;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.leaf.core.GatewaySession;
+import io.kaiku.leaf.core.OutboxStore;
+import io.kaiku.uplink.core.UplinkClient;
+import io.kaiku.uplink.core.UplinkResponse;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SplittableRandom;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Offers the events of the outbox to one gateway, through an {@link UplinkClient}, and removes
+ * those that are confirmed.
+ *
+ * <p>Each attempt is signed with a new sequence number. With its first one, subscribers would drop
+ * an event as a replay if a later event had reached them, although the gateway confirms it.
+ */
+final class OutboxSender {
+  private static final String PROTOCOL = UplinkResponse.PROTOCOL;
+
+  /** The most bytes that are read from the disk and have no result. One event may exceed it. */
+  private static final int WINDOW_BYTES = 32 << 10;
+
+  private final Context context;
+  private final Sockets sockets;
+  private final Gateway gateway;
+  private final long last;
+  private final long deadlineMs;
+  private final UplinkClient client;
+  private final Map<Long, OutboxStore.Entry> unanswered = new HashMap<>();
+
+  /** The topics whose further events are not offered, because one has reached no subscriber. */
+  private final Set<String> declined = new HashSet<>();
+
+  private long offered;
+  private long timerMs = Long.MAX_VALUE;
+
+  /** Whether the open uplink has confirmed an event, so that it is worth opening another. */
+  private boolean hasConfirmed;
+
+  private @Nullable String problem;
+
+  /**
+   * What the senders of one leaf share.
+   *
+   * @param onRejected null if rejected events stay in the outbox
+   */
+  record Context(
+      OutboxStore outbox,
+      MessageAuthor author,
+      long timeoutMs,
+      Leaf.@Nullable RejectionHandler onRejected,
+      Runnable onDamaged) {}
+
+  /** Creates a sender for the events with numbers above {@code after} and up to {@code last}. */
+  OutboxSender(Context context, Sockets sockets, Gateway gateway, long after, long last) {
+    this.context = context;
+    this.sockets = sockets;
+    this.gateway = gateway;
+    this.offered = after;
+    this.last = last;
+    this.deadlineMs = Sockets.nowMs() + context.timeoutMs;
+    // The deadline of this class ends a stalled uplink, before those of the client.
+    long neverMs = 2 * context.timeoutMs;
+    this.client =
+        new UplinkClient(
+            List.of("the gateway"),
+            new UplinkClient.Config(neverMs, Integer.MAX_VALUE, neverMs, WINDOW_BYTES),
+            new SplittableRandom(deadlineMs));
+  }
+
+  /** Returns when all events are gone from the outbox, and otherwise throws the first reason. */
+  void run() throws IOException {
+    try {
+      for (fillWindow(); !unanswered.isEmpty(); fillWindow()) {
+        if (Sockets.nowMs() >= deadlineMs) {
+          throw new IOException("it has not confirmed all events within the timeout");
+        } else if (Sockets.nowMs() >= timerMs) {
+          var timer = new UplinkClient.Timer(timerMs);
+          timerMs = Long.MAX_VALUE;
+          step(new In.Fired<>(timer));
+        } else {
+          onEvent(sockets.poll(Math.min(timerMs, deadlineMs)));
+        }
+      }
+    } finally {
+      sockets.reset(gateway, PROTOCOL);
+    }
+    if (problem != null) {
+      throw new IOException(problem);
+    }
+  }
+
+  private void fillWindow() throws IOException {
+    while (unanswered.size() < UplinkResponse.MAX_UNANSWERED
+        && unanswered.values().stream().mapToInt(event -> event.payload().size()).sum()
+            < WINDOW_BYTES
+        && context.outbox.next(offered) <= last) {
+      offered = context.outbox.next(offered);
+      OutboxStore.Entry event = context.outbox.read(offered);
+      if (event == null) {
+        context.onDamaged.run();
+        context.outbox.remove(offered);
+      } else if (!declined.contains(event.topic())) {
+        unanswered.put(offered, event);
+        Bytes message =
+            context
+                .author
+                .create(event.topic(), event.payload(), SignaturePolicy.STRICT_SIGN, false)
+                .encoded();
+        command(new UplinkClient.Publish(offered, message));
+      }
+    }
+  }
+
+  private void onEvent(Sockets.@Nullable Event event) throws IOException {
+    if (event instanceof Sockets.Lost(Gateway from, String reason) && from.equals(gateway)) {
+      command(new UplinkClient.Ended(0, false, reason));
+    } else if (event instanceof Sockets.Received(Gateway from, GatewaySession.Input input)
+        && from.equals(gateway)
+        && input.protocol().equals(PROTOCOL)) {
+      switch (input) {
+        case GatewaySession.Frame frame -> onFrame(frame.content());
+        case GatewaySession.Reset reset ->
+            command(new UplinkClient.Ended(0, false, reset.reason()));
+        case GatewaySession.Unsupported unsupported ->
+            throw new IOException("it does not serve uplinks; start it with --uplink-service");
+      }
+    }
+  }
+
+  private void onFrame(Bytes frame) throws IOException {
+    UplinkResponse response;
+    try {
+      response = UplinkResponse.decode(frame);
+    } catch (MalformedException e) {
+      throw new IOException("it sent a malformed response", e);
+    }
+    // The client would reject the events, although the denial concerns only the leaf.
+    if (response instanceof UplinkResponse.Close(boolean denied, String reason) && denied) {
+      throw new IOException("it denies the uplink: " + reason);
+    }
+    if (response != null) {
+      command(new UplinkClient.Responded(0, response));
+    }
+  }
+
+  private void command(UplinkClient.Command command) throws IOException {
+    step(new In.Do<>(command));
+  }
+
+  private void step(In<UplinkClient.Command, Void, UplinkClient.Timer> in) throws IOException {
+    var out = new Outbox<Void, UplinkClient.Timer, UplinkClient.Event>();
+    client.handle(in, Sockets.nowMs(), out);
+    for (var effect : out.effects()) {
+      if (effect instanceof Out.After(long delayMs, UplinkClient.Timer timer)) {
+        timerMs = timer.dueMs();
+      } else if (effect instanceof Out.Emit(UplinkClient.Event event)) {
+        perform(event);
+      }
+    }
+  }
+
+  private void perform(UplinkClient.Event event) throws IOException {
+    switch (event) {
+      case UplinkClient.Open open -> {
+        hasConfirmed = false;
+        var unused = sockets.open(gateway, PROTOCOL);
+      }
+      case UplinkClient.Send send -> {
+        if (!sockets.open(gateway, PROTOCOL).send(PROTOCOL, send.message())) {
+          throw new IOException("it does not read the uplink");
+        }
+      }
+      case UplinkClient.Closed closed -> {
+        sockets.reset(gateway, PROTOCOL);
+        if (!hasConfirmed) {
+          throw new IOException(closed.reason());
+        }
+      }
+      case UplinkClient.Finished finished -> onFinished(finished);
+      case UplinkClient.Accepted accepted -> {}
+      case UplinkClient.FailedOver failedOver -> {}
+    }
+  }
+
+  private void onFinished(UplinkClient.Finished result) throws IOException {
+    OutboxStore.Entry event = Objects.requireNonNull(unanswered.remove(result.token()));
+    switch (result.status()) {
+      case CONFIRMED -> {
+        hasConfirmed = true;
+        context.outbox.remove(result.token());
+      }
+      case REJECTED -> onRejected(result.token(), event, result.reason());
+      case NO_SUBSCRIBERS -> decline(event, "no subscriber is online");
+      case UNCONFIRMED -> decline(event, result.reason());
+    }
+  }
+
+  private void onRejected(long number, OutboxStore.Entry event, String reason) throws IOException {
+    if (context.onRejected == null) {
+      report(event, "rejected (" + reason + "); set onRejected to remove such events");
+      return;
+    }
+    try {
+      context.onRejected.onRejected(event.topic(), event.payload().toArray(), reason);
+    } catch (Exception e) {
+      throw new HandlerFailure(e);
+    }
+    context.outbox.remove(number);
+  }
+
+  private void decline(OutboxStore.Entry event, String reason) {
+    declined.add(event.topic());
+    report(event, reason);
+  }
+
+  private void report(OutboxStore.Entry event, String reason) {
+    problem = Objects.requireNonNullElse(problem, "topic " + event.topic() + ": " + reason);
+  }
+}

@@ -1,0 +1,297 @@
+package io.kaiku.leaf;
+
+import io.kaiku.durable.core.client.ClientConfig;
+import io.kaiku.durable.core.client.MailboxCipher;
+import io.kaiku.durable.core.client.MemberEvent;
+import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.MessageVerifier;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Out;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.leaf.core.GatewaySession;
+import io.kaiku.leaf.core.ReadGuard;
+import io.kaiku.leaf.core.ReadPacer;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.function.ObjLongConsumer;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs a {@link SubscriptionMember} until it has caught up and committed. It learns the keepers
+ * from one gateway, and dials those that are gateways too.
+ *
+ * <p>The handler runs on the same thread, and nothing is read while events wait for it. That bounds
+ * the memory to one frame.
+ */
+final class SubscriptionReader {
+  private static final String PROTOCOL = Envelope.PROTOCOL;
+
+  /** How long the commit may take after a timeout or a failure of the handler. */
+  private static final long COMMIT_MS = 5_000;
+
+  /** The time after which a task starts no further call, so that progress is committed. */
+  private static final long TASK_MS = 100;
+
+  private final Context context;
+  private final Subscription subscription;
+  private final Sockets sockets;
+  private final Gateway seed;
+  private final SubscriptionMember member;
+  private final ReadGuard guard;
+  private final ReadPacer pacer = new ReadPacer();
+  private final Queue<In<SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer>>
+      inbox = new ArrayDeque<>();
+  private final Queue<MemberEvent.Task> tasks = new ArrayDeque<>();
+  private @Nullable Manifest manifest;
+  private long tickMs = Long.MAX_VALUE;
+  private long deadlineMs;
+  private String delay = "the backlog is long, a keeper is slow, or another consumer has its name";
+
+  /** Why the member has been stopped early. */
+  private @Nullable IOException failure;
+
+  private boolean stopped;
+
+  /** What the readers of one leaf share. */
+  record Context(
+      PeerId self,
+      List<Gateway> gateways,
+      long timeoutMs,
+      ObjLongConsumer<String> onMissed,
+      RandomGenerator random) {}
+
+  /**
+   * A subscription of the leaf.
+   *
+   * @param cipher null unless the topic is a postbox
+   */
+  record Subscription(String topic, @Nullable MailboxCipher cipher, Leaf.Handler handler) {}
+
+  SubscriptionReader(Context context, Subscription subscription, Sockets sockets, Gateway seed) {
+    this.context = context;
+    this.subscription = subscription;
+    this.sockets = sockets;
+    this.seed = seed;
+    this.deadlineMs = Sockets.nowMs() + context.timeoutMs;
+    long client = context.random.nextLong(1, Long.MAX_VALUE);
+    MailboxCipher cipher = subscription.cipher;
+    this.guard = new ReadGuard(subscription.topic, client);
+    this.member =
+        new SubscriptionMember(
+            new ClientConfig(
+                subscription.topic,
+                client,
+                "",
+                () -> List.of(seed.id()),
+                new MessageVerifier()::verify,
+                nowMs -> 0, // the device's clock may be wrong, so only those of the keepers count
+                () -> cipher == null ? Bytes.EMPTY : cipher.signedKey()),
+            new SubscriptionMember.Options(
+                context.self.toString(),
+                List.of(),
+                subject -> true,
+                SubscriptionChange.BEGINNING,
+                1,
+                Integer.MAX_VALUE,
+                0),
+            context.random);
+  }
+
+  /** Returns when all stored events are handled and committed, and otherwise throws the reason. */
+  void run() throws IOException {
+    command(new SubscriptionMember.Start());
+    command(new SubscriptionMember.StopWhenCaughtUp());
+    while (!stopped) {
+      requireKeepers();
+      if (Sockets.nowMs() >= deadlineMs) {
+        stop(new IOException("it was not read to its end within the timeout: " + delay));
+      } else if (Sockets.nowMs() >= tickMs) {
+        step(new In.Fired<>(SubscriptionMember.Timer.TICK));
+        sockets.flush();
+      } else if (!tasks.isEmpty()) {
+        run(tasks.remove());
+      } else if (!inbox.isEmpty()) {
+        step(inbox.remove());
+      } else {
+        onEvent(sockets.poll(Math.min(tickMs, deadlineMs)));
+      }
+    }
+    if (failure != null) {
+      throw failure;
+    }
+  }
+
+  /** Lets the member commit what has been handled. A second failure ends the wait for that. */
+  private void stop(IOException cause) throws IOException {
+    if (failure != null) {
+      throw failure;
+    }
+    failure = cause;
+    deadlineMs = Sockets.nowMs() + Math.min(COMMIT_MS, context.timeoutMs);
+    command(new SubscriptionMember.Stop());
+  }
+
+  /** Fails at once if too few keepers are left to wait for. */
+  private void requireKeepers() throws IOException {
+    Manifest known = manifest;
+    if (known == null) {
+      String reason = sockets.failureOf(seed);
+      if (reason != null) {
+        throw new IOException(reason);
+      }
+    } else if (!known.isMajority(
+        known.keepers().keySet().stream().filter(keeper -> problemOf(keeper) == null).toList())) {
+      throw Objects.requireNonNullElse(
+          failure,
+          new IOException(
+              known.keepers().keySet().stream()
+                  .filter(keeper -> problemOf(keeper) != null)
+                  .map(keeper -> "keeper " + keeper + ": " + problemOf(keeper))
+                  .collect(
+                      Collectors.joining(", ", "a majority of the keepers is needed (", ")"))));
+    }
+  }
+
+  private @Nullable String problemOf(PeerId keeper) {
+    Gateway gateway = gatewayOf(keeper);
+    return gateway == null ? "it is not among the leaf's gateways" : sockets.failureOf(gateway);
+  }
+
+  private @Nullable Gateway gatewayOf(PeerId peer) {
+    return context.gateways.stream().filter(one -> one.id().equals(peer)).findAny().orElse(null);
+  }
+
+  private void onEvent(Sockets.@Nullable Event event) throws IOException {
+    if (event instanceof Sockets.Lost lost) {
+      inbox.add(new In.PeerDown<>(lost.gateway().id()));
+    } else if (event instanceof Sockets.Received(Gateway from, GatewaySession.Input input)
+        && input.protocol().equals(PROTOCOL)) {
+      switch (input) {
+        case GatewaySession.Frame frame -> onFrame(from, frame.content());
+        case GatewaySession.Unsupported unsupported -> onNotKept(from);
+        case GatewaySession.Reset reset -> {} // the member repeats its requests
+      }
+    }
+  }
+
+  private void onFrame(Gateway from, Bytes frame) throws IOException {
+    List<DurableMessage> messages;
+    try {
+      messages = guard.decode(frame);
+    } catch (MalformedException e) {
+      stop(new IOException("a response of " + from + " is unusable: " + e.getMessage(), e));
+      return;
+    }
+    for (DurableMessage message : messages) {
+      if (message instanceof DurableMessage.Description description) {
+        onDescription(from, description);
+      } else if (message instanceof DurableMessage.Page page) {
+        pacer.onPage(page, Sockets.nowMs());
+      }
+      inbox.add(new In.Received<>(from.id(), message));
+    }
+  }
+
+  private void onDescription(Gateway from, DurableMessage.Description description)
+      throws IOException {
+    if (description.refusal() == Refusal.NOT_KEPT) {
+      onNotKept(from);
+    } else if (manifest == null && from.equals(seed)) {
+      manifest = description.manifest();
+    }
+  }
+
+  private void onNotKept(Gateway gateway) throws IOException {
+    if (manifest == null && gateway.equals(seed)) {
+      throw new IOException(
+          "it does not keep the topic; start it with --keep " + subscription.topic);
+    }
+  }
+
+  private void command(SubscriptionMember.Command command) throws IOException {
+    step(new In.Do<>(command));
+  }
+
+  private void step(In<SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer> in)
+      throws IOException {
+    var out = new Outbox<DurableMessage, SubscriptionMember.Timer, MemberEvent>();
+    member.handle(in, Sockets.nowMs(), out);
+    for (var effect : out.effects()) {
+      switch (effect) {
+        case Out.After(long delayMs, var timer) -> tickMs = Sockets.nowMs() + delayMs;
+        case Out.Send(PeerId to, DurableMessage message) -> send(to, message);
+        case Out.Emit(MemberEvent.Task task) -> tasks.add(task);
+        case Out.Emit(MemberEvent.Waiting(String cause)) -> delay = cause;
+        case Out.Emit(MemberEvent.Stopped()) -> stopped = true;
+        case Out.Emit(MemberEvent.Failed failed) -> throw new IOException(failed.cause());
+        default -> {} // sending dials
+      }
+    }
+  }
+
+  /** Any message may be lost, because the member repeats its requests. */
+  private void send(PeerId to, DurableMessage message) {
+    Gateway gateway = gatewayOf(to);
+    if (gateway == null) {
+      return;
+    }
+    DurableMessage paced =
+        message instanceof DurableMessage.Read read ? pacer.limit(read, Sockets.nowMs()) : message;
+    try {
+      var unused =
+          sockets
+              .open(gateway, PROTOCOL)
+              .send(PROTOCOL, new Envelope(subscription.topic, paced).encode());
+    } catch (IOException expected) {
+      // The gateway has been given up, which requireKeepers notices.
+    }
+  }
+
+  private void run(MemberEvent.Task task) throws IOException {
+    int succeeded = 0;
+    try {
+      if (task instanceof MemberEvent.Missed missed && failure == null) {
+        context.onMissed.accept(subscription.topic, missed.last() - missed.first() + 1);
+        succeeded++;
+      } else if (task instanceof MemberEvent.Handle handle && failure == null) {
+        long endMs = Math.min(handle.untilMs(), Sockets.nowMs() + TASK_MS);
+        while (succeeded < handle.calls().size() && Sockets.nowMs() < endMs) {
+          deliver(handle.calls().get(succeeded));
+          succeeded++;
+        }
+      }
+    } catch (Exception e) {
+      stop(new HandlerFailure(e));
+    }
+    command(new SubscriptionMember.Finished(task.ticket(), succeeded, null));
+  }
+
+  private void deliver(MemberEvent.Call call) throws Exception {
+    Batch batch = call.batch();
+    Batch.Entry entry = batch.entry(call.index());
+    if (subscription.cipher != null) {
+      try {
+        entry = subscription.cipher.open(batch.stream().author(), entry.payload());
+      } catch (MalformedException e) {
+        // Any sender can store such a message, so it must not block the mailbox.
+        context.onMissed.accept(subscription.topic, 1);
+        return;
+      }
+    }
+    subscription.handler.on(new LeafEvent(batch, call.index(), entry));
+  }
+}

@@ -1,0 +1,188 @@
+package io.kaiku.leaf;
+
+import static io.kaiku.leaf.Backend.address;
+import static io.kaiku.leaf.Backend.done;
+import static io.kaiku.leaf.Backend.keeper;
+import static io.kaiku.leaf.Backend.leaf;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.codec.Codec;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A leaf reads its subscription and its postbox from real keepers. */
+class LeafReadTest {
+  private static final String TOPIC = "commands";
+
+  private final Backend backend = new Backend();
+  private final List<String> handled = new ArrayList<>();
+  @TempDir private Path directory;
+
+  @AfterEach
+  void stop() {
+    backend.close();
+  }
+
+  @Test
+  void thePositionSurvivesARestartAndAFailedHandlerRepeatsOnlyItsEvent() throws IOException {
+    Peer gateway = backend.start(keeper(directory.resolve("store"), TOPIC));
+    List<String> stored = store(gateway, 0, 300);
+    Leaf.Handler failing =
+        event -> {
+          if (event.text().equals("123")) {
+            throw new IOException("the valve is stuck");
+          }
+          handled.add(event.text());
+        };
+    try (Leaf leaf = leaf(home(), gateway).subscribe(TOPIC, failing).open()) {
+      assertThatIOException()
+          .isThrownBy(leaf::sync)
+          .withMessageContaining("reading commands: the handler has thrown")
+          .havingCause()
+          .withMessage("the valve is stuck");
+    }
+    assertThat(handled).isEqualTo(stored.subList(0, 123));
+
+    try (Leaf leaf = leaf(home(), gateway).subscribe(TOPIC, this::handle).open()) {
+      leaf.sync();
+      leaf.sync();
+      assertThat(handled).isEqualTo(stored);
+      store(gateway, 300, 301);
+      leaf.sync();
+      assertThat(handled).hasSize(301).endsWith("300");
+    }
+  }
+
+  @Test
+  void aMessageOfThePostboxIsAnsweredInTheSameSync() throws Exception {
+    Peer gateway = backend.start(keeper(directory.resolve("store"), "notes.postbox"));
+    BlockingQueue<String> replies = Backend.subscribe(gateway, "replies");
+    var self = new AtomicReference<Leaf>();
+    List<LeafEvent> events = new ArrayList<>();
+    Leaf.Handler reply =
+        event -> {
+          events.add(event);
+          self.get().publish("replies", "done: " + event.text());
+          assertThatIllegalStateException().isThrownBy(self.get()::sync);
+        };
+    try (Leaf leaf = leaf(home(), gateway).postbox("notes", reply).open()) {
+      self.set(leaf);
+      leaf.sync();
+      done(
+          EventBus.of(gateway)
+              .postbox("notes", Codec.utf8())
+              .send(leaf.id().toString(), "open", Meta.key("valve").header("Until", "noon")));
+      leaf.sync();
+    }
+    assertThat(Backend.take(replies, 1)).containsExactly("done: open");
+    assertThat(events)
+        .singleElement()
+        .extracting(LeafEvent::from, LeafEvent::key, event -> event.headers().get("until"))
+        .containsExactly(gateway.id(), "valve", "noon");
+  }
+
+  @Test
+  void anEventIsCommittedAlthoughItsHandlerHasOutlastedTheConnection() throws IOException {
+    Peer gateway = backend.start(keeper(directory.resolve("store"), TOPIC));
+    store(gateway, 0, 1);
+    var self = new AtomicReference<Leaf>();
+    Leaf.Handler slow =
+        event -> {
+          gateway.disconnect(self.get().id());
+          handle(event);
+        };
+    try (Leaf leaf = leaf(home(), gateway).subscribe(TOPIC, slow).open()) {
+      self.set(leaf);
+      leaf.sync();
+      leaf.sync();
+    }
+    assertThat(handled).containsExactly("0");
+  }
+
+  @Test
+  void aReplicatedTopicNeedsAMajorityOfItsKeepersAmongTheGateways() throws IOException {
+    List<Identity> keys =
+        IntStream.range(0, 3)
+            .mapToObj(at -> Identity.ed25519(Bytes.utf8(String.valueOf(at).repeat(32))))
+            .toList();
+    String manifest =
+        "durable.topic { delay-leases = off, keepers = "
+            + keys.stream().map(key -> "\"" + key.peerId() + "\"").toList()
+            + " }";
+    List<Peer> keepers = new ArrayList<>();
+    for (Identity key : keys.subList(0, 2)) {
+      keepers.add(
+          backend.start(
+              keeper(directory.resolve(key.peerId().toString()), TOPIC)
+                  .identity(key)
+                  .config(manifest)
+                  .seeds(keepers.stream().map(Backend::address).toArray(String[]::new))));
+    }
+    List<String> stored = store(keepers.getLast(), 0, 20);
+
+    try (Leaf leaf = leaf(home(), keepers.getFirst()).subscribe(TOPIC, this::handle).open()) {
+      assertThatIOException()
+          .isThrownBy(leaf::sync)
+          .withMessageContaining(keepers.getLast().id() + ": it is not among the leaf's gateways");
+    }
+    LeafBuilder both = Leaf.builder(home()).timeout(Backend.MINUTE).subscribe(TOPIC, this::handle);
+    try (Leaf leaf = both.gateways(address(keepers.get(0)), address(keepers.get(1))).open()) {
+      while (handled.size() < stored.size()) { // keepers learn what is stable after the publisher
+        leaf.sync();
+      }
+      leaf.sync();
+    }
+    assertThat(handled).isEqualTo(stored);
+  }
+
+  @Test
+  void aTopicThatIsNotKeptOrNotAllowedFailsWithItsCause() throws IOException {
+    Peer gateway =
+        backend.start(
+            keeper(directory.resolve("store"), TOPIC).config("durable.topic.readers = []"));
+    try (Leaf leaf =
+        leaf(home(), gateway)
+            .subscribe("typo", this::handle)
+            .subscribe(TOPIC, this::handle)
+            .open()) {
+      assertThatIOException()
+          .isThrownBy(leaf::sync)
+          .withMessageContainingAll("--keep typo", "not on the topic's access list");
+    }
+    Peer plain = backend.start(Backend.gateway());
+    try (Leaf leaf = leaf(home(), plain).subscribe(TOPIC, this::handle).open()) {
+      assertThatIOException().isThrownBy(leaf::sync).withMessageContaining("--keep commands");
+    }
+  }
+
+  private Path home() {
+    return directory.resolve("leaf");
+  }
+
+  private void handle(LeafEvent event) {
+    handled.add(event.text());
+  }
+
+  private static List<String> store(Peer publisher, int from, int to) {
+    DurableTopic<String> topic = EventBus.of(publisher).topic(TOPIC, Codec.utf8()).durable();
+    List<String> events = IntStream.range(from, to).mapToObj(String::valueOf).toList();
+    events.stream().map(topic::publish).toList().forEach(Backend::done);
+    return events;
+  }
+}
