@@ -219,6 +219,37 @@ class UplinkTest {
   }
 
   @Test
+  void aSubscriberThatDiesWithoutAcknowledgingConfirmsNothing() throws MalformedException {
+    String gossipsub = "/kaiku/meshsub/1.1.0";
+    Peer relay = start(relay());
+    Identity identity = newIdentity();
+    Peer raw = start(peer().identity(identity).seeds(addresses(relay)));
+    Poll.done(raw.seeded());
+    var stream = new RawUplink(Poll.done(raw.open(relay.id(), UplinkResponse.PROTOCOL)));
+    assertThat(stream.read()).isInstanceOf(UplinkResponse.Accept.class);
+    // A device runs no router, so this one reads without acknowledging.
+    Peer mute = start(device(relay));
+    List<Bytes> chunks = new CopyOnWriteArrayList<>();
+    var unused =
+        mute.accept(
+            inbound -> inbound.publisher().subscribe(new QueueingSubscriber<>(chunks)), gossipsub);
+    Poll.done(mute.topic(TOPIC).ready(1, MINUTE));
+    new RawUplink(Poll.done(mute.open(relay.id(), gossipsub)))
+        .write(Bytes.fromHex("0a0c08011208").concat(Bytes.utf8(TOPIC)));
+    Poll.done(relay.topic(TOPIC).ready(1, MINUTE));
+
+    stream.write(signed(identity, DATA));
+    Poll.until(
+        "the message is written",
+        () -> Bytes.join(chunks.toArray(Bytes[]::new)).utf8().contains(DATA.utf8()));
+    mute.close();
+    Poll.until("the subscriber is gone", () -> relay.topic(TOPIC).peers().peers().isEmpty());
+    stream.write(Bytes.utf8("not a message"));
+
+    assertThat(stream.read()).asString().doesNotContain("=CONFIRMED");
+  }
+
+  @Test
   void aCircuitRelayDoesNotServeUplinks() {
     Peer device = start(device(start(peer().relay(true))));
     assertFails(

@@ -261,7 +261,9 @@ final class GossipsubActorAdapter
   @Override
   public void carried(PeerId peer, CarrierEvent event) {
     if (event.key() instanceof Bytes id) {
-      if (!(event instanceof CarrierEvent.Lost)) {
+      // If an acknowledgement was due, a written copy has ended with its connection.
+      if (event instanceof CarrierEvent.Received
+          || (event instanceof CarrierEvent.Written && carrier.sendsNoAcks(peer))) {
         pubSub.rebroadcasts.onCopy(id, event instanceof CarrierEvent.Received);
       }
       driver.command(new SendCompleted(peer, id, outcomeOf(event)));

@@ -286,6 +286,12 @@ public final class LinkCarrier<M> implements Carrier<M> {
     return link != null && link.pace(nowMs()) == Pace.BUSY;
   }
 
+  /** Returns whether a peer is up, and speaks a protocol without acknowledgements. */
+  public boolean sendsNoAcks(PeerId peer) {
+    MessageStreamSender link = links.get(peer);
+    return link != null && !hasAcks(link.protocol);
+  }
+
   /** Returns whether the latest substream to a peer uses a limited relay circuit. */
   public boolean isLimited(PeerId peer) {
     MessageStreamSender link = links.get(peer);
