@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
+import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
@@ -54,6 +55,26 @@ class RetentionSimTest {
     world.publishFor(2_000).settle();
     assertThat(member.failure).isEmpty();
     assertThat(member.handled).isNotEmpty();
+  }
+
+  @Test
+  void aMemberThatOnlyCatchesUpNowAndThenMissesNothingAndDoesNotExpire() {
+    for (int keepers : new int[] {1, 3}) {
+      var world = worldWith(keepers, AGE_MS, Long.MAX_VALUE, false);
+      SimPublisher publisher = world.addPublisher();
+      SimMember member = world.addMember();
+      world.run(Leases.DURATION_MS);
+      member.stop();
+      for (int wake = 0; wake < 8; wake++) {
+        world.publishFor(200).run(AGE_MS / 2);
+        member.start();
+        member.command(new SubscriptionMember.StopWhenCaughtUp());
+        world.runUntil("it has caught up", () -> member.stopped || !member.failure.isEmpty());
+        assertThat(member.failure).isEmpty();
+        assertThat(member.handled).hasSize((int) publisher.stored);
+        member.kill();
+      }
+    }
   }
 
   @Test
