@@ -25,6 +25,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -50,6 +51,9 @@ import org.jspecify.annotations.Nullable;
 public final class Leaf implements AutoCloseable {
   private static final String OUTBOX = "sending the outbox";
   private static final int MAX_NETWORK_KEY_BYTES = 64 << 10;
+
+  /** A reason can quote a gateway. */
+  private static final Pattern UNPRINTABLE = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]");
 
   private final SecureRandom random = new SecureRandom();
   private final ReentrantLock syncing = new ReentrantLock();
@@ -258,7 +262,8 @@ public final class Leaf implements AutoCloseable {
           failures.add(new IOException(name + ": " + e.getMessage(), e.getCause()));
           return;
         }
-        attempts.add(new IOException(gateway + ": " + e.getMessage(), e.getCause()));
+        String printable = UNPRINTABLE.matcher(String.valueOf(e.getMessage())).replaceAll("?");
+        attempts.add(new IOException(gateway + ": " + printable, e.getCause()));
       }
     }
     failures.add(combine(name + ": ", attempts));

@@ -124,7 +124,7 @@ record Hostility(String name, boolean reads, String reason, Script script) {
             read ->
                 page(
                     read,
-                    states(read.request() % 8 * 128, 128, 64),
+                    states(read.request() % 16 * 64, 64, 64),
                     batchFor(read, 4_096, Bytes.EMPTY, 250))),
         keeper(
             "batches of ever new streams",
@@ -185,7 +185,7 @@ record Hostility(String name, boolean reads, String reason, Script script) {
 
   /** Sends frames of an unknown type, and closes. */
   private static void flood(Victim victim, int times) throws Exception {
-    Bytes frames = Bytes.fromHex("0109".repeat(30_000));
+    Bytes frames = Bytes.fromHex("0109".repeat(1_000) + ("e807" + "09".repeat(1_000)).repeat(60));
     for (int time = 0; time < times; time++) {
       victim.write(frames);
     }
