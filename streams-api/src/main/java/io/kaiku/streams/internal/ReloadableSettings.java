@@ -122,7 +122,8 @@ public final class ReloadableSettings {
         aliasesInUse.put(entry.successors().getFirst(), entry.key());
       }
     }
-    return ProxySettings.apply(DeprecatedSettings.translate(all, sources, LOG::warn));
+    return ProxySettings.apply(
+        SettingsProfile.apply(DeprecatedSettings.translate(all, sources, LOG::warn)));
   }
 
   private static Map<String, ConfigValue> values(Config all) {

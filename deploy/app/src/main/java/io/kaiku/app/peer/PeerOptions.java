@@ -1,5 +1,6 @@
 package io.kaiku.app.peer;
 
+import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.PasswordOptions;
@@ -185,6 +186,14 @@ public final class PeerOptions {
           "The display name that the web console and `kaiku top` show instead of the PeerId.")
   private @Nullable String name;
 
+  @Option(
+      names = "--profile",
+      paramLabel = "NAME",
+      description =
+          "Other defaults for the settings: small suits a heap of 48 MiB, with one event loop,"
+              + " about 8 connections and a DHT client.")
+  private @Nullable String profile;
+
   private boolean createsKey;
 
   /**
@@ -301,6 +310,9 @@ public final class PeerOptions {
     }
     if (name != null) {
       builder.name(name);
+    }
+    if (profile != null) {
+      builder.config(ConfigValueFactory.fromAnyRef(profile).atPath("kaiku.node.profile"));
     }
     if (key == null) {
       return builder;
