@@ -25,6 +25,17 @@
       <artifactId>kaiku-persona</artifactId>
       <scope>provided</scope>
     </dependency>
+    <!-- The launcher's build has all its dependencies. -->
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-leaf</artifactId>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>

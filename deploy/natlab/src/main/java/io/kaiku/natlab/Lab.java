@@ -48,6 +48,7 @@ import picocli.CommandLine.Command;
       RoamingCase.class,
       ProxyCases.Socks.class,
       ProxyCases.Tor.class,
+      LeafCase.class,
       UplinkCase.class
     })
 public final class Lab {
