@@ -48,7 +48,10 @@ class SmallProfileTest {
       System.out.println("small " + peer.addresses().getFirst());
       for (int command = System.in.read(); command >= 0; command = System.in.read()) {
         System.out.println(
-            "small " + (command == COUNT ? Poll.done(peer.peers()).size() : useDht(peer)));
+            "small "
+                + (command == COUNT
+                    ? Poll.done(peer.peers()).stream().filter(RemotePeer::connected).count()
+                    : useDht(peer)));
       }
       peer.close();
     }

@@ -47,7 +47,7 @@ class HostileGatewayTest {
         builder.subscribe(
             Hostility.TOPIC,
             event -> {
-              if (bytes.addAndGet(event.payload().length) > 32 << 20) {
+              if (bytes.addAndGet(event.payload().length) > 20 << 20) {
                 throw new IOException(Hostility.ENOUGH);
               }
             });

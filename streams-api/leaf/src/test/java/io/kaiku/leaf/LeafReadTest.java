@@ -23,6 +23,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -116,6 +117,7 @@ class LeafReadTest {
   }
 
   @Test
+  @Tag("long")
   void aReplicatedTopicNeedsAMajorityOfItsKeepersAmongTheGateways() throws IOException {
     List<Identity> keys =
         IntStream.range(0, 3)

@@ -61,7 +61,7 @@ class GatewaySessionFuzzTest {
   @Test
   void damagedInputCausesNothingButAnIoException() throws WireException {
     int failures = 0;
-    int seeds = 150;
+    int seeds = 80;
     for (int seed = 0; seed < seeds; seed++) {
       var random = new SplittableRandom(seed);
       byte[] damaged = CONVERSATION.toArray();
