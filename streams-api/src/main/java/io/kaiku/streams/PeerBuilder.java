@@ -523,7 +523,20 @@ public final class PeerBuilder {
             dialPolicy,
             List.copyOf(seeds),
             system);
-    return PeerRuntime.start(options, runtime -> new Peer(runtime, settings, routing));
+    List<PeerExtension<?>> extensions = new ArrayList<>();
+    for (ProtocolModule<?> module : customProtocols.values()) {
+      if (module instanceof PeerExtension<?> extension) {
+        extension.configure(kaiku);
+        extensions.add(extension);
+      }
+    }
+    return PeerRuntime.start(
+        options,
+        runtime -> {
+          Peer peer = new Peer(runtime, settings, routing);
+          extensions.forEach(extension -> extension.started(peer));
+          return peer;
+        });
   }
 
   /**
