@@ -28,6 +28,7 @@
     <module>streams-api/testkit</module>
     <module>streams-api/kafka</module>
     <module>streams-api/persona</module>
+    <module>streams-api/records</module>
     <module>streams-api/spring-boot-starter</module>
     <module>streams-api/spring-boot3-starter</module>
     <module>deploy</module>

@@ -185,7 +185,7 @@ public abstract sealed class KaikuException extends RuntimeException {
 
   /** A request failed or timed out. */
   public static sealed class Unanswered extends KaikuException
-      permits NotHeard, CallException, DurableException {
+      permits NotHeard, CallException, DurableException, RecordException {
     /** Creates the exception for an operation, such as {@code "ping to 12D3…"}. */
     public Unanswered(String setting, String operation, Throwable cause) {
       super(

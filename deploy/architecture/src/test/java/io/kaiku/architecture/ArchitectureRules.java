@@ -110,7 +110,8 @@ final class ArchitectureRules {
     allowed.put("spring", List.of("streams", "node.metrics", "kernel"));
     allowed.put("kafka", List.of("streams", "node.metrics", "kernel"));
     allowed.put("persona", List.of("streams", "nat", "node", "swarm", "kernel"));
-    allowed.put("app", List.of("persona", "streams", "node.config", "reach", "kernel"));
+    allowed.put("records", List.of("streams", "kademlia", "node", "swarm", "kernel"));
+    allowed.put("app", List.of("persona", "records", "streams", "node.config", "reach", "kernel"));
     allowed.put("app.bridge", List.of("app", "kafka", "streams"));
     allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
     allowed.put(

@@ -33,6 +33,7 @@ final class ApiTypes {
           "io/kaiku/streams/bus/EventBus",
           "io/kaiku/streams/KaikuException",
           "io/kaiku/streams/Keys",
+          "io/kaiku/streams/RecordException",
           "io/kaiku/streams/codec/CodecException",
           "io/kaiku/kernel/net/SubstreamResetException",
           "io/kaiku/spring/CodecResolver",
@@ -46,6 +47,7 @@ final class ApiTypes {
           "io/kaiku/spring/KaikuTemplate",
           "io/kaiku/kafka/KafkaBridge",
           "io/kaiku/persona/Persona",
+          "io/kaiku/records/Records",
           "io/kaiku/testkit/Inbox",
           "io/kaiku/testkit/KaikuExtension",
           "io/kaiku/testkit/TestNetwork");

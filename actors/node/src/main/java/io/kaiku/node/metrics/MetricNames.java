@@ -160,6 +160,12 @@ public final class MetricNames {
   public static final String DHT_LOOKUP = "kaiku.dht.lookup";
 
   /**
+   * Gauge of shared records; tags {@code peer} and {@code what}, which is {@code entries}, {@code
+   * max_entries} or {@code records} for a server's store, or {@code renewed_slots} for a writer.
+   */
+  public static final String RECORDS = "kaiku.records";
+
+  /**
    * Counter of this peer's durable publishes; tags {@code peer, topic} and {@code result}, which is
    * {@code stored}, {@code not_stored} or {@code unknown}.
    */
