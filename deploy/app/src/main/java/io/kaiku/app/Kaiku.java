@@ -24,6 +24,7 @@ import io.kaiku.app.command.PeersCommand;
 import io.kaiku.app.command.PersonaCommand;
 import io.kaiku.app.command.PingCommand;
 import io.kaiku.app.command.PublishCommand;
+import io.kaiku.app.command.RecordsCommand;
 import io.kaiku.app.command.RelayCommand;
 import io.kaiku.app.command.ReplyCommand;
 import io.kaiku.app.command.RequestCommand;
@@ -68,7 +69,7 @@ import picocli.CommandLine.ScopeType;
       "3:the peer could not start",
       "4:the remote peer is unreachable",
       "5:a durable event was not stored, and may be published again",
-      "6:a durable event may or may not be stored",
+      "6:a durable event or a record's entry may or may not be stored",
       "69:no JDK or no Maven was found, or the build failed",
       "130:shut down gracefully on SIGINT",
       "143:shut down gracefully on SIGTERM"
@@ -104,6 +105,7 @@ public final class Kaiku {
     BUILT_IN.put("peers", PeersCommand.class);
     BUILT_IN.put("discover", DiscoverCommand.class);
     BUILT_IN.put("dht", DhtCommand.class);
+    BUILT_IN.put("records", RecordsCommand.class);
     BUILT_IN.put("key", KeyCommand.class);
     BUILT_IN.put("completion", CompletionCommand.class);
     BUILT_IN.put("demo-member", DemoPeerCommand.class);

@@ -4,6 +4,7 @@ import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.RecordException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
@@ -185,6 +186,7 @@ public final class ErrorReporter {
         case KaikuException.SubstreamFailed protocol -> ExitCode.FAILED;
         case DurableException.NotStored event -> ExitCode.NOT_STORED;
         case DurableException.OutcomeUnknown event -> ExitCode.OUTCOME_UNKNOWN;
+        case RecordException write when write.isPending() -> ExitCode.OUTCOME_UNKNOWN;
         case KaikuException.Unanswered request -> ExitCode.FAILED;
         case KaikuException.DatagramTooLarge datagram -> ExitCode.FAILED;
         case KaikuException.BacklogFull event -> ExitCode.FAILED;
@@ -219,7 +221,7 @@ public final class ErrorReporter {
         case "protocols" -> "PROTOCOL";
         case "topic" -> "TOPIC";
         case "connect" -> "ADDR";
-        case "kaiku.durable" -> ""; // No option is at fault.
+        case "kaiku.durable", "kaiku.records" -> ""; // No option is at fault.
         default -> setting;
       };
     }

@@ -22,7 +22,7 @@ public final class ExitCode {
   /** A durable event was certainly not stored, so publishing it again is safe. */
   public static final int NOT_STORED = 5;
 
-  /** A durable event may or may not be stored, so publishing it again can duplicate it. */
+  /** A durable event or a record's entry may or may not be stored. A retry can duplicate it. */
   public static final int OUTCOME_UNKNOWN = 6;
 
   private ExitCode() {}

@@ -1,6 +1,8 @@
 package io.kaiku.app.command;
 
 import io.kaiku.app.admin.AdminService;
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.OutputOptions;
@@ -9,6 +11,7 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.app.peer.UplinkOptions;
+import io.kaiku.records.Records;
 import io.kaiku.streams.PeerBuilder;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -65,6 +68,11 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       description = "Publish the events of devices that name this peer in --uplink.")
   private boolean uplinkService;
 
+  @Option(
+      names = "--records",
+      description = "Store shared records for other peers. Needs --dht server or --dht auto.")
+  private boolean records;
+
   @Spec private CommandSpec spec = CommandSpec.create();
   @Mixin private final KeeperOptions keeper = new KeeperOptions();
   @Mixin private final UplinkOptions uplink = new UplinkOptions();
@@ -83,7 +91,8 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
     boolean newKey = options.createKeyIfMissing();
     admin.prepare();
     try (admin;
-        var live = CommandPeer.start(keeper.configure(withUplinks(peer(options)), options))) {
+        var live =
+            CommandPeer.start(keeper.configure(withUplinks(withRecords(peer(options))), options))) {
       if (echo) {
         var unused =
             live.peer()
@@ -113,6 +122,14 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
 
   PeerBuilder peer(PeerOptions peerOptions) {
     return peerOptions.builderWithoutDefaults();
+  }
+
+  private PeerBuilder withRecords(PeerBuilder builder) {
+    if (records && options.isDhtClient()) {
+      throw new CommandException(
+          ExitCode.USAGE, "a DHT client stores no records; use --records with --dht server");
+    }
+    return records ? builder.protocol(Records.protocol()) : builder;
   }
 
   private PeerBuilder withUplinks(PeerBuilder builder) {

@@ -336,6 +336,11 @@ public final class PeerOptions {
     return dht != null;
   }
 
+  /** Returns whether {@code --dht client} is given. */
+  public boolean isDhtClient() {
+    return "client".equalsIgnoreCase(dht);
+  }
+
   public boolean hasSeeds() {
     return !seeds.isEmpty();
   }
