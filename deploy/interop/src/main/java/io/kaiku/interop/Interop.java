@@ -102,6 +102,7 @@ public final class Interop implements Callable<Integer> {
       if (peer.equals("go")) {
         cases.addAll(IpfsRecordCases.cases());
         cases.addAll(PersonaCases.cases());
+        cases.add(new InteropCase(peer, inbound, "shared-records", SharedRecordCases::goClient));
       }
       cases.addAll(GossipVersionCases.cases(peer, messages));
       cases.addAll(transportCases("tls", PeerProcess.LOCAL, "tls", peer, messages));
