@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.records.core.ChurnSimulation.Report;
 import io.kaiku.records.core.ChurnSimulation.Scale;
 import io.kaiku.simkit.SeedRunner;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** Shared records on the real DHT, under churn and partitions; see {@link ChurnSimulation}. */
 class ChurnSimTest {
@@ -32,6 +34,7 @@ class ChurnSimTest {
   /** An hour with only cold joins, which the properties select, takes many times as long. */
   @Test
   @Tag("long")
+  @Timeout(value = 2, unit = TimeUnit.HOURS)
   void withTenThousandPeers() {
     int minutes = Integer.getInteger("kaiku.sim.minutes", 5);
     int minority = Integer.getInteger("kaiku.sim.minority-percent", 30);
