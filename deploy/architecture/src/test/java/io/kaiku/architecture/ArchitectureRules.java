@@ -119,7 +119,8 @@ final class ArchitectureRules {
         
         "leaf",
         List.of("uplink.core", "durable.core", "durable.file", "gossipsub.core", "wire", "kernel"));
-    allowed.put("app", List.of("persona", "telemetry", "streams", "node.config", "reach", "kernel"));
+    allowed.put("records", List.of("streams", "kademlia", "node", "swarm", "kernel"));
+    allowed.put("app", List.of("persona", "telemetry", "records", "streams", "node.config", "reach", "kernel"));
     allowed.put("app.bridge", List.of("app", "kafka", "streams"));
     allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
     allowed.put(

@@ -108,6 +108,7 @@ public final class Interop implements Callable<Integer> {
         cases.addAll(IpfsRecordCases.cases());
         cases.addAll(PersonaCases.cases());
         cases.add(new InteropCase(peer, inbound, "leaf", () -> LeafCases.toSubscriber(peer)));
+        cases.add(new InteropCase(peer, inbound, "shared-records", SharedRecordCases::goClient));
       }
       cases.addAll(GossipVersionCases.cases(peer, messages));
       cases.addAll(transportCases("tls", PeerProcess.LOCAL, "tls", peer, messages));
