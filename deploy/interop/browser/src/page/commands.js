@@ -20,8 +20,9 @@ const COMMANDS = [
     const failed = await burst(node.services.pubsub, topic, Number(count), prefix, Number(rate))
     emit('burst', { topic, count: Number(count), failed })
   }],
-  ['dial ADDR', /^dial (\S+)$/, async (node, address) => {
-    emit('dialed', { peerId: (await node.dial(multiaddr(address))).remotePeer, address })
+  ['dial ADDR [SECONDS]', /^dial (\S+)(?: (\d+))?$/, async (node, address, seconds) => {
+    const signal = seconds === undefined ? undefined : AbortSignal.timeout(Number(seconds) * 1000)
+    emit('dialed', { peerId: (await node.dial(multiaddr(address), { signal })).remotePeer, address })
   }],
   ['hangup PEERID', /^hangup (\S+)$/, async (node, peerId) => {
     await node.hangUp(peerIdFromString(peerId))

@@ -23,6 +23,7 @@ const TIMEOUT_MS = 45_000
 export async function createNode (options) {
   // Without an explicit list, js-libp2p uses public STUN servers.
   const iceServers = options.stun === undefined ? [] : [{ urls: `stun:${options.stun}` }]
+  const dataChannel = { finAckTimeout: TIMEOUT_MS }
   return createLibp2p({
     start: false,
     privateKey: await privateKey(options.keySeed),
@@ -30,8 +31,8 @@ export async function createNode (options) {
     transports: [
       webTransport(),
       webSockets(),
-      webRTC({ rtcConfiguration: { iceServers } }),
-      webRTCDirect({ rtcConfiguration: { iceServers: [] } }),
+      webRTC({ rtcConfiguration: { iceServers }, dataChannel }),
+      webRTCDirect({ rtcConfiguration: { iceServers: [] }, dataChannel }),
       circuitRelayTransport({ reservationCompletionTimeout: TIMEOUT_MS })
     ],
     connectionEncrypters: [noise()],
