@@ -2,6 +2,7 @@ package io.kaiku.nat;
 
 import com.typesafe.config.Config;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.nat.address.actor.AddressModule;
@@ -14,6 +15,7 @@ import io.kaiku.nat.portmap.actor.PortMappingModule;
 import io.kaiku.nat.relay.actor.RelayClientModule;
 import io.kaiku.nat.relay.actor.RelayServiceModule;
 import io.kaiku.nat.relay.actor.RelaySettings;
+import io.kaiku.nat.stun.actor.StunServiceModule;
 import io.kaiku.node.protocol.Alarms;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.shaping.TrafficControl;
@@ -44,11 +46,13 @@ public final class NatTraversal {
   /**
    * Creates the modules from the settings below {@code kaiku}.
    *
+   * @param listen the addresses on which the peer will listen
    * @param identify requests our observed address from the remote end of a connection
    * @throws IllegalArgumentException if a setting is invalid
    */
   public NatTraversal(
       Config kaiku,
+      List<Multiaddr> listen,
       TrafficControl traffic,
       BiFunction<Connection, Alarms, CompletionStage<Multiaddr>> identify) {
     settings = NatSettings.parse(kaiku);
@@ -63,6 +67,13 @@ public final class NatTraversal {
             settings.holePunching(),
             new DcutrModule(settings.openerTtl(), allowPrivate, address::refreshPorts));
     portMapping = addIf(settings.portMapping(), new PortMappingModule(allowPrivate));
+    settings
+        .stunService()
+        .ifPresent(
+            limits -> {
+              requireQuicPort(listen);
+              enabled.add(new StunServiceModule(limits));
+            });
 
     RelaySettings relay = RelaySettings.parse(kaiku.getConfig("relay"));
     addIf(true, new RelayClientModule(relay, allowPrivate));
@@ -71,6 +82,16 @@ public final class NatTraversal {
     AutonatSettings autonat = AutonatSettings.parse(kaiku.getConfig("autonat"));
     addIf(autonat.clientEnabled(), new AutonatClientModule(autonat));
     addIf(autonat.serverEnabled(), new AutonatServerModule(autonat));
+  }
+
+  private static void requireQuicPort(List<Multiaddr> listen) {
+    if (listen.stream()
+        .noneMatch(
+            address -> address.has(Protocol.QUIC_V1) && !address.has(Protocol.WEBTRANSPORT))) {
+      throw new IllegalArgumentException(
+          "kaiku.reach.stun-service.enabled needs a QUIC port: also listen on an address such as"
+              + " /ip4/0.0.0.0/udp/4001/quic-v1");
+    }
   }
 
   private <M extends ProtocolModule<?>> M addIf(boolean isEnabled, M module) {

@@ -80,7 +80,7 @@ final class ArchitectureRules {
     // The package reach holds the released API types of the module nat.
     allowed.put("reach", List.of("kernel"));
     allowed.put("nat", List.of("reach", "node", "swarm", "kernel"));
-    for (String protocol : List.of("relay", "dcutr", "autonat", "address", "portmap")) {
+    for (String protocol : List.of("relay", "dcutr", "autonat", "address", "portmap", "stun")) {
       allowed.put(
           "nat." + protocol, List.of("nat.proto", "nat.udp", "reach", "node", "swarm", "kernel"));
     }

@@ -34,6 +34,7 @@ record PeerFactory(
         dht { mode = off, instances = null, more = null }
         relay { serve.enabled = off, auto-relays = 0 }
         autonat.serve.enabled = off
+        reach.stun-service.enabled = off
         gossipsub { gossip.flood-publish = off, score.thresholds.accept-px = 1e300 }
                 streams.overlay = off
         uplink { relays = [], serve.enabled = off }

@@ -2,7 +2,9 @@ package io.kaiku.kernel.net;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
+import java.util.Optional;
 import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
 
 /**
  * Sends and receives STUN packets on the UDP ports on which a transport listens, demultiplexed from
@@ -28,4 +30,15 @@ public interface StunPorts {
    * @return an action that unregisters the receiver
    */
   Runnable receive(BiConsumer<Multiaddr, Bytes> receiver);
+
+  /**
+   * Registers a server, which is called like a {@linkplain #receive receiver} and returns the
+   * response, if any. That is sent from the socket on which the packet arrived, unless the socket
+   * is congested. The default implementation never calls the server.
+   *
+   * @return an action that unregisters the server
+   */
+  default Runnable serve(BiFunction<Multiaddr, Bytes, Optional<Bytes>> server) {
+    return () -> {};
+  }
 }

@@ -15,8 +15,10 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.socket.DatagramPacket;
 import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
 
 /**
  * Lets STUN share the QUIC listening ports: as their first handler, it extracts incoming STUN
@@ -31,6 +33,8 @@ final class StunDemultiplexer extends ChannelInboundHandlerAdapter implements St
   private final IoEngine engine;
   private final List<ChannelHandlerContext> sockets = new CopyOnWriteArrayList<>();
   private final List<BiConsumer<Multiaddr, Bytes>> receivers = new CopyOnWriteArrayList<>();
+  private final List<BiFunction<Multiaddr, Bytes, Optional<Bytes>>> servers =
+      new CopyOnWriteArrayList<>();
 
   StunDemultiplexer(IoEngine engine) {
     this.engine = engine;
@@ -53,16 +57,28 @@ final class StunDemultiplexer extends ChannelInboundHandlerAdapter implements St
   }
 
   @Override
+  public Runnable serve(BiFunction<Multiaddr, Bytes, Optional<Bytes>> server) {
+    servers.add(server);
+    return () -> servers.remove(server);
+  }
+
+  @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     DatagramPacket packet = (DatagramPacket) message;
     if (!isStun(packet.content())) {
       ctx.fireChannelRead(packet);
       return;
     }
-    Multiaddr from = QuicTransport.addressOf(packet.sender());
+    InetSocketAddress sender = packet.sender();
+    Multiaddr from = QuicTransport.addressOf(sender);
     Bytes bytes = Bytes.wrap(ByteBufUtil.getBytes(packet.content()));
     packet.release();
     receivers.forEach(receiver -> receiver.accept(from, bytes));
+    if (ctx.channel().isWritable()) {
+      for (var server : servers) {
+        server.apply(from, bytes).ifPresent(response -> write(ctx, sender, response, 0));
+      }
+    }
   }
 
   private static boolean isStun(ByteBuf packet) {

@@ -35,6 +35,7 @@ import io.kaiku.kernel.error.ErrorCode;
  * <tr><td>{@code punch.direct}, {@code .failed}, {@code .hopeless}, {@code .throttled}</td><td>hole punches by outcome</td></tr>
  * <tr><td>{@code link.moved}, {@code link.resumed}</td><td>the message stream to a peer continued without loss on a direct connection, or on a new one</td></tr>
  * <tr><td>{@code observed.*}</td><td>observed addresses that remote peers reported, by validation result</td></tr>
+ * <tr><td>{@code stun.responses}, {@code stun.dropped.*}</td><td>the STUN service responded to a packet, or dropped it, by reason</td></tr>
  * <tr><td>{@code peer.not_identified}</td><td>a peer did not complete identify in time, so its protocols were probed</td></tr>
  * <tr><td>{@code child.replaced}</td><td>an actor stopped unexpectedly and was replaced</td></tr>
  * </table>

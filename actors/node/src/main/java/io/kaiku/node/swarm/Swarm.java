@@ -321,6 +321,16 @@ public final class Swarm {
     }
   }
 
+  /** Returns whether the gater allows an address, whichever peer uses it. */
+  public boolean isAllowed(Multiaddr address) {
+    try {
+      admission.checkAllowed(address, Optional.empty());
+      return true;
+    } catch (RefusedException e) {
+      return false;
+    }
+  }
+
   /** Returns the acceptor to which the transport of a module passes its inbound connections. */
   public Inbound intake() {
     return admission;

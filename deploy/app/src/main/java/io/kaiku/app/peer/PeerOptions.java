@@ -162,6 +162,11 @@ public final class PeerOptions {
   private List<String> stun = new ArrayList<>();
 
   @Option(
+      names = "--stun-service",
+      description = "Serve as a STUN server on the QUIC ports, as for WebRTC between browsers.")
+  private boolean stunService;
+
+  @Option(
       names = "--dht",
       paramLabel = "MODE",
       description =
@@ -285,6 +290,9 @@ public final class PeerOptions {
     }
     if (!stun.isEmpty()) {
       builder.stun(stun.toArray(String[]::new));
+    }
+    if (stunService) {
+      builder.config("kaiku.reach.stun-service.enabled = on");
     }
     if (dht != null) {
       switch (dht.toLowerCase(Locale.ROOT)) {

@@ -112,7 +112,8 @@ public record PeerProtocols(
     }
     IdentifyModule identify =
         new IdentifyModule(IdentifySettings.parse(kaiku.getConfig("identify")));
-    NatTraversal nat = new NatTraversal(kaiku, traffic, identify::requestObservedAddress);
+    NatTraversal nat =
+        new NatTraversal(kaiku, node.listen(), traffic, identify::requestObservedAddress);
     identify.onObservedAddress(nat::onObservedAddress);
 
     var directory =
