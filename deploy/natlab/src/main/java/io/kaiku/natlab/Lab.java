@@ -44,6 +44,7 @@ import picocli.CommandLine.Command;
       DurableCase.class,
       ThirdPartyCases.Stun.class,
       ThirdPartyCases.Mapping.class,
+      BrowserCase.class,
       DialRankingCase.class,
       RoamingCase.class,
       ProxyCases.Socks.class,
