@@ -162,5 +162,25 @@
         <filtering>true</filtering>
       </resource>
     </resources>
+    <plugins>
+      <!-- The test of the browser example also drives Chromium. -->
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <executions>
+          <execution>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+            <configuration>
+              <includes>
+                <include>io/kaiku/app/console/Browser.class</include>
+                <include>io/kaiku/app/console/Browser$*</include>
+              </includes>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
   </build>
 </project>

@@ -29,7 +29,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A headless Chromium with one tab, driven by its DevTools protocol. */
-final class Browser implements AutoCloseable {
+public final class Browser implements AutoCloseable {
   private static final JsonMapper JSON = new JsonMapper();
   private static final String AXE = "/META-INF/resources/webjars/axe-core/4.6.3/axe.min.js";
 
@@ -37,7 +37,7 @@ final class Browser implements AutoCloseable {
    * The uncaught script exceptions and Content Security Policy violations that the browser has
    * reported.
    */
-  final List<String> errors = new CopyOnWriteArrayList<>();
+  public final List<String> errors = new CopyOnWriteArrayList<>();
 
   private final Process process;
   private final WebSocket tab;
@@ -45,12 +45,12 @@ final class Browser implements AutoCloseable {
   private int lastCall;
 
   /** Starts Chromium. If it is not installed, the test is skipped, except in CI, where it fails. */
-  static Browser start() throws IOException, InterruptedException {
+  public static Browser start() throws IOException, InterruptedException {
     var chromium = installed();
     assertThat(chromium.isPresent() || System.getenv("CI") == null)
         .as("CI needs a browser: install the package chromium")
         .isTrue();
-    assumeTrue(chromium.isPresent(), "the web console is not tested: install the package chromium");
+    assumeTrue(chromium.isPresent(), "no page is tested: install the package chromium");
     // The profile is not deleted, because Chromium's helper processes write to it after Chromium
     // exits.
     Path profile = Files.createTempDirectory(Path.of("target").toAbsolutePath(), "chromium");
@@ -107,14 +107,14 @@ final class Browser implements AutoCloseable {
   }
 
   /** Opens a page in a new document, even if it is the one that is open. */
-  void open(URI page) {
+  public void open(URI page) {
     call("Page.navigate", Map.of("url", "about:blank"));
     errors.clear();
     call("Page.navigate", Map.of("url", page.toString()));
   }
 
   /** Evaluates an expression in the page and returns its value, awaiting it if it is a promise. */
-  JsonNode evaluate(String expression) {
+  public JsonNode evaluate(String expression) {
     var response =
         call(
             "Runtime.evaluate",
@@ -126,7 +126,7 @@ final class Browser implements AutoCloseable {
   }
 
   /** Waits until a condition holds in the page. */
-  void await(String condition) {
+  public void await(String condition) {
     evaluate(
         String.format(
             Locale.ROOT,
@@ -144,7 +144,7 @@ final class Browser implements AutoCloseable {
   }
 
   /** Returns what axe-core finds in the page. */
-  JsonNode accessibilityViolations() throws IOException {
+  public JsonNode accessibilityViolations() throws IOException {
     if (!evaluate("'axe' in window").asBoolean()) {
       try (var axe = Browser.class.getResourceAsStream(AXE)) {
         evaluate(new String(axe.readAllBytes(), StandardCharsets.UTF_8));
@@ -174,7 +174,7 @@ final class Browser implements AutoCloseable {
     call("Emulation.setEmulatedMedia", Map.of("features", features));
   }
 
-  synchronized JsonNode call(String method, Map<String, ?> parameters) {
+  public synchronized JsonNode call(String method, Map<String, ?> parameters) {
     var response = new CompletableFuture<JsonNode>().orTimeout(60, TimeUnit.SECONDS);
     calls.put(++lastCall, response);
     var call = Map.of("id", lastCall, "method", method, "params", parameters);

@@ -1,0 +1,159 @@
+/** Joins a Kaiku event bus from a web page. Events are JSON. Copy this file and calls.js into your own project. */
+import { noise } from '@chainsafe/libp2p-noise'
+import { yamux } from '@chainsafe/libp2p-yamux'
+import { gossipsub } from '@libp2p/gossipsub'
+import { identify } from '@libp2p/identify'
+import { ping } from '@libp2p/ping'
+import { webSockets } from '@libp2p/websockets'
+import { webTransport } from '@libp2p/webtransport'
+import { multiaddr } from '@multiformats/multiaddr'
+import { createLibp2p } from 'libp2p'
+import { call } from './calls.js'
+
+/** @import { Connection } from '@libp2p/interface' */
+/** @import { Message, SignedMessage } from '@libp2p/gossipsub' */
+
+/** The transports that a page can use, in order of preference. */
+const TRANSPORTS = [
+  { name: 'WebTransport', pattern: /\/webtransport\// },
+  { name: 'WebSocket', pattern: /\/wss?\// }
+]
+
+const TIMEOUT_MS = 30_000
+const MIN_RETRY_MS = 500
+const MAX_RETRY_MS = 15_000
+
+/**
+ * Starts a peer that stays connected to one of the seeds.
+ *
+ * @param {string} seedsUrl returns a JSON array of multiaddrs, each with its PeerId
+ * @param {(status: { transport?: string, error?: Error }) => void} onStatus receives the transport of each new connection, and
+ *     the error whenever there is no connection
+ */
+export async function joinBus (seedsUrl, onStatus) {
+  const peer = await createLibp2p({
+    transports: [webTransport(), webSockets()],
+    connectionEncrypters: [noise()],
+    streamMuxers: [yamux()],
+    // By default, a page may dial neither private addresses nor /ws. Remove this line if your seeds are public and secure.
+    connectionGater: { denyDialMultiaddr: () => false },
+    services: { identify: identify(), ping: ping(), pubsub: gossipsub({ msgIdFn: authorAndSequence }) }
+  })
+  const { pubsub } = peer.services
+
+  /** @type {Connection | undefined} */
+  let connection
+
+  async function connect () {
+    // WebTransport addresses expire with their certificates, so each attempt fetches the current ones.
+    const response = await fetch(seedsUrl, { cache: 'no-store', signal: AbortSignal.timeout(TIMEOUT_MS) })
+    if (!response.ok) {
+      throw new Error(`${seedsUrl} returned HTTP ${response.status}`)
+    }
+    /** @type {string[]} */
+    const seeds = await response.json()
+    let error = new Error(`${seedsUrl} lists no WebTransport or WebSocket address`)
+    for (const { name, pattern } of TRANSPORTS) {
+      for (const seed of seeds.filter((seed) => pattern.test(seed))) {
+        try {
+          connection = await peer.dial(multiaddr(seed))
+          return name
+        } catch (cause) {
+          error = new Error(`cannot connect to ${seed}`, { cause })
+        }
+      }
+    }
+    throw error
+  }
+
+  /** @param {number} retryMs the longest pause after a failure */
+  async function keepConnected (retryMs) {
+    try {
+      onStatus({ transport: await connect() })
+      retryMs = MIN_RETRY_MS
+      if (connection?.status === 'open') {
+        await new Promise((resolve) => { connection?.addEventListener('close', resolve) })
+      }
+      onStatus({ error: new Error('the connection was lost') })
+    } catch (error) {
+      onStatus({ error: /** @type {Error} */ (error) })
+    }
+    // The random pause keeps all pages from returning to a restarted backend at the same moment.
+    setTimeout(keepConnected, retryMs * (1 + Math.random()) / 2, Math.min(2 * retryMs, MAX_RETRY_MS))
+  }
+
+  keepConnected(MIN_RETRY_MS)
+
+  return {
+    /** The PeerId of this page, which services see as the publisher or caller. It is new each time the page is loaded. */
+    id: peer.peerId.toString(),
+
+    /**
+     * Passes the events of a topic to a handler, with the PeerId of their publisher. Events are missed while there is no
+     * connection.
+     *
+     * @param {string} topic
+     * @param {(event: any, from: string) => void} handler
+     */
+    subscribe (topic, handler) {
+      pubsub.addEventListener('message', ({ detail }) => {
+        if (detail.topic === topic && detail.type === 'signed') {
+          handler(JSON.parse(new TextDecoder().decode(detail.data)), detail.from.toString())
+        }
+      })
+      pubsub.subscribe(topic)
+    },
+
+    /**
+     * Sends an event, without an acknowledgement. Waits until the seed subscribes to the topic.
+     *
+     * @param {string} topic
+     * @param {unknown} event
+     */
+    async publish (topic, event) {
+      // Gossipsub drops a message if it has not yet opened its own substream to the subscriber.
+      const canSend = () => connection?.streams.some(({ direction, protocol }) => direction === 'outbound' && protocol.startsWith('/meshsub/'))
+      await waitFor(() => canSend() && pubsub.getSubscribers(topic).length > 0, `no connected peer subscribes to ${topic}`)
+      await pubsub.publish(topic, new TextEncoder().encode(JSON.stringify(event)))
+    },
+
+    /**
+     * Sends a request to a responder of the seed, and returns its response.
+     *
+     * @param {string} subject
+     * @param {unknown} request
+     */
+    async request (subject, request) {
+      await waitFor(() => connection?.status === 'open', 'there is no connection to the bus')
+      return call(/** @type {Connection} */ (connection), subject, request, TIMEOUT_MS)
+    }
+  }
+}
+
+/**
+ * @param {() => unknown} condition
+ * @param {string} failure the message of the error that is thrown after the timeout
+ */
+async function waitFor (condition, failure) {
+  const timeout = AbortSignal.timeout(TIMEOUT_MS)
+  while (!condition()) {
+    if (timeout.aborted) {
+      throw new Error(failure)
+    }
+    await new Promise((resolve) => { setTimeout(resolve, 50) })
+  }
+}
+
+/**
+ * Returns the message ID that Kaiku and go-libp2p use. With js-libp2p's default, gossip would not recognise their messages.
+ *
+ * @param {Message} message
+ */
+function authorAndSequence (message) {
+  const { from, sequenceNumber } = /** @type {SignedMessage} */ (message)
+  const author = from.toMultihash().bytes
+  const id = new Uint8Array(author.length + 8)
+  id.set(author)
+  new DataView(id.buffer).setBigUint64(author.length, sequenceNumber)
+  return id
+}
