@@ -45,7 +45,12 @@ public final class WebShop {
 
   /** Starts a bus that responds with prices, and publishes a shipment for each valid order. */
   static EventBus start() {
-    EventBus bus = EventBus.builder().listen("/ip4/127.0.0.1/tcp/0/ws").startBlocking();
+    EventBus bus =
+        EventBus.builder()
+            .listen("/ip4/127.0.0.1/tcp/0/ws")
+            .config("streams.overlay = off") // Otherwise every page could watch the network.
+            .config("gossipsub.gossip.factor = 1") // Forwarded events reach all pages.
+            .startBlocking();
 
     bus.requests("prices", Codec.json(Query.class), Codec.json(Price.class))
         .respond(request -> priceOf(request.value().article()));
