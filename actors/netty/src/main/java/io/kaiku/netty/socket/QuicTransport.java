@@ -101,7 +101,7 @@ public final class QuicTransport extends AbstractTransport {
     this.config = environment.config();
     this.resolver = environment.resolver();
     this.application = application;
-    this.stun = new StunDemultiplexer(engine);
+    this.stun = new StunDemultiplexer(engine, this::addressOf);
   }
 
   @Override

@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 
 /**
  * Lets STUN share the QUIC listening ports: as their first handler, it extracts incoming STUN
@@ -31,13 +32,15 @@ final class StunDemultiplexer extends ChannelInboundHandlerAdapter implements St
   private static final int MAGIC_COOKIE = 0x2112A442;
 
   private final IoEngine engine;
+  private final Function<InetSocketAddress, Multiaddr> addressOf;
   private final List<ChannelHandlerContext> sockets = new CopyOnWriteArrayList<>();
   private final List<BiConsumer<Multiaddr, Bytes>> receivers = new CopyOnWriteArrayList<>();
   private final List<BiFunction<Multiaddr, Bytes, Optional<Bytes>>> servers =
       new CopyOnWriteArrayList<>();
 
-  StunDemultiplexer(IoEngine engine) {
+  StunDemultiplexer(IoEngine engine, Function<InetSocketAddress, Multiaddr> addressOf) {
     this.engine = engine;
+    this.addressOf = addressOf;
   }
 
   @Override
@@ -70,7 +73,7 @@ final class StunDemultiplexer extends ChannelInboundHandlerAdapter implements St
       return;
     }
     InetSocketAddress sender = packet.sender();
-    Multiaddr from = QuicTransport.addressOf(sender);
+    Multiaddr from = addressOf.apply(sender);
     Bytes bytes = Bytes.wrap(ByteBufUtil.getBytes(packet.content()));
     packet.release();
     receivers.forEach(receiver -> receiver.accept(from, bytes));
