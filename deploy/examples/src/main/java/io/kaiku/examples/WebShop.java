@@ -47,7 +47,7 @@ public final class WebShop {
   static EventBus start() {
     EventBus bus =
         EventBus.builder()
-            .listen("/ip4/127.0.0.1/tcp/0/ws")
+            .listen("/ip4/127.0.0.1/udp/0/quic-v1/webtransport", "/ip4/127.0.0.1/tcp/0/ws")
             .config("streams.overlay = off") // Otherwise every page could watch the network.
             .config("gossipsub.gossip.factor = 1") // Forwarded events reach all pages.
             .startBlocking();

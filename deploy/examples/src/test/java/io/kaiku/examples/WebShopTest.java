@@ -7,6 +7,8 @@ import io.kaiku.app.console.Browser;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.streams.bus.EventBus;
 import java.io.IOException;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.List;
@@ -56,7 +58,7 @@ class WebShopTest {
   void thePageCallsPublishesAndSubscribes() throws IOException {
     open();
 
-    awaitText("status", "Connected by WebSocket");
+    awaitText("status", "Connected by WebTransport");
     shop("tea", "€4.50");
     submit("price", "gold");
     awaitText("price-result", "NOT_FOUND: no such article");
@@ -75,8 +77,25 @@ class WebShopTest {
     awaitText("status", "Reconnecting");
     startBackend();
 
-    awaitText("status", "Connected by WebSocket");
+    awaitText("status", "Connected by WebTransport");
     shop("coffee", "€6.20");
+  }
+
+  @Test
+  @Tag("long")
+  void thePageFallsBackToWebSocketIfUdpIsBlocked() throws IOException {
+    try (var silent = new DatagramSocket(0, InetAddress.getByName("127.0.0.1"))) {
+      String silentPort = "/udp/" + silent.getLocalPort();
+      seeds =
+          seeds.stream()
+              .map(seed -> Multiaddr.of(seed.toString().replaceFirst("/udp/\\d+", silentPort)))
+              .toList();
+
+      open();
+
+      awaitText("status", "Connected by WebSocket");
+      shop("cocoa", "€3.80");
+    }
   }
 
   private void startBackend() {
