@@ -84,7 +84,7 @@ class WebShopTest {
   @Test
   @Tag("long")
   void thePageFallsBackToWebSocketIfUdpIsBlocked() throws IOException {
-    try (var silent = new DatagramSocket(0, InetAddress.getByName("127.0.0.1"))) {
+    try (var silent = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
       String silentPort = "/udp/" + silent.getLocalPort();
       seeds =
           seeds.stream()
