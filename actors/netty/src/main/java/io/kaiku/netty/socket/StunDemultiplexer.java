@@ -15,8 +15,11 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.socket.DatagramPacket;
 import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
+import java.util.function.Function;
 
 /**
  * Lets STUN share the QUIC listening ports: as their first handler, it extracts incoming STUN
@@ -29,11 +32,15 @@ final class StunDemultiplexer extends ChannelInboundHandlerAdapter implements St
   private static final int MAGIC_COOKIE = 0x2112A442;
 
   private final IoEngine engine;
+  private final Function<InetSocketAddress, Multiaddr> addressOf;
   private final List<ChannelHandlerContext> sockets = new CopyOnWriteArrayList<>();
   private final List<BiConsumer<Multiaddr, Bytes>> receivers = new CopyOnWriteArrayList<>();
+  private final List<BiFunction<Multiaddr, Bytes, Optional<Bytes>>> servers =
+      new CopyOnWriteArrayList<>();
 
-  StunDemultiplexer(IoEngine engine) {
+  StunDemultiplexer(IoEngine engine, Function<InetSocketAddress, Multiaddr> addressOf) {
     this.engine = engine;
+    this.addressOf = addressOf;
   }
 
   @Override
@@ -53,16 +60,28 @@ final class StunDemultiplexer extends ChannelInboundHandlerAdapter implements St
   }
 
   @Override
+  public Runnable serve(BiFunction<Multiaddr, Bytes, Optional<Bytes>> server) {
+    servers.add(server);
+    return () -> servers.remove(server);
+  }
+
+  @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     DatagramPacket packet = (DatagramPacket) message;
     if (!isStun(packet.content())) {
       ctx.fireChannelRead(packet);
       return;
     }
-    Multiaddr from = QuicTransport.addressOf(packet.sender());
+    InetSocketAddress sender = packet.sender();
+    Multiaddr from = addressOf.apply(sender);
     Bytes bytes = Bytes.wrap(ByteBufUtil.getBytes(packet.content()));
     packet.release();
     receivers.forEach(receiver -> receiver.accept(from, bytes));
+    if (ctx.channel().isWritable()) {
+      for (var server : servers) {
+        server.apply(from, bytes).ifPresent(response -> write(ctx, sender, response, 0));
+      }
+    }
   }
 
   private static boolean isStun(ByteBuf packet) {
