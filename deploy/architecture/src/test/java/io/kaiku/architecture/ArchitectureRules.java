@@ -116,11 +116,12 @@ final class ArchitectureRules {
         List.of(
             "streams", "durable.file", "durable.core.store", "reach", "node", "swarm", "kernel"));
     allowed.put(
-        
         "leaf",
         List.of("uplink.core", "durable.core", "durable.file", "gossipsub.core", "wire", "kernel"));
     allowed.put("records", List.of("streams", "kademlia", "node", "swarm", "kernel"));
-    allowed.put("app", List.of("persona", "telemetry", "records", "streams", "node.config", "reach", "kernel"));
+    allowed.put(
+        "app",
+        List.of("persona", "telemetry", "records", "streams", "node.config", "reach", "kernel"));
     allowed.put("app.bridge", List.of("app", "kafka", "streams"));
     allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
     allowed.put(
@@ -270,9 +271,7 @@ final class ArchitectureRules {
             "io.kaiku.wire..",
             "io.kaiku.netty..",
             "io.kaiku.webtransport..",
-            
             "io.kaiku.node..",
-            
             "io.kaiku.leaf.core..",
             NETTY_BASELINE)
         .should()
