@@ -22,6 +22,7 @@
     <module>swarm</module>
     <module>netty</module>
     <module>webtransport</module>
+    <module>webrtc</module>
     <module>node</module>
     <module>discovery</module>
     <module>nat</module>

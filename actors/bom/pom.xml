@@ -84,6 +84,11 @@
       </dependency>
       <dependency>
         <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-webrtc</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
         <artifactId>kaiku-node</artifactId>
         <version>${project.version}</version>
       </dependency>
@@ -283,6 +288,17 @@
         <groupId>org.bouncycastle</groupId>
         <artifactId>bcprov-jdk18on</artifactId>
         <version>1.87</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bouncycastle</groupId>
+        <artifactId>bctls-jdk18on</artifactId>
+        <version>1.87</version>
+      </dependency>
+      <dependency>
+        <!-- kaiku-webrtc uses internal classes of this version: see deploy/docs/design/webrtc.md. -->
+        <groupId>com.github.auties00</groupId>
+        <artifactId>sctp</artifactId>
+        <version>1.0.0</version>
       </dependency>
       <dependency>
         <groupId>org.conscrypt</groupId>

@@ -71,6 +71,7 @@ final class ArchitectureRules {
     allowed.put("swarm", List.of("kernel"));
     allowed.put("netty", List.of("wire", "kernel"));
     allowed.put("webtransport", List.of("netty", "wire", "kernel"));
+    allowed.put("webrtc", List.of("netty", "wire", "kernel"));
     allowed.put("node", List.of("netty", "wire", "swarm", "kernel"));
     for (String protocol : List.of("identify", "kademlia", "gossipsub", "discovery")) {
       allowed.put(protocol, List.of("node", "swarm", "kernel"));
@@ -214,6 +215,7 @@ final class ArchitectureRules {
             "org.jspecify.annotations..",
             "com.google.protobuf..",
             "org.bouncycastle..",
+            "com.github.auties00.sctp..",
             "io.netty.buffer..",
             "io.netty.util..",
             "io.kaiku..")
@@ -242,7 +244,8 @@ final class ArchitectureRules {
   private static ArchRule onlyTransportsUseChannels() {
     return noClasses()
         .that()
-        .resideOutsideOfPackages("io.kaiku.netty..", "io.kaiku.webtransport..", NETTY_BASELINE)
+        .resideOutsideOfPackages(
+            "io.kaiku.netty..", "io.kaiku.webtransport..", "io.kaiku.webrtc..", NETTY_BASELINE)
         .should()
         .dependOnClassesThat()
         .resideInAnyPackage(
@@ -260,6 +263,7 @@ final class ArchitectureRules {
             "io.kaiku.wire..",
             "io.kaiku.netty..",
             "io.kaiku.webtransport..",
+            "io.kaiku.webrtc..",
             "io.kaiku.node..",
             NETTY_BASELINE)
         .should()

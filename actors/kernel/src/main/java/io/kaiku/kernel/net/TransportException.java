@@ -87,9 +87,9 @@ public abstract sealed class TransportException extends Exception {
     private static String remedyFor(Protocol transport) {
       return transport == Protocol.WEBTRANSPORT
           ? "write /udp/4002/quic-v1/webtransport after the host, and have"
-                + " io.kaiku:kaiku-webtransport on the class path"
+              + " io.kaiku:kaiku-webtransport on the class path"
           : "write /udp/4003/webrtc-direct after the host, and have io.kaiku:kaiku-webrtc on the"
-                + " class path";
+              + " class path; it needs Java 25, also to be built";
     }
   }
 

@@ -202,7 +202,7 @@ public final class QuicTransport extends AbstractTransport {
   }
 
   /** Returns the source address of packets to a peer, even if the socket has a wildcard address. */
-  static InetSocketAddress sourceAddress(InetSocketAddress peer, InetSocketAddress bound) {
+  public static InetSocketAddress sourceAddress(InetSocketAddress peer, InetSocketAddress bound) {
     if (!bound.getAddress().isAnyLocalAddress()) {
       return bound;
     }
