@@ -79,6 +79,12 @@ func (b *bencher) run(ctx context.Context, words []string) (time.Duration, error
 	switch words[0] {
 	case "perf":
 		err = b.perf(ctx, words[1], int64(count))
+	case "echo":
+		var id peer.ID
+		if id, err = connect(ctx, b.host, words[1]); err == nil {
+			start = time.Now()
+			_, err = echo(ctx, b.host, id, int64(count))
+		}
 	case "dialers":
 		err = b.makeDialers(count)
 	case "handshakes":

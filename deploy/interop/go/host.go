@@ -7,6 +7,8 @@ import (
 	"crypto/sha256"
 	"os"
 	"runtime/debug"
+	"strings"
+	"time"
 
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/connmgr"
@@ -17,14 +19,16 @@ import (
 	"github.com/libp2p/go-libp2p/core/pnet"
 	"github.com/libp2p/go-libp2p/p2p/host/observedaddrs"
 	"github.com/libp2p/go-libp2p/p2p/muxer/yamux"
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 	quic "github.com/libp2p/go-libp2p/p2p/transport/quic"
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
+	webrtc "github.com/libp2p/go-libp2p/p2p/transport/webrtc"
 	"github.com/libp2p/go-libp2p/p2p/transport/websocket"
 )
 
-// newHost starts a host on TCP, WebSocket and Yamux, and on QUIC if the network is not private, that listens at the given addresses, if any.
+// newHost starts a host on TCP, WebSocket and Yamux, and on QUIC and WebRTC Direct if the network is not private, that listens at the given addresses, if any.
 //
 // Resource and connection managers are off: a test decides for itself how many connections it opens.
 func newHost(o *options, listen ...string) (host.Host, error) {
@@ -46,7 +50,11 @@ func newHost(o *options, listen ...string) (host.Host, error) {
 	}
 	transports := []libp2p.Option{libp2p.Transport(tcp.NewTCPTransport), libp2p.Transport(websocket.New)}
 	if networkKey == nil {
-		transports = append(transports, libp2p.Transport(quic.NewTransport))
+		transports = append(transports, libp2p.Transport(quic.NewTransport), libp2p.Transport(webrtc.New, webrtc.WithDialerVersion(o.webrtc)))
+	}
+	if o.command == "bench" || strings.Contains(o.address+strings.Join(o.seeds, " "), "/webrtc-direct") {
+		// The default of 5 s for a local address is too short for four handshakes on a busy machine or a lossy path.
+		transports = append(transports, libp2p.SwarmOpts(swarm.WithDialTimeout(time.Minute), swarm.WithDialTimeoutLocal(time.Minute)))
 	}
 	relay := libp2p.EnableRelay()
 	if o.relay {

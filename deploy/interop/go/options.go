@@ -13,7 +13,7 @@ const usage = `usage: peer listen [--listen MULTIADDR]... [--seed ADDR]... [--to
                    [--gossip 1.0|1.1|1.2|1.3] [--mesh on|off]
        peer dial ADDR ping [--count N] | identify | echo [--bytes N]
        peer bench [--listen MULTIADDR]...
-all take [--key-seed N] [--security noise|tls] [--psk FILE]`
+all take [--key-seed N] [--security noise|tls] [--psk FILE] [--webrtc 1|2]`
 
 // options is the whole command line, checked.
 type options struct {
@@ -33,6 +33,7 @@ type options struct {
 	keySeed  string
 	psk      string
 	security string
+	webrtc   int
 	address  string
 	probe    string
 	count    int
@@ -40,13 +41,13 @@ type options struct {
 }
 
 func parse(args []string) (*options, error) {
-	o := &options{signed: true, security: "noise", count: 3, bytes: 64 << 20}
+	o := &options{signed: true, security: "noise", webrtc: 1, count: 3, bytes: 64 << 20}
 	if len(args) == 0 {
 		return nil, errors.New("name a command: listen, dial or bench")
 	}
 	o.command = args[0]
 	args = args[1:]
-	allowed := []string{"--key-seed", "--security", "--psk"}
+	allowed := []string{"--key-seed", "--security", "--psk", "--webrtc"}
 	switch o.command {
 	case "bench":
 		allowed = append(allowed, "--listen")
@@ -118,6 +119,10 @@ func (o *options) set(name, value string) error {
 	case "--security":
 		o.security = value
 		_, err = choice(name, value, "noise", "tls")
+	case "--webrtc":
+		if _, err = choice(name, value, "1", "2"); err == nil {
+			o.webrtc, err = strconv.Atoi(value)
+		}
 	case "--key-seed":
 		o.keySeed = value
 		_, err = natural(name, value)

@@ -138,6 +138,9 @@ public final class Interop implements Callable<Integer> {
     for (var peer : peers.stream().filter(CLIENTS::contains).toList()) {
       cases.addAll(listenerCases("webtransport", PeerProcess.LOCAL_WEBTRANSPORT, peer, messages));
     }
+    for (var peer : peers.stream().filter(List.of("go", "browser")::contains).toList()) {
+      cases.addAll(listenerCases("webrtc", PeerProcess.LOCAL_WEBRTC, peer, messages));
+    }
     if (languages.size() > 1) {
       cases.add(
           new InteropCase("all", "mesh", "gossip-signed", () -> gossip.mesh(languages, "sign")));

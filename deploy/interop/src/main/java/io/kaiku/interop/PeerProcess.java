@@ -35,6 +35,9 @@ public final class PeerProcess implements AutoCloseable {
   /** An ephemeral WebTransport port on the loopback interface. */
   static final String LOCAL_WEBTRANSPORT = LOCAL_QUIC + "/webtransport";
 
+  /** An ephemeral WebRTC Direct port on the loopback interface. */
+  static final String LOCAL_WEBRTC = "/ip4/127.0.0.1/udp/0/webrtc-direct";
+
   private static final JsonMapper JSON = new JsonMapper();
   private static final int LOG_LINES = 40;
   private static final long STOP_TIMEOUT_SECONDS = 10;
