@@ -24,6 +24,7 @@ import java.util.function.BiConsumer;
  */
 @ChannelHandler.Sharable
 final class StunDemultiplexer extends ChannelInboundHandlerAdapter implements StunPorts {
+  private static final Multiaddr QUIC = Multiaddr.of("/quic-v1");
   private static final int HEADER_BYTES = 20;
   private static final int MAX_PACKET_BYTES = 1_280;
   private static final int MAGIC_COOKIE = 0x2112A442;
@@ -59,7 +60,9 @@ final class StunDemultiplexer extends ChannelInboundHandlerAdapter implements St
       ctx.fireChannelRead(packet);
       return;
     }
-    Multiaddr from = QuicTransport.addressOf(packet.sender());
+    InetSocketAddress sender = packet.sender();
+    Multiaddr from =
+        Multiaddr.of(sender.getAddress(), Protocol.UDP, sender.getPort()).encapsulate(QUIC);
     Bytes bytes = Bytes.wrap(ByteBufUtil.getBytes(packet.content()));
     packet.release();
     receivers.forEach(receiver -> receiver.accept(from, bytes));
