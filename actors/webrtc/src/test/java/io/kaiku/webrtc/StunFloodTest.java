@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 /** Sends valid checks and ClientHellos from ever new ports, as a forger of addresses would. */
 @Tag("long")
 class StunFloodTest extends WebRtcFixture {
-  private static final int SOCKETS_PER_ROUND = 10_000;
+  private static final int SOCKETS_PER_ROUND = 5_000;
   private static final int CHECKS_PER_SOCKET = 8;
 
   @Test

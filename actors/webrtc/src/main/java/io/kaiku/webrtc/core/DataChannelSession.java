@@ -415,7 +415,6 @@ public final class DataChannelSession {
 
   /** Sends one message of each channel in turn, and closes the channels that are done. */
   private void send() throws MalformedException {
-    List<Integer> closing = new ArrayList<>(0);
     while (!scheduled.isEmpty() && sctp.canSend()) {
       DataChannel channel = scheduled.remove();
       channel.scheduled = false;
@@ -434,14 +433,11 @@ public final class DataChannelSession {
         channel.onClosed();
         awaitingOutgoingReset.set(id);
         awaitingIncomingReset.set(id, !channel.remoteClosed);
-        closing.add(id);
+        sctp.reset(id);
       }
       if (channel.hasFrame()) {
         schedule(channel);
       }
-    }
-    if (!closing.isEmpty() && end == null) {
-      sctp.reset(closing);
     }
   }
 

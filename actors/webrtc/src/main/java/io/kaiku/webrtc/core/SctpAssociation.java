@@ -21,7 +21,9 @@ import io.kaiku.kernel.bytes.MalformedException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.SequencedSet;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -43,11 +45,17 @@ final class SctpAssociation {
   /** The bytes that may wait in the library for its congestion window. */
   private static final int MAX_UNSENT = 128 * 1024;
 
-  /** The new streams after which the association is compacted as soon as it is idle. */
+  /** The stream resets after which the association is compacted as soon as it is idle. */
   private static final int COMPACT_WHEN_IDLE = SctpGuard.FREE_STREAMS;
 
   /** The new streams after which sending pauses, so that the association becomes idle. */
   private static final int COMPACT_NOW = 2_048;
+
+  /** The library puts all waiting streams into one request, even if that exceeds a packet. */
+  private static final int MAX_RESETS_PER_REQUEST = 256;
+
+  /** The waiting resets at which sending pauses, so that streams are not used up any faster. */
+  private static final int MAX_WAITING_RESETS = 2 * MAX_RESETS_PER_REQUEST;
 
   /** Without a lifetime, the library silently drops a message that has waited for an hour. */
   private static final Duration FOREVER = Duration.ofDays(36_500);
@@ -95,11 +103,14 @@ final class SctpAssociation {
   private final RandomGenerator random;
   private final SctpGuard guard;
   private final long startNanos;
+  private final SequencedSet<Integer> waitingResets = new LinkedHashSet<>();
   private Socket socket;
   private SocketTime now = SocketTime.zero();
   private boolean connected;
   private int undelivered;
+  private int requestedResets;
   private int streamsAfterCompaction;
+  private int resetsSinceCompaction;
 
   /**
    * Creates an association. Browsers and go-libp2p always initiate it.
@@ -168,12 +179,11 @@ final class SctpAssociation {
 
   /** Returns whether {@link #send} may be called. */
   boolean canSend() {
-    return canReset() && undelivered < MAX_UNDELIVERED && socket.totalBufferedAmount() < MAX_UNSENT;
-  }
-
-  /** Returns whether {@link #reset} may be called. */
-  boolean canReset() {
-    return connected && guard.streamCount() < streamsAfterCompaction + COMPACT_NOW;
+    return connected
+        && !mustCompact()
+        && waitingResets.size() < MAX_WAITING_RESETS
+        && undelivered < MAX_UNDELIVERED
+        && socket.totalBufferedAmount() < MAX_UNSENT;
   }
 
   /** Sends messages, which may share a packet. */
@@ -202,24 +212,25 @@ final class SctpAssociation {
     dispatch(0);
   }
 
-  /** Resets the outgoing direction of streams, all of whose messages have been delivered. */
-  void reset(List<Integer> streams) throws MalformedException {
-    streams.forEach(guard::addStream);
-    try {
-      socket.resetStreams(streams.stream().map(StreamId::of).toList());
-    } catch (ResetStreamsException e) {
-      throw new MalformedException("the remote peer does not support SCTP stream resets", e);
-    }
-    dispatch(0);
+  /**
+   * Resets the outgoing direction of a stream, all of whose messages have been delivered. A later
+   * {@link #flush} sends the request.
+   */
+  void reset(int stream) {
+    guard.addStream(stream);
+    waitingResets.add(stream);
   }
 
-  /** Notifies the remote peer if the receive window has widened, and compacts the association. */
-  void flush() {
+  /** Requests resets, reports a receive window that has widened, and compacts the association. */
+  void flush() throws MalformedException {
     byte[] update = guard.windowUpdate(listener.backlog());
     if (update != null) {
       listener.transmit(update);
     }
     compactIfDue();
+    if (requestedResets == 0 && !waitingResets.isEmpty() && !mustCompact()) {
+      requestResets();
+    }
   }
 
   /** Returns a heartbeat packet. Must not be called before the association is connected. */
@@ -247,11 +258,29 @@ final class SctpAssociation {
     return guard.heldBytes();
   }
 
+  private void requestResets() throws MalformedException {
+    List<StreamId> streams = new ArrayList<>();
+    while (!waitingResets.isEmpty() && streams.size() < MAX_RESETS_PER_REQUEST) {
+      streams.add(StreamId.of(waitingResets.removeFirst()));
+    }
+    requestedResets = streams.size();
+    try {
+      socket.resetStreams(streams);
+    } catch (ResetStreamsException e) {
+      throw new MalformedException("the remote peer does not support SCTP stream resets", e);
+    }
+    dispatch(0);
+  }
+
+  private boolean mustCompact() {
+    return guard.streamCount() >= streamsAfterCompaction + COMPACT_NOW;
+  }
+
   private void dispatch(int taken) throws MalformedException {
     for (SocketEvent event = nextEvent(); event != null; event = nextEvent()) {
       switch (event) {
         case SocketEvent.SendPacket send -> transmit(send.packet(), taken);
-        case SocketEvent.Lifecycle.Delivered delivered -> {
+        case SocketEvent.Lifecycle.End delivered -> {
           undelivered -= (int) delivered.id().value();
           listener.onDelivered((int) (delivered.id().value() >>> Integer.SIZE));
         }
@@ -260,11 +289,15 @@ final class SctpAssociation {
             throw new MalformedException("the remote peer reset all SCTP streams at once");
           }
           for (StreamId stream : reset.streams()) {
+            resetsSinceCompaction++;
             listener.onIncomingReset(stream.value());
           }
         }
-        case SocketEvent.StreamsResetPerformed reset ->
-            reset.streams().forEach(stream -> listener.onOutgoingReset(stream.value()));
+        case SocketEvent.StreamsResetPerformed reset -> {
+          requestedResets -= reset.streams().size();
+          resetsSinceCompaction += reset.streams().size();
+          reset.streams().forEach(stream -> listener.onOutgoingReset(stream.value()));
+        }
         case SocketEvent.StreamsResetFailed failed ->
             throw new MalformedException("the remote peer refused to reset an SCTP stream");
         case SocketEvent.Connected established -> onConnected();
@@ -301,11 +334,10 @@ final class SctpAssociation {
   }
 
   private void compactIfDue() {
-    if (!connected
-        || undelivered > 0
-        || guard.streamCount() < streamsAfterCompaction + COMPACT_WHEN_IDLE
-        || (canReset() && !guard.isIdle())
-        || !socket.handoverReadiness().isReady()) {
+    boolean worthwhile =
+        resetsSinceCompaction >= COMPACT_WHEN_IDLE && guard.streamCount() > SctpGuard.FREE_STREAMS;
+    boolean due = (worthwhile && guard.isIdle()) || (connected && mustCompact());
+    if (!due || undelivered > 0 || !socket.handoverReadiness().isReady()) {
       return;
     }
     SuspendedAssociation state;
@@ -322,6 +354,7 @@ final class SctpAssociation {
     state.transmission().streams().forEach(stream -> guard.addStream(stream.id()));
     state.receive().orderedStreams().forEach(stream -> guard.addStream(stream.id()));
     streamsAfterCompaction = guard.streamCount();
+    resetsSinceCompaction = 0;
   }
 
   /** Removes the streams whose sequence number is 0, which is also the state of an unused one. */

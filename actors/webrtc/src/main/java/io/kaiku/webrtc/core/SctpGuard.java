@@ -87,6 +87,7 @@ final class SctpGuard {
   private final BitSet streams = new BitSet();
   private final ArrayDeque<Integer> performedRequests = new ArrayDeque<>(0);
   private int streamCount;
+  private boolean initAcked;
   private boolean connected;
   private int highestAcceptedTsn;
 
@@ -236,9 +237,10 @@ final class SctpGuard {
         return admitData(in, at, size);
       }
       case INIT, INIT_ACK -> {
-        if (connected || initiator != (type == INIT_ACK) || size < 20) {
+        if (connected || initAcked || initiator != (type == INIT_ACK) || size < 20) {
           return false;
         }
+        initAcked = initiator; // a repeated INIT gets a response with other numbers
         nextRequest = in.getInt(at + 16);
         highestAcceptedTsn = nextRequest + MAX_CHUNKS_AHEAD;
       }

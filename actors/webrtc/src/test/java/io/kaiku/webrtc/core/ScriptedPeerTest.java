@@ -125,6 +125,21 @@ class ScriptedPeerTest {
   }
 
   @Test
+  void aResetRequestFitsIntoAPacket() {
+    for (int id = 2; id <= 1_600; id += 2) {
+      peer.open(id).stream.reset(ErrorCode.GATED);
+      peer.acknowledge();
+    }
+    peer.nowNanos += SessionPair.SECOND;
+    peer.victim.session.flush(peer.nowNanos);
+    Bytes first = peer.take(RE_CONFIG).getFirst();
+
+    peer.send(chunk(RE_CONFIG, 0, ints(16 << 16 | 12, first.beInt(8), 1)));
+
+    assertThat(peer.take(RE_CONFIG).getLast().size()).isBetween(100, 1_000);
+  }
+
+  @Test
   void aMalformedFrameResetsOnlyItsSubstream() {
     List<Bytes> malformed =
         List.of(Varint.encode(16_385), frame("12ff"), frame("0a0100"), FIN.concat(HELLO));

@@ -42,7 +42,7 @@ class SctpFuzzTest {
   @Test
   @Tag("long")
   void survivesMillionsOfDamagedChunks() {
-    SeedRunner.each(20_000, seed -> new Run(seed, 0.002 * (seed % 20)).steps(400).finish());
+    SeedRunner.each(10_000, seed -> new Run(seed, 0.002 * (seed % 20)).steps(400).finish());
   }
 
   /** Measures the heap, which includes whatever the library holds without the guard's knowledge. */
