@@ -17,7 +17,6 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.End;
 import io.kaiku.simkit.SeedRunner;
 import java.lang.management.ManagementFactory;
-import java.lang.ref.Reference;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -61,7 +60,7 @@ class SctpFuzzTest {
       run.peer.victim.incidents.clear();
       assertThat(heapUsed() - before).isLessThan(8 << 20);
     }
-    Reference.reachabilityFence(run);
+    run.finish();
   }
 
   private static long heapUsed() {
