@@ -71,6 +71,7 @@ final class ArchitectureRules {
     allowed.put("swarm", List.of("kernel"));
     allowed.put("netty", List.of("wire", "kernel"));
     allowed.put("webtransport", List.of("netty", "wire", "kernel"));
+    allowed.put("webrtc", List.of("netty", "wire", "kernel"));
     allowed.put("node", List.of("netty", "wire", "swarm", "kernel"));
     for (String protocol : List.of("identify", "kademlia", "gossipsub", "discovery")) {
       allowed.put(protocol, List.of("node", "swarm", "kernel"));
@@ -225,6 +226,7 @@ final class ArchitectureRules {
             "org.jspecify.annotations..",
             "com.google.protobuf..",
             "org.bouncycastle..",
+            "com.github.auties00.sctp..",
             "io.netty.buffer..",
             "io.netty.util..",
             "io.kaiku..")
@@ -253,7 +255,8 @@ final class ArchitectureRules {
   private static ArchRule onlyTransportsUseChannels() {
     return noClasses()
         .that()
-        .resideOutsideOfPackages("io.kaiku.netty..", "io.kaiku.webtransport..", NETTY_BASELINE)
+        .resideOutsideOfPackages(
+            "io.kaiku.netty..", "io.kaiku.webtransport..", "io.kaiku.webrtc..", NETTY_BASELINE)
         .should()
         .dependOnClassesThat()
         .resideInAnyPackage(
@@ -271,6 +274,7 @@ final class ArchitectureRules {
             "io.kaiku.wire..",
             "io.kaiku.netty..",
             "io.kaiku.webtransport..",
+            "io.kaiku.webrtc..",
             "io.kaiku.node..",
             "io.kaiku.leaf.core..",
             NETTY_BASELINE)
