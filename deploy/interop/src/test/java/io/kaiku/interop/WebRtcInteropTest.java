@@ -1,7 +1,7 @@
 package io.kaiku.interop;
 
+import static io.kaiku.interop.ListenerBenchmark.request;
 import static io.kaiku.interop.PeerProcess.is;
-import static io.kaiku.interop.WebRtcBenchmark.request;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;

@@ -19,8 +19,8 @@ import picocli.CommandLine.Parameters;
  * Compares the WebRTC Direct listeners of Kaiku and go-libp2p. One dialer echoes data through each
  * in turn, and verifies it.
  */
-@Command(name = "bench-webrtc")
-public final class WebRtcBenchmark implements Callable<Integer> {
+@Command(name = "bench-listeners")
+public final class ListenerBenchmark implements Callable<Integer> {
   private static final Duration ECHO_TIMEOUT = Duration.ofMinutes(30);
 
   @Option(names = "--mb")
@@ -37,7 +37,7 @@ public final class WebRtcBenchmark implements Callable<Integer> {
 
   /** Exits with 0 if every echo was complete. */
   public static void main(String[] args) {
-    System.exit(new CommandLine(new WebRtcBenchmark()).execute(args));
+    System.exit(new CommandLine(new ListenerBenchmark()).execute(args));
   }
 
   @Override
