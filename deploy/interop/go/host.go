@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime/debug"
 	"strings"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p"
@@ -26,6 +27,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
 	webrtc "github.com/libp2p/go-libp2p/p2p/transport/webrtc"
 	"github.com/libp2p/go-libp2p/p2p/transport/websocket"
+	webtransport "github.com/libp2p/go-libp2p/p2p/transport/webtransport"
 )
 
 // newHost starts a host on TCP, WebSocket and Yamux, and on QUIC and WebRTC Direct if the network is not private, that listens at the given addresses, if any.
@@ -55,6 +57,9 @@ func newHost(o *options, listen ...string) (host.Host, error) {
 	if o.command == "bench" || strings.Contains(o.address+strings.Join(o.seeds, " "), "/webrtc-direct") {
 		// The default of 5 s for a local address is too short for four handshakes on a busy machine or a lossy path.
 		transports = append(transports, libp2p.SwarmOpts(swarm.WithDialTimeout(time.Minute), swarm.WithDialTimeoutLocal(time.Minute)))
+	}
+	if strings.Contains(strings.Join(listen, " "), "/webtransport") {
+		transports = append(transports, libp2p.Transport(webtransport.New))
 	}
 	relay := libp2p.EnableRelay()
 	if o.relay {

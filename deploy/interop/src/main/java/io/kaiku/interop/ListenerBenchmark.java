@@ -16,8 +16,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * Compares the WebRTC Direct listeners of Kaiku and go-libp2p. One dialer echoes data through each
- * in turn, and verifies it.
+ * Compares the WebRTC Direct or WebTransport listeners of Kaiku and go-libp2p. One dialer echoes
+ * data through each in turn, and verifies it.
  */
 @Command(name = "bench-listeners")
 public final class ListenerBenchmark implements Callable<Integer> {
@@ -32,6 +32,9 @@ public final class ListenerBenchmark implements Callable<Integer> {
   @Option(names = "--loss")
   private double lossPercent;
 
+  @Option(names = "--webtransport")
+  private boolean webTransport;
+
   @Parameters(arity = "0..2")
   private List<String> dialers = List.of("go", "browser");
 
@@ -42,11 +45,13 @@ public final class ListenerBenchmark implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException {
-    try (var kaiku = PeerProcess.kaikuNode("--echo", "--listen", LOCAL_WEBRTC);
-        var go = PeerProcess.foreignListener("go", "--listen", LOCAL_WEBRTC);
+    String address = webTransport ? PeerProcess.LOCAL_WEBTRANSPORT : LOCAL_WEBRTC;
+    try (var kaiku = PeerProcess.kaikuNode("--echo", "--listen", address);
+        var go = PeerProcess.foreignListener("go", "--listen", address);
         var toKaiku = new LossyUdpRelay(kaiku.address(), lossPercent / 100);
         var toGo = new LossyUdpRelay(go.address(), lossPercent / 100)) {
-      for (String language : dialers) {
+      // The current go-libp2p cannot dial our WebTransport listener.
+      for (String language : webTransport ? List.of("browser") : dialers) {
         if (lossPercent > 0) {
           compare(language, toKaiku.address(), toGo.address());
         } else {
