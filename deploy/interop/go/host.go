@@ -8,7 +8,6 @@ import (
 	"os"
 	"runtime/debug"
 	"strings"
-	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p"
