@@ -44,8 +44,9 @@ public final class TelemetryReporter implements AutoCloseable {
    * A builder for a {@link TelemetryReporter}, with up to 16 tasks. Not thread-safe.
    *
    * <p>A measurement is called once for each period, on a virtual thread. If it throws or takes
-   * more than ten seconds, that is logged, and the report is for {@link TelemetryTask#UNKNOWN}.
-   * Methods throw {@link KaikuException.Misconfigured} for a task that does not fit.
+   * more than ten seconds or an eighth of the period, that is logged, and the report is for {@link
+   * TelemetryTask#UNKNOWN}. Methods throw {@link KaikuException.Misconfigured} for a task that does
+   * not fit.
    */
   public static final class Builder {
     private final Peer peer;

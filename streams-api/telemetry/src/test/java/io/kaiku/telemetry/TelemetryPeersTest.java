@@ -22,11 +22,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -201,25 +204,29 @@ class TelemetryPeersTest {
   @Tag("long")
   void aMeasurementThatHangsIsReportedAsUnknownAndInterrupted() throws Exception {
     Peer leader = start(aggregator(LEADER).listen(LOOPBACK));
-    TelemetryTask task = task("slow", addressOf(leader), "127.0.0.1:1").buckets("a").build();
+    Peer helper = start(aggregator(HELPER).listen(LOOPBACK));
+    TelemetryTask task =
+        task("slow", addressOf(leader), addressOf(helper)).buckets("a").minBatch(2).build();
     TelemetryAggregator aggregator = TelemetryAggregator.start(leader, List.of(task));
+    var unusedHelper = TelemetryAggregator.start(helper, List.of(task));
     var interrupted = new CompletableFuture<Void>();
-    var unused =
-        TelemetryReporter.builder(leader)
-            .label(
-                task,
-                () -> {
-                  try {
-                    return new CompletableFuture<String>().get();
-                  } catch (Exception e) {
-                    interrupted.complete(null);
-                    return "a";
-                  }
-                })
-            .start();
+    Supplier<String> hanging =
+        () -> {
+          try {
+            return new CompletableFuture<String>().get();
+          } catch (InterruptedException | ExecutionException e) {
+            interrupted.complete(null);
+            return "a";
+          }
+        };
+    for (Peer peer : List.of(leader, helper)) {
+      var unused = TelemetryReporter.builder(peer).label(task, hanging).start();
+    }
 
     interrupted.get();
-    assertThat(awaitResult(aggregator, task, any -> true).reports()).isEqualTo(1);
+    Map<String, Long> truth = Map.of("a", 0L, TelemetryTask.UNKNOWN, 2L);
+    assertThat(awaitResult(aggregator, task, result -> result.counts().equals(truth)).reports())
+        .isEqualTo(2);
   }
 
   /** The noise of these tasks exceeds 2 about twice in a million counts. */

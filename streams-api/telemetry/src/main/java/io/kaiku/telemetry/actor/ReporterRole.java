@@ -31,7 +31,6 @@ import org.slf4j.LoggerFactory;
 /** Takes measurements on virtual threads, and sends reports under throwaway identities. */
 final class ReporterRole implements TelemetryRole {
   private static final Logger LOG = LoggerFactory.getLogger(ReporterRole.class);
-  private static final long MEASURE_TIMEOUT_S = 10;
 
   private final PeerHandle peer;
   private final List<TaskConfig> tasks;
@@ -104,7 +103,7 @@ final class ReporterRole implements TelemetryRole {
             .uncaughtExceptionHandler((self, failure) -> bucket.completeExceptionally(failure))
             .start(() -> bucket.complete(measurement.getAsInt()));
     return bucket
-        .orTimeout(MEASURE_TIMEOUT_S, TimeUnit.SECONDS)
+        .orTimeout(task.parameters().measureTimeoutMs(), TimeUnit.MILLISECONDS)
         .whenComplete(
             (value, failure) -> {
               if (failure instanceof TimeoutException) {

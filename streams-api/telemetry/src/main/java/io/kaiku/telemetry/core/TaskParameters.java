@@ -29,6 +29,7 @@ public record TaskParameters(
   private static final int MAX_BATCH = 1_000_000;
   private static final long MAX_PERIOD_SECONDS = 30 * 86_400;
   private static final long MAX_GRACE_MS = 300_000;
+  private static final long MAX_MEASURE_MS = 10_000;
   private static final Pattern METRIC = Pattern.compile("[a-z][a-z0-9.-]{0,63}");
   private static final Pattern LABEL = Pattern.compile("(?! )([^,\\p{C}\\p{Z}]| ){1,64}(?<! )");
 
@@ -74,6 +75,14 @@ public record TaskParameters(
   /** Returns how early or late a report may be, because of retries and of clocks that differ. */
   long graceMs() {
     return Math.min(periodSeconds * 250, MAX_GRACE_MS);
+  }
+
+  /**
+   * Returns how long a measurement may take. It leaves half of the grace for the upload, because
+   * the leader could infer a slow measurement from a missing report.
+   */
+  public long measureTimeoutMs() {
+    return Math.min(graceMs() / 2, MAX_MEASURE_MS);
   }
 
   /** Returns the time from which the leader accepts no more reports for a period. */
