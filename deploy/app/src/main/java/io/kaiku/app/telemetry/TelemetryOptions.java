@@ -69,7 +69,16 @@ public final class TelemetryOptions {
     for (TelemetryTask task : pinned) {
       output.notice(
           event(task, "reporter"),
-          () -> "reporting to the telemetry task " + task + " at " + task.leader().address());
+          () ->
+              "reporting to the telemetry task "
+                  + task
+                  + " at "
+                  + task.leader().address()
+                  + ", with a privacy loss (epsilon) of "
+                  + task.epsilon()
+                  + " every "
+                  + task.period().toSeconds()
+                  + " s");
     }
   }
 
@@ -85,6 +94,8 @@ public final class TelemetryOptions {
     return JsonFields.event("telemetry")
         .put("task", task.id())
         .put("metric", task.metric())
-        .put("role", role);
+        .put("role", role)
+        .put("epsilon", task.epsilon())
+        .put("periodMs", task.period().toMillis());
   }
 }

@@ -51,7 +51,9 @@ class TelemetryCommandsTest {
 
     aggregator("helper");
     KaikuProcess leader = aggregator("leader");
-    node("--telemetry @nat.task");
+    JsonNode pinned = node("--telemetry @nat.task").await("telemetry");
+    assertThat(pinned.path("epsilon").asDouble()).isEqualTo(1);
+    assertThat(pinned.path("periodMs").asLong()).isEqualTo(2_000);
     node("--telemetry @nat.task --data-dir @reporter");
     JsonNode result = awaitReleased(leader);
     assertThat(result.path("reports").asInt()).isEqualTo(2);
