@@ -13,6 +13,7 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.telemetry.core.TelemetryCodec;
 import java.io.DataInputStream;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -77,22 +78,37 @@ class TelemetryPeersTest {
   }
 
   @Test
-  void aReportGoesThroughThePeersProxy() throws Exception {
-    try (var proxy = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+  void eachUploadGoesThroughThePeersProxyWithNewCredentials() throws Exception {
+    try (var proxy = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
       Peer reporter = start(Peer.builder().proxy("socks5://127.0.0.1:" + proxy.getLocalPort()));
       TelemetryTask task = task("nat-type", "localhost:1", "127.0.0.1:1").build();
       var unused = TelemetryReporter.builder(reporter).builtIn(task).start();
 
-      try (Socket client = proxy.accept()) {
-        var in = new DataInputStream(client.getInputStream());
-        assertThat(in.read()).as("the version of SOCKS").isEqualTo(5);
-        in.skipNBytes(in.read());
-        client.getOutputStream().write(new byte[] {5, 0});
-        assertThat(in.readInt()).as("CONNECT to a name").isEqualTo(0x05010003);
-        assertThat(new String(in.readNBytes(in.read()), StandardCharsets.UTF_8))
-            .isEqualTo("localhost");
-      }
+      assertThat(acceptSocksUser(proxy))
+          .as("Tor gives each user name circuits of its own")
+          .isNotEqualTo(acceptSocksUser(proxy));
     }
+  }
+
+  /** Accepts a SOCKS5 request for the leader's name, and returns its user name. */
+  private static String acceptSocksUser(ServerSocket proxy) throws IOException {
+    try (Socket client = proxy.accept()) {
+      var in = new DataInputStream(client.getInputStream());
+      assertThat(in.read()).as("the version of SOCKS").isEqualTo(5);
+      in.skipNBytes(in.read());
+      client.getOutputStream().write(new byte[] {5, 2});
+      assertThat(in.read()).as("the version of the authentication").isEqualTo(1);
+      String user = readText(in);
+      in.skipNBytes(in.read());
+      client.getOutputStream().write(new byte[] {1, 0});
+      assertThat(in.readInt()).as("CONNECT to a name").isEqualTo(0x05010003);
+      assertThat(readText(in)).isEqualTo("localhost");
+      return user;
+    }
+  }
+
+  private static String readText(DataInputStream in) throws IOException {
+    return new String(in.readNBytes(in.read()), StandardCharsets.UTF_8);
   }
 
   @Test
