@@ -13,6 +13,7 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import io.kaiku.telemetry.core.TelemetryCodec;
 import java.io.DataInputStream;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -22,11 +23,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -74,22 +78,37 @@ class TelemetryPeersTest {
   }
 
   @Test
-  void aReportGoesThroughThePeersProxy() throws Exception {
-    try (var proxy = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+  void eachUploadGoesThroughThePeersProxyWithNewCredentials() throws Exception {
+    try (var proxy = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
       Peer reporter = start(Peer.builder().proxy("socks5://127.0.0.1:" + proxy.getLocalPort()));
       TelemetryTask task = task("nat-type", "localhost:1", "127.0.0.1:1").build();
       var unused = TelemetryReporter.builder(reporter).builtIn(task).start();
 
-      try (Socket client = proxy.accept()) {
-        var in = new DataInputStream(client.getInputStream());
-        assertThat(in.read()).as("the version of SOCKS").isEqualTo(5);
-        in.skipNBytes(in.read());
-        client.getOutputStream().write(new byte[] {5, 0});
-        assertThat(in.readInt()).as("CONNECT to a name").isEqualTo(0x05010003);
-        assertThat(new String(in.readNBytes(in.read()), StandardCharsets.UTF_8))
-            .isEqualTo("localhost");
-      }
+      assertThat(acceptSocksUser(proxy))
+          .as("Tor gives each user name circuits of its own")
+          .isNotEqualTo(acceptSocksUser(proxy));
     }
+  }
+
+  /** Accepts a SOCKS5 request for the leader's name, and returns its user name. */
+  private static String acceptSocksUser(ServerSocket proxy) throws IOException {
+    try (Socket client = proxy.accept()) {
+      var in = new DataInputStream(client.getInputStream());
+      assertThat(in.read()).as("the version of SOCKS").isEqualTo(5);
+      in.skipNBytes(in.read());
+      client.getOutputStream().write(new byte[] {5, 2});
+      assertThat(in.read()).as("the version of the authentication").isEqualTo(1);
+      String user = readText(in);
+      in.skipNBytes(in.read());
+      client.getOutputStream().write(new byte[] {1, 0});
+      assertThat(in.readInt()).as("CONNECT to a name").isEqualTo(0x05010003);
+      assertThat(readText(in)).isEqualTo("localhost");
+      return user;
+    }
+  }
+
+  private static String readText(DataInputStream in) throws IOException {
+    return new String(in.readNBytes(in.read()), StandardCharsets.UTF_8);
   }
 
   @Test
@@ -201,25 +220,29 @@ class TelemetryPeersTest {
   @Tag("long")
   void aMeasurementThatHangsIsReportedAsUnknownAndInterrupted() throws Exception {
     Peer leader = start(aggregator(LEADER).listen(LOOPBACK));
-    TelemetryTask task = task("slow", addressOf(leader), "127.0.0.1:1").buckets("a").build();
+    Peer helper = start(aggregator(HELPER).listen(LOOPBACK));
+    TelemetryTask task =
+        task("slow", addressOf(leader), addressOf(helper)).buckets("a").minBatch(2).build();
     TelemetryAggregator aggregator = TelemetryAggregator.start(leader, List.of(task));
+    var unusedHelper = TelemetryAggregator.start(helper, List.of(task));
     var interrupted = new CompletableFuture<Void>();
-    var unused =
-        TelemetryReporter.builder(leader)
-            .label(
-                task,
-                () -> {
-                  try {
-                    return new CompletableFuture<String>().get();
-                  } catch (Exception e) {
-                    interrupted.complete(null);
-                    return "a";
-                  }
-                })
-            .start();
+    Supplier<String> hanging =
+        () -> {
+          try {
+            return new CompletableFuture<String>().get();
+          } catch (InterruptedException | ExecutionException e) {
+            interrupted.complete(null);
+            return "a";
+          }
+        };
+    for (Peer peer : List.of(leader, helper)) {
+      var unused = TelemetryReporter.builder(peer).label(task, hanging).start();
+    }
 
     interrupted.get();
-    assertThat(awaitResult(aggregator, task, any -> true).reports()).isEqualTo(1);
+    Map<String, Long> truth = Map.of("a", 0L, TelemetryTask.UNKNOWN, 2L);
+    assertThat(awaitResult(aggregator, task, result -> result.counts().equals(truth)).reports())
+        .isEqualTo(2);
   }
 
   /** The noise of these tasks exceeds 2 about twice in a million counts. */
