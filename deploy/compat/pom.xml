@@ -25,6 +25,18 @@
       <artifactId>kryo</artifactId>
       <scope>runtime</scope>
     </dependency>
+    <!-- kaiku-lab has all its dependencies, without the leaf's exclusions. -->
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-leaf</artifactId>
+      <scope>runtime</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-testkit</artifactId>
