@@ -1,5 +1,6 @@
 package io.kaiku.leaf;
 
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
@@ -50,6 +51,9 @@ final class OutboxSender {
 
   /** Whether the open uplink has confirmed an event, so that it is worth opening another. */
   private boolean hasConfirmed;
+
+  /** Whether an uplink has ended, after which the client repeats its messages unchanged. */
+  private boolean isRepeating;
 
   private @Nullable String problem;
 
@@ -110,19 +114,34 @@ final class OutboxSender {
             < WINDOW_BYTES
         && context.outbox.next(offered) <= last) {
       offered = context.outbox.next(offered);
-      OutboxStore.Entry event = context.outbox.read(offered);
+      OutboxStore.Entry event;
+      try {
+        event = context.outbox.read(offered);
+      } catch (IOException e) {
+        // The error may pass, so the file stays.
+        report("the event in outbox/" + offered + " cannot be read: " + e.getMessage());
+        continue;
+      }
       if (event == null) {
         context.onDamaged.run();
         context.outbox.remove(offered);
       } else if (!declined.contains(event.topic())) {
         unanswered.put(offered, event);
-        Bytes message =
-            context
-                .author
-                .create(event.topic(), event.payload(), SignaturePolicy.STRICT_SIGN, false)
-                .encoded();
-        command(new UplinkClient.Publish(offered, message));
+        command(new UplinkClient.Publish(offered, sign(event.topic(), event.payload())));
       }
+    }
+  }
+
+  private Bytes sign(String topic, Bytes payload) {
+    return context.author.create(topic, payload, SignaturePolicy.STRICT_SIGN, false).encoded();
+  }
+
+  private Bytes signAgain(Bytes encoded) {
+    try {
+      GossipMessage message = GossipMessage.decode(encoded);
+      return sign(message.topic(), message.data());
+    } catch (MalformedException e) {
+      throw new IllegalStateException("the leaf has encoded an invalid message", e);
     }
   }
 
@@ -181,12 +200,14 @@ final class OutboxSender {
         var unused = sockets.open(gateway, PROTOCOL);
       }
       case UplinkClient.Send send -> {
-        if (!sockets.open(gateway, PROTOCOL).send(PROTOCOL, send.message())) {
+        Bytes message = isRepeating ? signAgain(send.message()) : send.message();
+        if (!sockets.open(gateway, PROTOCOL).send(PROTOCOL, message)) {
           throw new IOException("it does not read the uplink");
         }
       }
       case UplinkClient.Closed closed -> {
         sockets.reset(gateway, PROTOCOL);
+        isRepeating = true;
         if (!hasConfirmed) {
           throw new IOException(closed.reason());
         }
@@ -229,6 +250,10 @@ final class OutboxSender {
   }
 
   private void report(OutboxStore.Entry event, String reason) {
-    problem = Objects.requireNonNullElse(problem, "topic " + event.topic() + ": " + reason);
+    report("topic " + event.topic() + ": " + reason);
+  }
+
+  private void report(String reason) {
+    problem = Objects.requireNonNullElse(problem, reason);
   }
 }

@@ -152,7 +152,7 @@ record Hostility(String name, boolean reads, String reason, Script script) {
   }
 
   /** Returns a keeper that follows the protocol, except for its pages. */
-  private static Hostility keeper(String name, String reason, Function<Read, Page> pages) {
+  static Hostility keeper(String name, String reason, Function<Read, Page> pages) {
     return reading(
         name, reason, forever(victim -> victim.respond(respond(victim.request(), pages))));
   }
@@ -192,11 +192,11 @@ record Hostility(String name, boolean reads, String reason, Script script) {
     throw new EOFException();
   }
 
-  private static Bytes accept() {
+  static Bytes accept() {
     return new UplinkResponse.Accept(64 << 10).encode();
   }
 
-  private static UplinkResponse confirmation(long number) {
+  static UplinkResponse confirmation(long number) {
     return new UplinkResponse.Result(number, UplinkResponse.Status.CONFIRMED, "");
   }
 
@@ -233,7 +233,7 @@ record Hostility(String name, boolean reads, String reason, Script script) {
     };
   }
 
-  private static Page page(Read read, List<StreamState> states, List<Bytes> batches) {
+  static Page page(Read read, List<StreamState> states, List<Bytes> batches) {
     // Without batches, an incomplete page makes the leaf ask again at once.
     var changes = new Changes(CURSOR, !batches.isEmpty() || states.size() != 100, 0, states, null);
     return new Page(read.client(), read.request(), changes, batches, true);
@@ -246,9 +246,11 @@ record Hostility(String name, boolean reads, String reason, Script script) {
             .mapToObj(at -> Ranges.of((1L << 40) + 2 * at, (1L << 40) + 2 * at))
             .reduce(Ranges.EMPTY, Ranges::union);
     Ranges held = far.union(Ranges.of(1, 1L << 39));
-    return LongStream.range(first, first + count)
-        .mapToObj(at -> new StreamState(new StreamId(TOPIC, KEEPER, epoch(at)), held, far, 1, 1))
-        .toList();
+    return LongStream.range(first, first + count).mapToObj(at -> state(at, held, far)).toList();
+  }
+
+  static StreamState state(long stream, Ranges held, Ranges gone) {
+    return new StreamState(new StreamId(TOPIC, KEEPER, epoch(stream)), held, gone, 1, 1);
   }
 
   private static List<Bytes> batchFor(Read read, int events, Bytes attributes, int payloadBytes) {
@@ -265,7 +267,7 @@ record Hostility(String name, boolean reads, String reason, Script script) {
         .toList();
   }
 
-  private static Bytes batch(long stream, long first, int events, Bytes attributes, int bytes) {
+  static Bytes batch(long stream, long first, int events, Bytes attributes, int bytes) {
     return MessageAuthor.of(GatewayEnd.IDENTITY, 1)
         .createBatch(
             TOPIC,

@@ -1,0 +1,100 @@
+package io.kaiku.leaf;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.leaf.HostileGateway.Script;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What a leaf does when a connection, a file or stored events are lost. */
+class LeafLossTest {
+  @TempDir private Path directory;
+
+  @Test
+  void expiredEventsAreReportedBeforeTheNextOneIsHandled() throws IOException {
+    List<String> calls = new ArrayList<>();
+    Script keeper = Hostility.keeper("", "", LeafLossTest::fourthEvent).script();
+    try (var gateway = new HostileGateway(keeper);
+        Leaf leaf =
+            leaf(gateway)
+                .subscribe(Hostility.TOPIC, event -> calls.add(event.id().replaceAll(".*/", "")))
+                .onMissed((topic, count) -> calls.add(count + " missed in " + topic))
+                .open()) {
+      leaf.sync();
+    }
+    assertThat(calls).containsExactly("3 missed in commands", "4");
+  }
+
+  @Test
+  void anEventThatIsRepeatedWithinASyncGetsANewSequenceNumber() throws IOException {
+    List<GossipMessage> messages = new CopyOnWriteArrayList<>();
+    Script confirmsOnlyTheLast =
+        victim -> {
+          boolean isFirst = messages.isEmpty();
+          victim.accept();
+          victim.frame(Hostility.accept());
+          messages.add(GossipMessage.decode(victim.read()));
+          if (isFirst) {
+            messages.add(GossipMessage.decode(victim.read()));
+            victim.frame(Hostility.confirmation(2).encode());
+            throw new EOFException();
+          }
+          victim.frame(Hostility.confirmation(1).encode());
+        };
+    try (var gateway = new HostileGateway(confirmsOnlyTheLast);
+        Leaf leaf = leaf(gateway).open()) {
+      leaf.publish("readings", "a");
+      leaf.publish("readings", "b");
+      leaf.sync();
+    }
+    assertThat(messages).extracting(one -> one.data().utf8()).containsExactly("a", "b", "a");
+    assertThat(messages.stream().map(one -> one.seqno().beLong(0)).toList())
+        .isSorted()
+        .doesNotHaveDuplicates();
+  }
+
+  @Test
+  void anUnreadableEventStaysAndDoesNotBlockTheOthers() throws IOException {
+    List<String> received = new CopyOnWriteArrayList<>();
+    Script confirms =
+        victim -> {
+          victim.accept();
+          victim.frame(Hostility.accept());
+          received.add(GossipMessage.decode(victim.read()).data().utf8());
+          victim.frame(Hostility.confirmation(1).encode());
+        };
+    // A directory has a size, but reading it fails as a bad block does.
+    Files.createDirectories(directory.resolve("outbox/1/some content"));
+    try (var gateway = new HostileGateway(confirms);
+        Leaf leaf = leaf(gateway).open()) {
+      leaf.publish("readings", "21.5");
+      assertThatIOException().isThrownBy(leaf::sync).withMessageContaining("outbox/1");
+      assertThat(received).containsExactly("21.5");
+      assertThat(leaf.pending()).isEqualTo(1);
+    }
+  }
+
+  private LeafBuilder leaf(HostileGateway gateway) {
+    return Leaf.builder(directory).gateways(gateway.address()).timeout(Backend.MINUTE);
+  }
+
+  private static Page fourthEvent(Read read) {
+    return Hostility.page(
+        read,
+        List.of(Hostility.state(0, Ranges.of(4, 4), Ranges.of(1, 3))),
+        read.wants().isEmpty() ? List.of() : List.of(Hostility.batch(0, 4, 1, Bytes.EMPTY, 1)));
+  }
+}
