@@ -178,14 +178,16 @@ public final class RecordModule
 
   @Override
   protected Carrier<RecordMessage> carrier() {
-    return UnaryProtocol.<RecordMessage>of(
-            RecordCodec.PROTOCOL,
-            RecordCodec.MAX_BYTES,
-            RecordCodec::encode,
-            (connection, bytes) -> RecordCodec.decodeRequest(bytes))
-        .responses(RecordCodec.MAX_BYTES, (connection, bytes) -> RecordCodec.decodeResponse(bytes))
-        .served(isServed())
-        .carrier(settings().requests());
+    return new RecordCarrier(
+        UnaryProtocol.<RecordMessage>of(
+                RecordCodec.PROTOCOL,
+                RecordCodec.MAX_BYTES,
+                RecordCodec::encode,
+                (connection, bytes) -> RecordCodec.decodeRequest(bytes))
+            .responses(
+                RecordCodec.MAX_BYTES, (connection, bytes) -> RecordCodec.decodeResponse(bytes))
+            .served(isServed())
+            .carrier(settings().requests()));
   }
 
   @Override
