@@ -46,6 +46,9 @@ final class WriteOperation extends RecordOperation {
   private List<PeerId> servers = List.of();
   private boolean isAcknowledged;
 
+  /** The last entry of a caller's write that a server has stored, or may have stored. */
+  private @Nullable SignedEntry unconfirmed;
+
   WriteOperation(
       long requestId,
       SignedGrant grant,
@@ -67,7 +70,8 @@ final class WriteOperation extends RecordOperation {
     servers = closest;
     SignedEntry held = author.renewals.get(slot());
     if (requestId == BACKGROUND) {
-      if (held != null) {
+      // A write that has overtaken this renewal must not be signed again with the old value.
+      if (held != null && held.grant().equals(grant) && held.value().equals(value)) {
         put(held, effects);
       }
     } else if (held == null && author.renewals.size() >= Renewals.MAX_SLOTS) {
@@ -153,6 +157,10 @@ final class WriteOperation extends RecordOperation {
   }
 
   private void endWriteRound(SignedEntry sent, Effects effects) {
+    if (isAcknowledged
+        || tally.count(ServerOutcome.NO_RESPONSE) + tally.count(ServerOutcome.INVALID) > 0) {
+      unconfirmed = sent;
+    }
     if (rival != null && round() < MAX_ROUNDS) {
       signAbove(rival, effects);
     } else if (rival != null) {
@@ -169,12 +177,7 @@ final class WriteOperation extends RecordOperation {
       int copies = tally.count(ServerOutcome.OK);
       effects.emit(new RecordEvent.WriteDone(requestId, sent, copies, tally.servers(), overlap));
     } else {
-      // One copy would spread by repair and supersede the held entry, so the write must go on.
-      boolean isPending = isAcknowledged || tally.count(ServerOutcome.NO_RESPONSE) > 0;
-      if (isPending) {
-        hold(sent, RETRY_MS, effects);
-      }
-      fail(tally.describe(), tally.remedy(), isPending, effects);
+      abort(tally.describe(), tally.remedy(), effects);
     }
   }
 
@@ -242,11 +245,16 @@ final class WriteOperation extends RecordOperation {
           "cannot renew " + slot() + ": " + problem + "; " + remedy,
           effects);
     } else {
-      fail(problem, remedy, false, effects);
+      fail(problem, remedy, effects);
     }
   }
 
-  private void fail(String problem, String remedy, boolean isPending, Effects effects) {
+  private void fail(String problem, String remedy, Effects effects) {
+    boolean isPending = unconfirmed != null;
+    if (unconfirmed != null) {
+      // One copy would spread by repair and supersede the held entry, so the write must go on.
+      hold(unconfirmed, RETRY_MS, effects);
+    }
     String operation =
         isPending
             ? "the write to " + slot() + " is unconfirmed: "

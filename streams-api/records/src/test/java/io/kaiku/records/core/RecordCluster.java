@@ -96,6 +96,8 @@ final class RecordCluster {
       SimPeer<RecordCommand, RecordMessage, RecordTimer, RecordEvent> peer, RecordEvent event) {
     Node node = nodes.get(peer.id());
     switch (event) {
+      case RecordEvent.FindServers lookup when node.isLookupDelayed ->
+          node.delayedLookups.add(() -> onEvent(peer, lookup));
       case RecordEvent.FindServers(long number, Bytes key) -> {
         Key target = Key.of(key);
         List<PeerId> closest =
@@ -130,6 +132,8 @@ final class RecordCluster {
     final Map<Metric, Integer> counts = new HashMap<>();
     final SimPeer<RecordCommand, RecordMessage, RecordTimer, RecordEvent> peer;
     private final int maxEntries;
+    final List<Runnable> delayedLookups = new ArrayList<>();
+    boolean isLookupDelayed;
     long clockOffsetMs;
     Fault fault = (request, honest) -> honest;
     Renewals renewals = new Renewals();

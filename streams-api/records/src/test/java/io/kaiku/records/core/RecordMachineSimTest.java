@@ -118,6 +118,27 @@ class RecordMachineSimTest {
     }
 
     @Test
+    void aWriteThatFailsInALaterRoundIsPendingIfAnEarlierRoundStoredIt() {
+      var brief = writer.grant(0, START_MS, START_MS + MINUTE_MS);
+      SignedEntry newer = entry(NAME, 0, START_MS + 2 * MINUTE_MS, "newer");
+      setFault(1, sending(List.of(), List.of(newer.encoded())));
+
+      Failed failed = failure(writer.tryWrite(brief, "a"));
+      setFault(1, (request, honest) -> honest);
+      assertThat(cluster.values()).containsExactly("a");
+      assertThat(failed.isPending()).isTrue();
+    }
+
+    @Test
+    void aWriteIsPendingIfOnlyTheResponsesAreInvalid() {
+      setFault(5, sending(List.of(), List.of(Bytes.utf8("garbage"))));
+      assertThat(failure(writer.tryWrite(grant, "a")).isPending()).isTrue();
+
+      setFault(5, (request, honest) -> new Response(ServerOutcome.OK, -1, List.of(), List.of()));
+      assertThat(failure(writer.tryWrite(grant, "b")).isPending()).isTrue();
+    }
+
+    @Test
     void fullServersRejectANewSlotButAcceptAnUpdate() {
       var small = new RecordCluster(1, 0);
       small.addServer(1);
@@ -271,6 +292,23 @@ class RecordMachineSimTest {
 
       assertThat(cluster.values()).containsExactly("new");
       assertThat(writer.warningKinds()).endsWith(Metric.RENEWAL_FAILED, Metric.RENEWAL_SUPERSEDED);
+    }
+
+    @Test
+    void aDelayedRenewalDoesNotRestoreTheValueThatAWriteHasReplaced() {
+      writer.write(grant, "old");
+      writer.isLookupDelayed = true;
+      assertThat(cluster.network.runUntil(() -> !writer.delayedLookups.isEmpty(), 2 * HOUR_MS))
+          .isTrue();
+      // As if a write had overtaken the renewal in the queue, and the peer had then been suspended.
+      writer.renewals.hold(
+          SignedEntry.sign(identity(writer.number), grant, cluster.nowMs(), Bytes.utf8("new")), 0);
+      run(13 * HOUR_MS);
+      writer.isLookupDelayed = false;
+      writer.delayedLookups.forEach(Runnable::run);
+      run(2 * HOUR_MS);
+
+      assertThat(cluster.values()).containsExactly("new");
     }
 
     @Test
