@@ -18,7 +18,8 @@ class ChurnSimTest {
         seed -> {
           Report report = ChurnSimulation.run(seed, scale);
 
-          assertThat(report.acknowledged()).isGreaterThan(report.writes() * 95 / 100);
+          assertThat(report.acknowledged() + report.interrupted())
+              .isGreaterThan(report.writes() * 99 / 100);
           assertThat(report.reads()).isGreaterThan(scale.reads() * 99 / 100);
           assertThat(report.required()).isGreaterThan(9L * report.reads());
           assertThat((double) report.prompt() / report.reads()).isGreaterThanOrEqualTo(share);

@@ -45,6 +45,7 @@ final class ChurnSimulation {
   /**
    * The result of a run.
    *
+   * @param interrupted the writes that are pending because a partition began while they ran
    * @param reads without those whose reader was killed
    * @param prompt the complete reads that took one lookup and one round of requests
    * @param required the number of entries that the reads were checked for
@@ -53,6 +54,7 @@ final class ChurnSimulation {
   record Report(
       int writes,
       int acknowledged,
+      int interrupted,
       int reads,
       int complete,
       int prompt,
@@ -72,6 +74,7 @@ final class ChurnSimulation {
   private int partition;
   private int minorityPercent;
   private int writes;
+  private int interrupted;
   private int reads;
   private int complete;
   private int prompt;
@@ -123,12 +126,14 @@ final class ChurnSimulation {
     dht.network.runForMs(durationMs + MINUTE_MS);
 
     int acknowledged = history.values().stream().mapToInt(List::size).sum();
-    var during = new Report(writes, acknowledged, reads, complete, prompt, required, 0);
+    var during =
+        new Report(writes, acknowledged, interrupted, reads, complete, prompt, required, 0);
     keys.forEach(this::read);
     dht.network.runForMs(MINUTE_MS);
     return new Report(
         writes,
         acknowledged,
+        interrupted,
         during.reads,
         during.complete,
         during.prompt,
@@ -162,6 +167,7 @@ final class ChurnSimulation {
     Server writer = assignment.writer;
     if (writer.peer.alive()) {
       Bytes value = Bytes.utf8("value " + ++writes);
+      int partitionAtStart = partition;
       writer
           .records()
           .request(
@@ -170,6 +176,11 @@ final class ChurnSimulation {
                 if (result instanceof RecordEvent.WriteDone done) {
                   var write = new Write(writer, done.entry().version(), partition);
                   history.get(assignment.grant.key()).add(write);
+                } else if (result instanceof RecordEvent.Failed failed
+                    && failed.isPending()
+                    && partitionAtStart == 0
+                    && partition != 0) {
+                  interrupted++;
                 }
               });
     }
