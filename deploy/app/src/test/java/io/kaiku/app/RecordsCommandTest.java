@@ -95,6 +95,9 @@ class RecordsCommandTest {
     var wrongKey = KaikuProcess.run(withGrant("write", expired, "shop.key", "a"));
     assertThat(wrongKey.stderr()).contains("the grant is for " + ownerId, "(--key)");
     assertThat(wrongKey.exitCode()).isEqualTo(2);
+    var nothing = KaikuProcess.run(withGrant("write", grant("old", 1), "owner.key", "--renew"));
+    assertThat(nothing.stderr()).contains("the slot has no value to renew");
+    assertThat(nothing.exitCode()).isEqualTo(1);
     var empty = read("old", "--json");
     assertThat(empty.event("record").path("entries").asInt()).isZero();
     assertThat(empty.exitCode()).isEqualTo(1);

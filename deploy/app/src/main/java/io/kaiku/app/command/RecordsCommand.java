@@ -205,7 +205,18 @@ public final class RecordsCommand implements Runnable {
         writer ->
             bytes != null
                 ? writer.write(bytes)
-                : amount != null ? writer.add(amount) : writer.resume());
+                : amount != null
+                    ? writer.add(amount)
+                    : writer.update(RecordsCommand::requireValue));
+  }
+
+  /** Keeps {@code --renew} from clearing a slot that reads as empty, and then renewing nothing. */
+  private static Bytes requireValue(Bytes current) {
+    if (current.isEmpty()) {
+      throw new CommandException(
+          ExitCode.FAILED, "the slot has no value to renew; specify VALUE, --file or --add");
+    }
+    return current;
   }
 
   @Command(name = "delete", description = "Delete the value of a slot.")
