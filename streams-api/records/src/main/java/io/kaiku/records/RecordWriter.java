@@ -74,7 +74,10 @@ public final class RecordWriter {
                 .thenCompose(this::put));
   }
 
-  /** Takes over the slot's value and renews it, as after a restart or with a new grant. */
+  /**
+   * Takes over the slot's value and renews it, as after a restart or with a new grant. If the read
+   * finds no value, this writes a deletion.
+   */
   public CompletionStage<WriteResult> resume() {
     return update(UnaryOperator.identity());
   }
