@@ -5,6 +5,7 @@ import io.kaiku.streams.internal.AddressParser;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Stack;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.IParameterConsumer;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
@@ -55,7 +56,11 @@ public final class AddressListConsumer implements IParameterConsumer {
         .sum();
   }
 
-  private static boolean isGiven(Object value) {
+  /** The parameter of a command that is a method is null until it is given. */
+  private static boolean isGiven(@Nullable Object value) {
+    if (value == null) {
+      return false;
+    }
     return value instanceof List<?> list ? !list.isEmpty() : !value.toString().isEmpty();
   }
 

@@ -3,6 +3,7 @@ package io.kaiku.app.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.app.command.RecordsCommand;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -41,6 +42,15 @@ class AddressListConsumerTest {
   private WithParameter parse(String... arguments) {
     new CommandLine(command).parseArgs(arguments);
     return command;
+  }
+
+  @Test
+  void anAddressMayPrecedeTheParameterOfACommandMethod() {
+    var parsed =
+        new CommandLine(new RecordsCommand())
+            .parseArgs("read", "--seed", "127.0.0.1:1", "owner/name");
+
+    assertThat(parsed.subcommand().matchedPositionalValue(0, "")).isEqualTo("owner/name");
   }
 
   @Test
