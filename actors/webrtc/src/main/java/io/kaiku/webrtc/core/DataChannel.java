@@ -46,14 +46,16 @@ final class DataChannel implements MuxStream {
   private final DataChannelSession session;
   private final int id;
   private final Direction direction;
-  private final FrameDecoder frames = new FrameDecoder(SctpGuard.MAX_MESSAGE);
   private final ArrayDeque<Bytes> queue = new ArrayDeque<>(0);
   private @Nullable Receiver receiver;
   private @Nullable End end;
   private int queuedBytes;
   private int unread;
 
-  /** The bytes of the incomplete frame in {@link #frames}, at most. */
+  /** The decoder that holds an incomplete frame, or null. */
+  private @Nullable FrameDecoder incomplete;
+
+  /** The bytes that are charged for {@link #incomplete}. */
   private int partialBytes;
 
   /** The unread bytes that count against the receive window. */
@@ -191,7 +193,7 @@ final class DataChannel implements MuxStream {
   /** Resets the stream because of malformed input, and ignores all further input. */
   void fail(String detail) {
     reset(ErrorCode.PROTOCOL_VIOLATION, detail);
-    done = true;
+    ignoreInput();
     session.schedule(this);
   }
 
@@ -200,13 +202,25 @@ final class DataChannel implements MuxStream {
     if (done) {
       return;
     }
+    FrameDecoder frames = incomplete != null ? incomplete : new FrameDecoder(SctpGuard.MAX_MESSAGE);
     frames.feed(message);
     int partial = partialBytes + message.size();
     for (Bytes frame = frames.poll(); frame != null && !done; frame = frames.poll()) {
       partial = message.size();
       onFrame(FRAME.parse(frame, ChannelFrame.parser()), nowNanos);
     }
-    setPartial(frames.isMidFrame() && !done ? partial : 0);
+    if (done || !frames.isMidFrame()) {
+      setIncomplete(null, 0);
+    } else if (partial <= LONG_PREFIX) {
+      setIncomplete(frames, partial);
+    } else {
+      setIncomplete(frames, SctpGuard.MAX_MESSAGE); // the decoder allocates ahead of the bytes
+      if (!session.reserve()) {
+        session.resetOverBudget(this);
+        ignoreInput();
+        session.schedule(this);
+      }
+    }
   }
 
   /** Handles the reset of the incoming SCTP stream, with which the remote peer closes a channel. */
@@ -287,10 +301,10 @@ final class DataChannel implements MuxStream {
         && undeliveredMessages == 0;
   }
 
-  /** Releases what the decoder holds, when the session forgets this channel. */
-  void onClosed() {
+  /** Stops processing messages, and releases an incomplete frame. */
+  void ignoreInput() {
     done = true;
-    setPartial(0);
+    setIncomplete(null, 0);
   }
 
   /**
@@ -399,7 +413,7 @@ final class DataChannel implements MuxStream {
   }
 
   private void stopSending() {
-    done = true;
+    ignoreInput();
     finSent = true;
     finAckDue = false;
     discardQueue();
@@ -413,7 +427,8 @@ final class DataChannel implements MuxStream {
     windowBytes = current;
   }
 
-  private void setPartial(int bytes) {
+  private void setIncomplete(@Nullable FrameDecoder decoder, int bytes) {
+    incomplete = decoder;
     session.addUnread(bytes - partialBytes);
     partialBytes = bytes;
   }

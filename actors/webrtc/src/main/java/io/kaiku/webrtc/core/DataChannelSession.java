@@ -430,7 +430,7 @@ public final class DataChannelSession {
         sctp.send(id, BINARY, messages);
         channel.afterSend();
       } else if (channel.isClosable() && channels.remove(id, channel)) {
-        channel.onClosed();
+        channel.ignoreInput();
         awaitingOutgoingReset.set(id);
         awaitingIncomingReset.set(id, !channel.remoteClosed);
         sctp.reset(id);

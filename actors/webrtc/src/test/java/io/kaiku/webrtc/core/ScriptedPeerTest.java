@@ -20,6 +20,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.End;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.function.IntFunction;
@@ -33,6 +34,8 @@ class ScriptedPeerTest {
   private static final Bytes FIN = frame("0800");
   private static final Bytes STOP_SENDING = frame("08011800");
   private static final Bytes FIN_ACK = frame("0803");
+  private static final Bytes INCOMPLETE_FRAME =
+      Varint.encode(16_384).concat(Bytes.wrap(new byte[16_000]));
 
   private final ScriptedPeer peer = ScriptedPeer.authenticated();
 
@@ -256,6 +259,34 @@ class ScriptedPeerTest {
     assertThat(stream.end.code()).isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
     assertThat(id / 2).isBetween(40, 60);
     assertThat(hostile.victim.end).isNull();
+  }
+
+  @Test
+  void incompleteFramesThatExhaustTheMemoryBudgetResetTheirSubstreams() {
+    ScriptedPeer hostile = new ScriptedPeer(1 << 20);
+    hostile.victim.session.onAuthenticated();
+    List<RecordingStream> streams = new ArrayList<>();
+
+    for (int id = 2; id <= 200; id += 2) {
+      streams.add(hostile.open(id));
+      hostile.message(id, INCOMPLETE_FRAME);
+    }
+
+    assertThat(streams.stream().filter(stream -> stream.end == null)).hasSizeBetween(16, 64);
+    assertThat(streams.getLast().end.code()).isEqualTo(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
+    assertThat(hostile.victim.end).isNull();
+  }
+
+  /** The channels remain, because their RESET frames are never acknowledged. */
+  @Test
+  void incompleteFramesAreReleasedWhenTheirSubstreamsAreReset() {
+    for (int id = 2; id <= 100; id += 2) {
+      RecordingStream stream = peer.open(id);
+      peer.message(id, INCOMPLETE_FRAME);
+      stream.stream.reset(ErrorCode.GATED);
+    }
+
+    assertThat(peer.victim.memory.used()).isLessThan(10L * INCOMPLETE_FRAME.size());
   }
 
   @Test
