@@ -49,6 +49,9 @@ public final class DataChannelSession {
   /** The messages of other channels that may overtake the end of the authentication. */
   private static final int MAX_EARLY_MESSAGES = 32;
 
+  /** The bytes of those messages, which are not charged to the memory budget. */
+  private static final int MAX_EARLY_BYTES = 64 * 1024;
+
   private static final int HANDSHAKE_CHANNEL = 0;
 
   // Payload protocol identifiers (RFC 8831, 8).
@@ -115,6 +118,7 @@ public final class DataChannelSession {
   private @Nullable List<Step> early = new ArrayList<>(0);
 
   private @Nullable DataChannel handshakeChannel;
+  private int earlyBytes;
   private int streamLimit;
   private int lastLocalId;
   private int inboundStreams;
@@ -545,17 +549,22 @@ public final class DataChannelSession {
   }
 
   /** Runs a step for a channel now, or after the authentication if that is not its purpose. */
-  private void whenAllowed(int id, Step step) throws MalformedException {
+  private void whenAllowed(int id, int bytes, Step step) throws MalformedException {
     if (closed) {
       return;
     }
     if (early == null || id == HANDSHAKE_CHANNEL) {
       step.run();
-    } else if (early.size() < MAX_EARLY_MESSAGES) {
+    } else if (early.size() < MAX_EARLY_MESSAGES && earlyBytes + bytes <= MAX_EARLY_BYTES) {
+      earlyBytes += bytes;
       early.add(step);
     } else {
       throw new MalformedException(
-          "more than " + MAX_EARLY_MESSAGES + " messages arrived before the authentication");
+          "more than "
+              + MAX_EARLY_MESSAGES
+              + " messages or "
+              + MAX_EARLY_BYTES
+              + " bytes arrived before the authentication");
     }
   }
 
@@ -584,7 +593,10 @@ public final class DataChannelSession {
       if (early != null && id == HANDSHAKE_CHANNEL && payloadProtocol == DCEP) {
         throw new MalformedException("the channel for the authentication needs no opening");
       }
-      whenAllowed(id, () -> DataChannelSession.this.onMessage(id, payloadProtocol, payload));
+      whenAllowed(
+          id,
+          payload.size(),
+          () -> DataChannelSession.this.onMessage(id, payloadProtocol, payload));
     }
 
     @Override
@@ -597,7 +609,7 @@ public final class DataChannelSession {
 
     @Override
     public void onIncomingReset(int id) throws MalformedException {
-      whenAllowed(id, () -> DataChannelSession.this.onIncomingReset(id));
+      whenAllowed(id, 0, () -> DataChannelSession.this.onIncomingReset(id));
     }
 
     @Override

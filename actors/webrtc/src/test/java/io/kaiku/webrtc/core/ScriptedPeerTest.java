@@ -193,6 +193,15 @@ class ScriptedPeerTest {
   }
 
   @Test
+  void largeMessagesBeforeTheAuthenticationCloseTheConnection() {
+    ScriptedPeer early = new ScriptedPeer(1 << 20);
+
+    IntStream.range(0, 5).forEach(i -> early.message(2, Bytes.wrap(new byte[16_000])));
+
+    assertViolation(early, "before the authentication");
+  }
+
+  @Test
   void violationsCloseTheConnection() {
     Bytes heartbeat = chunk(4, 0, ints(1 << 16 | 8, 0));
     assertViolation("not negotiated", chunk(FORWARD_TSN, 0, ints(FIRST_TSN + 5)));
