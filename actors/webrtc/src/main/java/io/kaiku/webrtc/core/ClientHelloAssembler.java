@@ -39,7 +39,8 @@ public final class ClientHelloAssembler {
   }
 
   /**
-   * Adds the ClientHello fragments with which a datagram starts.
+   * Adds the fragments of the ClientHello with which a datagram starts. Those of another message
+   * are ignored, because each could take a new buffer.
    *
    * @return one record with the whole message and the last fragment's record number, or null if the
    *     datagram does not complete a ClientHello
@@ -49,7 +50,8 @@ public final class ClientHelloAssembler {
     while (rest.size() > HEADERS
         && rest.at(0) == HANDSHAKE
         && rest.beU16(3) == 0
-        && rest.at(RECORD_HEADER) == CLIENT_HELLO) {
+        && rest.at(RECORD_HEADER) == CLIENT_HELLO
+        && idOf(rest).equals(idOf(datagram))) {
       int length = u24(rest, RECORD_HEADER + 1);
       int offset = u24(rest, RECORD_HEADER + 6);
       int size = u24(rest, RECORD_HEADER + 9);
@@ -71,7 +73,7 @@ public final class ClientHelloAssembler {
 
   private @Nullable Bytes addFragment(
       Bytes record, int length, int offset, InetSocketAddress sender) {
-    Bytes id = record.slice(RECORD_HEADER, RECORD_HEADER + 6);
+    Bytes id = idOf(record);
     Fragments message = incomplete.remove(sender);
     if (message == null || !message.id.equals(id)) {
       message = new Fragments(id.compact(), length);
@@ -90,6 +92,10 @@ public final class ClientHelloAssembler {
         .putShort(11, (short) (MESSAGE_HEADER + length))
         .putShort(HEADERS - 2, (short) length);
     return Bytes.wrap(message.record);
+  }
+
+  private static Bytes idOf(Bytes record) {
+    return record.slice(RECORD_HEADER, RECORD_HEADER + 6);
   }
 
   private static int u24(Bytes bytes, int at) {

@@ -35,6 +35,15 @@ class ClientHelloAssemblerTest {
   }
 
   @Test
+  void aDatagramStartsAtMostOneMessage() {
+    Bytes other = fragment(HELLO.slice(1), 0, 1, 1);
+
+    assembler.add(fragment(HELLO, 0, 1_175, 0).concat(other), sender(1));
+
+    assertThat(assembler.add(fragment(HELLO, 1_175, 1_413, 2), sender(1))).isEqualTo(whole(2));
+  }
+
+  @Test
   void ignoresAnOversizedMessage() {
     Bytes large = Bytes.wrap(new byte[ClientHelloAssembler.MAX_HELLO_BYTES + 1]);
 
