@@ -64,6 +64,18 @@ class MembershipTest {
   }
 
   @Test
+  void webRtcWithANetworkKeyNeedsAMemberList() throws Exception {
+    Multiaddr webRtc = Multiaddr.of("/ip4/192.0.2.1/udp/4003/webrtc-direct");
+    String keyFile = write("keys", OLD.encoded());
+
+    read("", "").check(webRtc);
+    read(keyFile, write("members", ALICE.toString())).check(webRtc);
+    assertThatThrownBy(() -> read(keyFile, "").check(webRtc))
+        .isInstanceOf(RefusedException.class)
+        .hasMessageContainingAll("WebRTC cannot be protected", "kaiku.node.members-file");
+  }
+
+  @Test
   void changeAppliesAfterTwoPollsWithTheSameContent() throws Exception {
     Membership membership = read(write("keys", OLD.encoded()), write("members", ALICE.toString()));
 
