@@ -170,7 +170,12 @@
             <include>io/kaiku/gossipsub/core/package-info.java</include>
             <include>io/kaiku/kademlia/core/Validator.java</include>
             <include>io/kaiku/kademlia/core/package-info.java</include>
-            <include>io/kaiku/kernel/addr/*.java</include>
+            <include>io/kaiku/kernel/addr/AddressScope.java</include>
+            <include>io/kaiku/kernel/addr/Component.java</include>
+            <include>io/kaiku/kernel/addr/IpPrefix.java</include>
+            <include>io/kaiku/kernel/addr/Multiaddr.java</include>
+            <include>io/kaiku/kernel/addr/Protocol.java</include>
+            <include>io/kaiku/kernel/addr/package-info.java</include>
             <include>io/kaiku/kernel/belief/*.java</include>
             <include>io/kaiku/kernel/bytes/Bytes.java</include>
             <include>io/kaiku/kernel/bytes/MalformedException.java</include>
