@@ -85,7 +85,8 @@ class ActorTreeTest {
     try (Peer remote = Peer.builder().listen("127.0.0.1:0").dhtServer().startBlocking();
         Peer peer =
             Peer.builder()
-                .listen("127.0.0.1:0")
+                .listen("127.0.0.1:0", "/ip4/127.0.0.1/udp/0/quic-v1")
+                .config("reach.stun-service.enabled = on")
                 .seeds(remote.addresses().getFirst().toString())
                 .dhtServer()
                 .config("dht.instances.second { mode = client, protocol = \"/second/kad/1.0.0\" }")

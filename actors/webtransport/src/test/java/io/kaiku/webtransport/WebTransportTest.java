@@ -39,6 +39,7 @@ import java.util.function.Function;
 import javax.net.ssl.SSLException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class WebTransportTest implements TransportContract, SubstreamContract {
@@ -49,7 +50,7 @@ class WebTransportTest implements TransportContract, SubstreamContract {
   @BeforeAll
   static void start() {
     // The first handshake loads all of HTTP/3, which takes long on a busy machine.
-    TimeoutConfig timeouts = new TimeoutConfig(60_000, 60_000, 10_000, 2_000, 15_000);
+    TimeoutConfig timeouts = new TimeoutConfig(60_000, 15_000, 10_000, 2_000, 15_000);
     netty =
         NettyTransports.start(
             NettyConfigs.with(timeouts), DnsConfig.defaults(), TransportObserver.NONE);
@@ -84,6 +85,27 @@ class WebTransportTest implements TransportContract, SubstreamContract {
   @Override
   public String muxer() {
     return "/webtransport";
+  }
+
+  @Test
+  @Tag("long")
+  @Override
+  public void bigTransferBothWays() {
+    SubstreamContract.super.bigTransferBothWays();
+  }
+
+  @Test
+  @Tag("long")
+  @Override
+  public void aSlowReaderStallsOnlyItsWriter() {
+    SubstreamContract.super.aSlowReaderStallsOnlyItsWriter();
+  }
+
+  @Test
+  @Tag("long")
+  @Override
+  public void cancelledDialsReleaseTheirPermits() {
+    TransportContract.super.cancelledDialsReleaseTheirPermits();
   }
 
   @Test

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.testing.KaikuProcess;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.records.Records;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
@@ -105,7 +106,11 @@ class AdminServerTest {
   }
 
   private static PeerBuilder peer(String dataCentre) {
-    return Peer.builder().listen(CommandPeer.LOOPBACK).dataCentre(dataCentre).dhtServer();
+    return Peer.builder()
+        .listen(CommandPeer.LOOPBACK)
+        .dataCentre(dataCentre)
+        .dhtServer()
+        .protocol(Records.protocol());
   }
 
   private static AdminServer start(TokenFile token, List<HttpRoute> routes) {
