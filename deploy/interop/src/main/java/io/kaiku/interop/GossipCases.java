@@ -73,13 +73,18 @@ final class GossipCases {
             PeerProcess.kaikuNode(
                 "--topic", TOPIC, "--listen", listenAddress, "--listen", PeerProcess.LOCAL);
         var foreign =
-            PeerProcess.foreign(language, "listen", "--topic", TOPIC, "--seed", kaiku.address())) {
+            PeerProcess.foreign(
+                language, "listen", "--topic", TOPIC, "--seed", addressForBrowsers(kaiku))) {
       awaitMesh(foreign, kaiku.peerId());
       publishFromForeign(burst("theirs", "sign", foreign), foreign, kaiku);
-      String tcp = kaiku.await("ready", is("ready")).path("addresses").path(1).asText();
-      publish(tcp, "sign", List.of(kaiku, foreign));
+      publish(kaiku.address(), "sign", List.of(kaiku, foreign));
     }
     return summary();
+  }
+
+  /** A node lists its addresses for browsers last. */
+  private static String addressForBrowsers(PeerProcess kaiku) {
+    return kaiku.await("ready", is("ready")).path("addresses").path(1).asText();
   }
 
   /** Connects all foreign peers and a Kaiku node, which is the seed, in a full mesh. */

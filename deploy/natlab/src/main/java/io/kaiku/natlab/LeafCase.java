@@ -275,7 +275,10 @@ final class LeafCase implements Callable<Integer> {
     service.next("stored");
   }
 
-  /** Stops the process, and gives its host another address before it continues. */
+  /**
+   * Stops the process, and gives its host another address before it continues. The pause keeps the
+   * leaf within the 256 syncs in 10 s that a subscription admits.
+   */
   private void sleep(Device device) {
     moves++;
     Lab.sh(
@@ -285,6 +288,7 @@ final class LeafCase implements Callable<Integer> {
             kill -STOP %1$d
             printf '%%s\\n' 'address flush dev eth0 scope global' 'address add 10.1.0.%2$d/24 dev eth0' \
               'route replace default via 10.1.0.1' | ip -n %3$s -4 -batch -
+            sleep 0.05
             kill -CONT %1$d
             """,
             device.pid,
