@@ -42,6 +42,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@SuppressWarnings("JUnitMethodInvoked") // slow cases are overridden only to tag them
 class WebTransportTest implements TransportContract, SubstreamContract {
   static final Multiaddr ANY_PORT = Multiaddr.of("/ip4/127.0.0.1/udp/0/quic-v1/webtransport");
 
