@@ -1,10 +1,25 @@
 package io.kaiku.kernel.net;
 
+import io.kaiku.kernel.error.ErrorCode;
+
 /**
  * Handles the inbound substreams of a connection. The methods are called on the connection's event
  * loop and must not block.
  */
 public interface SubstreamHandler {
+  /** Rejects every substream, for a connection that serves no protocol. */
+  SubstreamHandler REJECT_ALL =
+      new SubstreamHandler() {
+        @Override
+        public boolean supports(String protocol) {
+          return false;
+        }
+
+        @Override
+        public void opened(Substream substream) {
+          substream.reset(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
+        }
+      };
 
   /**
    * Returns whether to accept a proposed protocol. If not, the remote peer receives {@code na}.

@@ -8,7 +8,6 @@ import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Dial;
-import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamHandler;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
@@ -35,19 +34,6 @@ final class UploadCarrier implements Carrier<TelemetryMessage> {
 
   /** The number of addresses of a DNS name that one upload tries. */
   private static final int MAX_ADDRESSES = 4;
-
-  private static final SubstreamHandler NO_PROTOCOLS =
-      new SubstreamHandler() {
-        @Override
-        public boolean supports(String protocol) {
-          return false;
-        }
-
-        @Override
-        public void opened(Substream substream) {
-          substream.reset(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
-        }
-      };
 
   private final PeerHandle peer;
   private final List<TaskConfig> tasks;
@@ -115,7 +101,7 @@ final class UploadCarrier implements Carrier<TelemetryMessage> {
 
   private CompletionStage<TelemetryMessage> exchange(
       Connection connection, TelemetryMessage upload) {
-    connection.accept(NO_PROTOCOLS);
+    connection.accept(SubstreamHandler.REJECT_ALL);
     return connection
         .open(List.of(TelemetryCodec.UPLOAD_PROTOCOL))
         .thenCompose(

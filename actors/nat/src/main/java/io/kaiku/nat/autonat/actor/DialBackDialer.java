@@ -5,7 +5,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Dial;
-import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamHandler;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.nat.autonat.core.AutonatMessage;
@@ -26,20 +25,6 @@ import java.util.function.Predicate;
  * ports for which the client's NAT has no mapping.
  */
 final class DialBackDialer {
-  /** Rejects the streams that a client opens on a dial-back connection. */
-  private static final SubstreamHandler REJECT_ALL =
-      new SubstreamHandler() {
-        @Override
-        public boolean supports(String protocol) {
-          return false;
-        }
-
-        @Override
-        public void opened(Substream substream) {
-          substream.reset(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
-        }
-      };
-
   private final ProtocolContext context;
   private final long timeoutMs;
   private final Predicate<InetAddress> hasRoute;
@@ -78,7 +63,7 @@ final class DialBackDialer {
   }
 
   private CompletionStage<Outcome> onConnected(Connection connection, OptionalLong nonce) {
-    connection.accept(REJECT_ALL);
+    connection.accept(SubstreamHandler.REJECT_ALL);
     CompletionStage<?> delivered =
         nonce.isEmpty()
             ? CompletableFuture.completedFuture(null)
