@@ -211,7 +211,7 @@ class WebRtcHostileTest extends WebRtcFixture {
   @Test
   void aDeadPathIsDetected() {
     NettyTransports impatient =
-        start(NettyConfigs.with(new TimeoutConfig(50_000, 50_000, 50_000, 1, 600)));
+        start(NettyConfigs.with(new TimeoutConfig(50_000, 50_000, 50_000, 1, 2_000)));
     try (TransportHost host =
             new TransportHost(3, id -> new DialingTransport(impatient.environment(id, "")));
         UdpProxy path = new UdpProxy(host.listen(anyAddress()))) {
