@@ -155,6 +155,10 @@ final class FrameScheduler {
         stream.window.wantedGrowth(
             nowNanos, session.rttNanos(), session.config.windows().maxStreamWindow());
     int growth = session.memory.grow(wanted, session.unreadBytes, session.queuedBytes);
+    if (growth == 0 && wanted > stream.window.size()) {
+      // The budget may still allow the window to double.
+      growth = session.memory.grow(stream.window.size(), session.unreadBytes, session.queuedBytes);
+    }
     return stream.window.update(nowNanos, growth);
   }
 

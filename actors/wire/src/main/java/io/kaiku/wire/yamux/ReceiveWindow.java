@@ -11,7 +11,9 @@ package io.kaiku.wire.yamux;
  * write after five seconds without an update.
  *
  * <p>The window doubles when half of it is consumed within two round trips, which shows that the
- * window limits throughput and not the network or the application. It never shrinks.
+ * window limits throughput and not the network or the application. If that half arrived in a burst
+ * much shorter than a round trip, the path has more capacity still, and the window grows by as much
+ * as the burst is shorter. It never shrinks.
  */
 final class ReceiveWindow {
   private static final int MIN_STEP = 128 * 1024;
@@ -21,20 +23,36 @@ final class ReceiveWindow {
   /** The lower bound for the round-trip time, because a busy event loop adds this much delay. */
   private static final long MIN_RTT_NANOS = 1_000_000L;
 
+  private static final int MAX_GROWTH_FACTOR = 8;
+
+  /** The pause between two Data frames that ends a burst. */
+  private static final long BURST_GAP_NANOS = 5_000_000L;
+
   private int size = YamuxConfig.INITIAL_WINDOW;
   private int credit = YamuxConfig.INITIAL_WINDOW;
   private int unread;
   private long updatedNanos;
   private int epochBytes;
   private long epochNanos;
+  private long burstBytes;
+  private long burstStartNanos;
+  private long burstEndNanos;
 
   ReceiveWindow(long nowNanos) {
     updatedNanos = nowNanos;
     epochNanos = nowNanos;
+    burstStartNanos = nowNanos;
+    burstEndNanos = nowNanos;
   }
 
   /** Accounts for a Data frame, whose size must not exceed {@link #credit}. */
-  void onDataFrame(int bytes) {
+  void onDataFrame(int bytes, long nowNanos) {
+    if (nowNanos - burstEndNanos > BURST_GAP_NANOS) {
+      burstBytes = 0;
+      burstStartNanos = nowNanos;
+    }
+    burstBytes += bytes;
+    burstEndNanos = nowNanos;
     credit -= bytes;
     unread += bytes;
   }
@@ -72,10 +90,7 @@ final class ReceiveWindow {
     return granted;
   }
 
-  /**
-   * Returns how much the window should grow with the next update: by its current size if it limits
-   * throughput, up to {@code maxSize}.
-   */
+  /** Returns how much the window should grow with the next update, up to {@code maxSize}. */
   int wantedGrowth(long nowNanos, long rttNanos, int maxSize) {
     epochBytes += uncredited();
     if (epochBytes < size / 2) {
@@ -85,7 +100,13 @@ final class ReceiveWindow {
         rttNanos > 0 && nowNanos - epochNanos < 2 * Math.max(rttNanos, MIN_RTT_NANOS);
     epochBytes = 0;
     epochNanos = nowNanos;
-    return windowLimited ? Math.min(size, maxSize - size) : 0;
+    return windowLimited ? (int) Math.min(size * growthFactor(rttNanos), maxSize) - size : 0;
+  }
+
+  /** Returns the factor that makes the window twice the product of the burst's rate and the RTT. */
+  private long growthFactor(long rttNanos) {
+    long burstNanos = Math.max(burstEndNanos - burstStartNanos, MIN_RTT_NANOS);
+    return burstBytes < size / 2 ? 2 : Math.clamp(rttNanos / burstNanos, 2L, MAX_GROWTH_FACTOR);
   }
 
   /** Returns how much the window has grown beyond its initial size. */

@@ -504,7 +504,7 @@ public final class YamuxSession {
               + " unread bytes on this connection; read faster or raise the limits");
       return false;
     }
-    stream.window.onDataFrame(length);
+    stream.window.onDataFrame(length, nowNanos);
     unreadBytes = unread;
     if (stream.window.isBusy()) {
       rtt.refresh(nowNanos);

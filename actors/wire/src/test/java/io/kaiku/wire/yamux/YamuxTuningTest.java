@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
+import java.util.Arrays;
 import org.junit.jupiter.api.Test;
 
 /** Auto-tuning of receive windows on links with known delay and bandwidth. */
@@ -64,12 +65,12 @@ class YamuxTuningTest {
   }
 
   @Test
-  void theLargestWindowIsReachedWithinTenRoundTrips() {
+  void aFastPathReachesTheLargestWindowWithinFourRoundTrips() {
     Bulk bulk =
         new Bulk(YamuxConfig.defaults(), new SessionPair.Link(HALF_OF_63_MS, 4_000L * MIB), true);
     bulk.pair.runUntil(
         () -> bulk.reader != null && bulk.reader.window.size() == 16 * MIB,
-        10 * 63 * SessionPair.MILLISECOND);
+        4 * 63 * SessionPair.MILLISECOND);
   }
 
   @Test
@@ -142,6 +143,8 @@ class YamuxTuningTest {
 
     readers[0].reset(ErrorCode.NO_ERROR);
     bulk.pair.runFor(SessionPair.SECOND);
-    assertThat(readers[1].window.size()).as("the released budget is reused").isEqualTo(16 * MIB);
+    assertThat(Arrays.stream(readers).skip(1).mapToLong(reader -> reader.window.grown()).sum())
+        .as("the released budget is reused")
+        .isEqualTo(20L * MIB);
   }
 }
