@@ -14,7 +14,6 @@ import io.netty.handler.codec.quic.QuicSslEngine;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.util.AttributeKey;
 import java.security.SecureRandom;
-import java.time.Instant;
 import java.time.InstantSource;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
@@ -43,8 +42,7 @@ public final class QuicTls {
   public QuicTls(Identity identity, String network) {
     PeerTrustManager trustManager = new PeerTrustManager(InstantSource.system());
     PeerKeyManager keyManager =
-        new PeerKeyManager(
-            PeerCertificate.of(identity, network, Instant.now(), new SecureRandom()));
+        new PeerKeyManager(PeerCertificate.of(identity, network, new SecureRandom()));
     clientEngine =
         QuicSslContextBuilder.forClient()
             .keyManager(keyManager, null)

@@ -112,7 +112,7 @@ public final class TlsProtocol implements SecurityProtocol {
   private SslContext context(ContextKey kind) {
     PeerCertificate current = certificate;
     if (current == null) {
-      current = PeerCertificate.of(identity, network, clock.instant(), random);
+      current = PeerCertificate.of(identity, network, random);
       certificate = current;
     }
     PeerKeyManager key = new PeerKeyManager(current);

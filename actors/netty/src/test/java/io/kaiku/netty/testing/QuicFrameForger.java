@@ -25,7 +25,6 @@ import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.SecureRandom;
-import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -62,8 +61,7 @@ public final class QuicFrameForger implements AutoCloseable {
     Identity identity = Identity.generate(KeyType.ED25519, random);
     QuicSslContext tls =
         QuicSslContextBuilder.forClient()
-            .keyManager(
-                new PeerKeyManager(PeerCertificate.of(identity, "", Instant.now(), random)), null)
+            .keyManager(new PeerKeyManager(PeerCertificate.of(identity, "", random)), null)
             .trustManager(new PeerTrustManager(InstantSource.system()))
             .endpointIdentificationAlgorithm(null)
             .applicationProtocols("libp2p")

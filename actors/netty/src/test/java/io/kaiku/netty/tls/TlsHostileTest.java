@@ -16,7 +16,6 @@ import java.nio.ByteBuffer;
 import java.security.KeyStore;
 import java.security.SecureRandom;
 import java.security.cert.X509Certificate;
-import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
@@ -47,7 +46,7 @@ class TlsHostileTest {
     KeyStore store = KeyStore.getInstance("PKCS12");
     store.load(null, NO_PASSWORD);
     if (certified) {
-      PeerCertificate own = PeerCertificate.of(identity(1), "", Instant.now(), new SecureRandom());
+      PeerCertificate own = PeerCertificate.of(identity(1), "", new SecureRandom());
       store.setKeyEntry("own", own.key(), NO_PASSWORD, new X509Certificate[] {own.certificate()});
     }
     KeyManagerFactory keys = KeyManagerFactory.getInstance("SunX509");

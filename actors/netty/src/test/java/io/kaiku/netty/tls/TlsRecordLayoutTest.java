@@ -111,8 +111,7 @@ class TlsRecordLayoutTest {
 
     Session(Role role, int recordSize) throws GeneralSecurityException, SSLException {
       PeerKeyManager key =
-          new PeerKeyManager(
-              PeerCertificate.of(identity(2), "", CLOCK.instant(), new SecureRandom()));
+          new PeerKeyManager(PeerCertificate.of(identity(2), "", new SecureRandom()));
       SSLContext context = SSLContext.getInstance("TLSv1.3");
       context.init(new KeyManager[] {key}, new TrustManager[] {new PeerTrustManager(CLOCK)}, null);
       remote = context.createSSLEngine();

@@ -23,9 +23,11 @@ import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.security.spec.ECGenParameterSpec;
 import java.security.spec.X509EncodedKeySpec;
-import java.time.Duration;
+import java.time.DateTimeException;
 import java.time.Instant;
-import java.util.Date;
+import java.time.LocalDateTime;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
 import org.bouncycastle.asn1.ASN1BitString;
 import org.bouncycastle.asn1.ASN1Encodable;
 import org.bouncycastle.asn1.ASN1Integer;
@@ -36,8 +38,10 @@ import org.bouncycastle.asn1.ASN1TaggedObject;
 import org.bouncycastle.asn1.ASN1UTF8String;
 import org.bouncycastle.asn1.BERTags;
 import org.bouncycastle.asn1.DERBitString;
+import org.bouncycastle.asn1.DERGeneralizedTime;
 import org.bouncycastle.asn1.DEROctetString;
 import org.bouncycastle.asn1.DERSequence;
+import org.bouncycastle.asn1.DERUTCTime;
 import org.bouncycastle.asn1.DERUTF8String;
 import org.bouncycastle.asn1.x500.X500Name;
 import org.bouncycastle.asn1.x509.AlgorithmIdentifier;
@@ -53,7 +57,7 @@ import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
  * extension contains the peer's identity key and its signature over the certificate's key (libp2p
  * specs: tls, "Peer Authentication").
  *
- * @param certificate the certificate, which is valid for 100 years
+ * @param certificate the certificate, which is valid at any time
  * @param key the certificate's private key, on the curve P-256, which all peers support
  */
 public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
@@ -72,10 +76,14 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
   private static final AlgorithmIdentifier ALGORITHM =
       new AlgorithmIdentifier(X9ObjectIdentifiers.ecdsa_with_SHA256);
 
-  /** How far the start of the validity period is backdated, to allow for clock skew. */
-  private static final Duration VALID_BEFORE = Duration.ofDays(1);
+  private static final X500Name NAME = new X500Name("O=kaiku");
 
-  private static final Duration VALID_AFTER = Duration.ofDays(36_500);
+  // A fixed validity period lets a peer with a wrong clock connect, and hides when a peer started.
+  private static final Time NOT_BEFORE = new Time(new DERUTCTime("700101000000Z"));
+  private static final Time NOT_AFTER = new Time(new DERGeneralizedTime("40960101000000Z"));
+
+  private static final int TIME_DIGITS = 14;
+  private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("uuuuMMddHHmmss");
 
   /**
    * The identity in a verified certificate.
@@ -90,8 +98,7 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
    *
    * @param network the local network name, or empty for none
    */
-  public static PeerCertificate of(
-      Identity identity, String network, Instant now, SecureRandom random) {
+  public static PeerCertificate of(Identity identity, String network, SecureRandom random) {
     try {
       Provider provider = providerOf("EC");
       KeyPairGenerator keys = KeyPairGenerator.getInstance("EC", provider);
@@ -108,10 +115,10 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
       V3TBSCertificateGenerator content = new V3TBSCertificateGenerator();
       content.setSerialNumber(new ASN1Integer(new BigInteger(63, random)));
       content.setSignature(ALGORITHM);
-      content.setIssuer(new X500Name("O=kaiku"));
-      content.setSubject(new X500Name("O=kaiku"));
-      content.setStartDate(new Time(Date.from(now.minus(VALID_BEFORE))));
-      content.setEndDate(new Time(Date.from(now.plus(VALID_AFTER))));
+      content.setIssuer(NAME);
+      content.setSubject(NAME);
+      content.setStartDate(NOT_BEFORE);
+      content.setEndDate(NOT_AFTER);
       content.setSubjectPublicKeyInfo(SubjectPublicKeyInfo.getInstance(spki.toArray()));
       Extension identityExtension = extension(SIGNED_KEY, signedKey);
       content.setExtensions(
@@ -179,13 +186,17 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
         | GeneralSecurityException
         | IOException
         | IllegalArgumentException
-        | IllegalStateException e) {
+        | IllegalStateException
+        | IndexOutOfBoundsException
+        | DateTimeException e) {
       throw invalid("invalid certificate: " + e.getMessage());
     }
   }
 
+  /** Reads a time, which is in UTC (RFC 5280, 4.1.2.5). Bouncy Castle's own parser is slow. */
   private static Instant instant(ASN1Sequence validity, int index) {
-    return Time.getInstance(validity.getObjectAt(index)).getDate().toInstant();
+    String text = Time.getInstance(validity.getObjectAt(index)).getTime();
+    return LocalDateTime.from(TIME.parse(text.substring(0, TIME_DIGITS))).toInstant(ZoneOffset.UTC);
   }
 
   private static Extensions extensions(ASN1Sequence content) {

@@ -12,7 +12,6 @@ import java.security.SecureRandom;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
@@ -26,7 +25,7 @@ class PeerCertificateTest {
       Identity.generate(KeyType.ED25519, new SplittableRandom(1));
 
   private static X509Certificate certificate(Identity identity) {
-    return PeerCertificate.of(identity, "staging", NOW, new SecureRandom()).certificate();
+    return PeerCertificate.of(identity, "staging", new SecureRandom()).certificate();
   }
 
   private static X509Certificate[] chain(X509Certificate... chain) {
@@ -50,10 +49,17 @@ class PeerCertificateTest {
     assertThatThrownBy(() -> PeerCertificate.verify(chain(own, own), NOW))
         .hasMessageContaining("not 2");
     assertThatThrownBy(() -> PeerCertificate.verify(chain(), NOW)).hasMessageContaining("not 0");
-    for (var days : new int[] {-2, 40_000}) {
-      assertThatThrownBy(() -> PeerCertificate.verify(chain(own), NOW.plus(Duration.ofDays(days))))
+    for (var time : new String[] {"1969-12-31T23:59:59Z", "4096-01-01T00:00:01Z"}) {
+      assertThatThrownBy(() -> PeerCertificate.verify(chain(own), Instant.parse(time)))
           .hasMessageContaining("do the clocks of both sides agree?");
     }
+  }
+
+  @Test
+  void aPeerWhoseClockWasNeverSetAcceptsTheCertificate() throws WireException {
+    var verified = PeerCertificate.verify(chain(certificate(IDENTITY)), Instant.EPOCH);
+
+    assertThat(verified.key()).isEqualTo(IDENTITY.publicKey());
   }
 
   /** A certificate with any flipped bit must be rejected with a {@link WireException}. */

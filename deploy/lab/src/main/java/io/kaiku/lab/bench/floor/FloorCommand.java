@@ -39,7 +39,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
-import java.time.Instant;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -73,10 +72,7 @@ public final class FloorCommand implements Callable<Integer> {
 
   private final PeerCertificate certificate =
       PeerCertificate.of(
-          Identity.generate(KeyType.ED25519, new SecureRandom()),
-          "",
-          Instant.now(),
-          new SecureRandom());
+          Identity.generate(KeyType.ED25519, new SecureRandom()), "", new SecureRandom());
 
   @Override
   public Integer call() throws IOException, InterruptedException {
