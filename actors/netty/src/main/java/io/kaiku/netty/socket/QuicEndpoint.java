@@ -14,6 +14,7 @@ import io.kaiku.netty.connection.QuicHandshake;
 import io.kaiku.netty.connection.QuicInternals;
 import io.kaiku.netty.connection.QuicTls;
 import io.kaiku.netty.connection.RawConnection;
+import io.kaiku.netty.connection.SharedQuicConfig;
 import io.kaiku.netty.connection.UpgradeHandler;
 import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.wire.quic.ConnectionRefusedPacket;
@@ -25,6 +26,7 @@ import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
+import io.netty.channel.ChannelPipeline;
 import io.netty.channel.ChannelPromise;
 import io.netty.channel.socket.DatagramPacket;
 import io.netty.handler.codec.quic.QuicChannel;
@@ -38,6 +40,7 @@ import io.netty.handler.codec.quic.QuicConnectionStats;
 import io.netty.handler.codec.quic.QuicHeaderParser;
 import io.netty.handler.codec.quic.QuicPacketType;
 import io.netty.handler.codec.quic.QuicServerCodecBuilder;
+import io.netty.handler.codec.quic.QuicSslEngine;
 import io.netty.handler.codec.quic.SegmentedDatagramPacketAllocator;
 import io.netty.util.collection.LongObjectHashMap;
 import io.netty.util.collection.LongObjectMap;
@@ -59,6 +62,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -197,11 +201,20 @@ final class QuicEndpoint extends ChannelDuplexHandler
                   .build());
       beforeClientCodec = ctx.pipeline().lastContext();
     }
-    ctx.pipeline()
-        .addLast(
-            configure(new QuicClientCodecBuilder())
-                .sslEngineProvider(quic -> application.newEngine(quic, Direction.OUTBOUND))
-                .build());
+    addClientCodec(ctx.pipeline());
+  }
+
+  private void addClientCodec(ChannelPipeline pipeline) {
+    Function<QuicChannel, QuicSslEngine> engines =
+        quic -> application.newEngine(quic, Direction.OUTBOUND);
+    QuicClientCodecBuilder builder = configure(new QuicClientCodecBuilder());
+    Optional<SharedQuicConfig> shared =
+        accepts ? Optional.empty() : SharedQuicConfig.of(application.name(), builder);
+    if (shared.isPresent()) {
+      shared.get().addCodec(pipeline, engines, ID_LENGTH, QuicTransport.FLUSH_STRATEGY);
+    } else {
+      pipeline.addLast(builder.sslEngineProvider(engines).build());
+    }
   }
 
   @Override

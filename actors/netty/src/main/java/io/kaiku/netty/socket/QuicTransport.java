@@ -72,6 +72,8 @@ public final class QuicTransport extends AbstractTransport {
   /** Length of the codec's send and receive queues for datagrams; excess ones are dropped. */
   private static final int DATAGRAM_QUEUE_LENGTH = 256;
 
+  static final FlushStrategy FLUSH_STRATEGY = FlushStrategy.afterNumBytes(64 * 1024);
+
   private static final int GSO_SEGMENTS = 40;
 
   /** Datagrams read in one loop, so that they are acknowledged together and not one by one. */
@@ -164,7 +166,7 @@ public final class QuicTransport extends AbstractTransport {
         .initialMaxStreamsUnidirectional(application.maxUnidirectionalStreams())
         .initialMaxStreamDataUnidirectional(UNIDIRECTIONAL_WINDOW)
         .datagram(DATAGRAM_QUEUE_LENGTH, DATAGRAM_QUEUE_LENGTH)
-        .flushStrategy(FlushStrategy.afterNumBytes(64 * 1024));
+        .flushStrategy(FLUSH_STRATEGY);
   }
 
   SegmentedDatagramPacketAllocator segmentAllocator() {

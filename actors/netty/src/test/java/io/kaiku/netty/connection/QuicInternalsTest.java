@@ -16,6 +16,7 @@ class QuicInternalsTest {
     assertThat(QuicInternals.codecVersion())
         .as(
             "after an upgrade of Netty, compare findReceive with QuicheQuicChannel.connectionRecv,"
+                + " check that SharedQuicConfig knows every use of QuicheConfig,"
                 + " update TESTED_VERSION and run the QUIC tests")
         .isEqualTo(QuicInternals.TESTED_VERSION);
   }
@@ -25,6 +26,7 @@ class QuicInternalsTest {
     ByteBuf packet = Unpooled.directBuffer(1);
     try {
       assertThat(QuicInternals.warning()).isEmpty();
+      assertThat(SharedQuicConfig.findAccess(QuicInternals.codecVersion())).isNotNull();
       assertThat(QuicInternals.canReceiveDirectly(packet)).isTrue();
     } finally {
       packet.release();
@@ -35,6 +37,7 @@ class QuicInternalsTest {
   void rawPointersAreNotPassedToOtherVersions() {
     assertThat(QuicInternals.findReceive("4.2.99.Final")).isNull();
     assertThat(QuicInternals.findReceive("unknown")).isNull();
+    assertThat(SharedQuicConfig.findAccess("4.2.99.Final")).isNull();
   }
 
   /** Loads a copy of the class that looks for a method which Netty does not have. */
