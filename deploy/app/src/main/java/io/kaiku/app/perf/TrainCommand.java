@@ -1,5 +1,7 @@
 package io.kaiku.app.perf;
 
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.admin.AdminService;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
@@ -33,7 +35,10 @@ public final class TrainCommand implements Callable<Integer> {
   private static final long TIMEOUT_S = 30;
   private static final long TRANSFER_BYTES = 64L << 20;
   private static final int EVENTS = 200;
-  private static final int CONNECTIONS = 1_000;
+  private static final int CONNECTIONS = 400;
+  private static final int DIALERS = 100;
+  private static final int REQUESTS = 3_000;
+  private static final String QUIC_LOOPBACK = "/ip4/127.0.0.1/udp/0/quic-v1";
   private static final String TOPIC = "train";
 
   @Spec private CommandSpec spec = CommandSpec.create();
@@ -44,22 +49,15 @@ public final class TrainCommand implements Callable<Integer> {
   public Integer call() {
     try (Peer server = PerfPeers.listening();
         Peer client = PerfPeers.listening()) {
-      PerfProtocol.serve(server, received -> {});
-      var remote =
-          CommandFutures.await(client.connect(PerfPeers.address(server)), "connecting", TIMEOUT_S);
       run("identify", PerfPeers.address(server), "--json");
       run("ping", PerfPeers.address(server), "--count", "3");
-      for (int i = 0; i < 2; i++) {
-        var substream =
-            CommandFutures.await(client.open(remote, PerfProtocol.PROTOCOL), "opening", TIMEOUT_S);
-        PerfProtocol.run(substream, TRANSFER_BYTES, TRANSFER_BYTES);
-      }
+      CommandFutures.await(client.connect(PerfPeers.address(server)), "connecting", TIMEOUT_S);
       publish(server, client);
-      EchoRequests.serve(server);
-      var dialers = new DialerPool();
-      dialers.prepareDialers(CONNECTIONS);
-      dialers.runHandshakes(PerfPeers.address(server), EchoRequests.PROTOCOL, EchoRequests::send);
       serve(PerfPeers.address(server));
+      exercise(CommandPeer.LOOPBACK, "kaiku.netty.security = [noise]");
+      exercise(CommandPeer.LOOPBACK, "");
+      // Last, because it fails on platforms without the native library.
+      exercise(QUIC_LOOPBACK, "");
       outputOptions
           .output()
           .event(
@@ -73,6 +71,31 @@ public final class TrainCommand implements Callable<Integer> {
 
   private void run(String... arguments) {
     spec.root().commandLine().execute(arguments);
+  }
+
+  /** Runs transfers, requests and handshakes over one transport. */
+  private static void exercise(String listen, String settings) {
+    Config config = ConfigFactory.parseString(settings).withFallback(ConfigFactory.load());
+    try (Peer server = PerfPeers.listening(listen);
+        Peer client = Peer.builder().config(settings).listen(listen).startBlocking()) {
+      PerfProtocol.serve(server, received -> {});
+      EchoRequests.serve(server);
+      String address = PerfPeers.address(server);
+      var remote = CommandFutures.await(client.connect(address), "connecting", TIMEOUT_S);
+      for (int i = 0; i < 2; i++) {
+        var substream =
+            CommandFutures.await(client.open(remote, PerfProtocol.PROTOCOL), "opening", TIMEOUT_S);
+        PerfProtocol.run(substream, TRANSFER_BYTES, TRANSFER_BYTES);
+      }
+      for (int concurrency : List.of(1, 64)) {
+        EchoRequests.run(() -> client.open(remote, EchoRequests.PROTOCOL), REQUESTS, concurrency);
+      }
+      var dialers = new DialerPool(config);
+      for (int i = 0; i < CONNECTIONS; i += DIALERS) {
+        dialers.prepareDialers(DIALERS);
+        dialers.runHandshakes(address, EchoRequests.PROTOCOL, EchoRequests::send);
+      }
+    }
   }
 
   /** Starts and stops a peer with an admin server, as {@code kaiku node} does. */

@@ -1,5 +1,6 @@
 package io.kaiku.lab.bench;
 
+import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
@@ -179,7 +180,7 @@ public final class WorkerCommand implements Callable<Integer> {
 
   private DialerPool dialers() {
     if (dialers == null) {
-      dialers = new DialerPool();
+      dialers = new DialerPool(ConfigFactory.load());
     }
     return dialers;
   }

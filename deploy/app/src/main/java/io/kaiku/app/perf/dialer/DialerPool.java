@@ -1,6 +1,6 @@
 package io.kaiku.app.perf.dialer;
 
-import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.Config;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.identify.actor.IdentifyModule;
 import io.kaiku.identify.actor.IdentifySettings;
@@ -37,10 +37,15 @@ public final class DialerPool {
 
   private final ActorSystem<Void> system =
       ActorSystem.create(Behaviors.empty(), "kaiku", PekkoSettings.config());
-  private final NodeTransports transports = NodeTransports.start(ConfigFactory.load());
+  private final NodeTransports transports;
   private final PeerConfig config = PeerConfig.load().withListen(List.of());
   private final SecureRandom random = new SecureRandom();
   private List<PeerHandle> dialers = List.of();
+
+  /** Creates a pool whose transports have these settings. */
+  public DialerPool(Config settings) {
+    transports = NodeTransports.start(settings);
+  }
 
   /**
    * Starts more peers and connects them to an address. They stay connected until the process exits.
