@@ -91,6 +91,7 @@ class QuicEarlyDataTest {
     NettyConfig defaults = NettyConfig.defaults();
     return new NettyConfig(
         defaults.security(),
+        defaults.preferTls(),
         new ThreadConfig(engines, 2),
         defaults.sockets(),
         new TimeoutConfig(60_000, 60_000, 60_000, 100, 60_000),

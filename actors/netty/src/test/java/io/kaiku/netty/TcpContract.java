@@ -56,6 +56,7 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
         NettyTransports.start(
             new NettyConfig(
                 securities(),
+                config.preferTls(),
                 new ThreadConfig(List.of(engine), config.threads().count()),
                 config.sockets(),
                 config.timeouts(),
@@ -64,6 +65,11 @@ abstract class TcpContract implements TransportContract, SubstreamContract {
                 config.webSocket()),
             DnsConfig.defaults(),
             TransportObserver.NONE);
+  }
+
+  @Override
+  public String security() {
+    return securities().contains(Security.TLS) ? "/tls/1.0.0" : "/noise";
   }
 
   /** Returns the security protocols to offer. */

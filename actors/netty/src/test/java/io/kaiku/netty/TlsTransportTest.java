@@ -23,11 +23,6 @@ class TlsTransportTest extends TcpContract {
     return List.of(Security.TLS, Security.NOISE);
   }
 
-  @Override
-  public String security() {
-    return "/tls/1.0.0";
-  }
-
   @Test
   void dialerFallsBackToTheNextSecurityProtocol() {
     var noiseOnly = new NioTransportTest();

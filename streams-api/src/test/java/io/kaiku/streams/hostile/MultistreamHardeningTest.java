@@ -37,7 +37,7 @@ class MultistreamHardeningTest {
 
   @BeforeAll
   static void start() {
-    fixture = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS);
+    fixture = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS + "kaiku.netty.prefer-tls = off");
   }
 
   @AfterAll

@@ -48,7 +48,7 @@ class NoiseHardeningTest {
 
   @BeforeAll
   static void start() {
-    fixture = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS);
+    fixture = HardeningFixture.start(HardeningFixture.NO_TIMEOUTS + "kaiku.netty.prefer-tls = off");
   }
 
   @AfterAll

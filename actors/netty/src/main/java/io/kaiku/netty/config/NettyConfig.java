@@ -13,6 +13,7 @@ import java.util.Optional;
  *
  * @param security security protocols in order of preference; a dialer tries the next one if the
  *     remote peer rejects the previous one
+ * @param preferTls whether a direct TCP dial proposes TLS first, if it is listed and available
  * @param threads I/O engine and number of event loops
  * @param sockets socket options and buffer sizes
  * @param timeouts timeouts of connections and substreams
@@ -22,6 +23,7 @@ import java.util.Optional;
  */
 public record NettyConfig(
     List<Security> security,
+    boolean preferTls,
     ThreadConfig threads,
     SocketConfig sockets,
     TimeoutConfig timeouts,
@@ -47,6 +49,7 @@ public record NettyConfig(
   public static NettyConfig defaults() {
     return new NettyConfig(
         List.of(Security.NOISE, Security.TLS),
+        true,
         ThreadConfig.defaults(),
         SocketConfig.defaults(),
         TimeoutConfig.defaults(),
@@ -67,7 +70,8 @@ public record NettyConfig(
             timeouts.negotiationMs(),
             timeouts.lingerMs(),
             Math.max(timeouts.keepAliveMs(), minMs));
-    return new NettyConfig(security, threads, sockets, raised, substreams, yamux, webSocket);
+    return new NettyConfig(
+        security, preferTls, threads, sockets, raised, substreams, yamux, webSocket);
   }
 
   static void require(boolean condition, String rule) {

@@ -40,6 +40,7 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
   private @Nullable ScheduledFuture<?> timeout;
   private boolean done;
   private boolean closedLocally;
+  private boolean rejectionExpected;
   private long startNanos;
 
   /** Receives the result of an upgrade. Exactly one method is called, once. */
@@ -75,6 +76,16 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
     send(ctx, out);
     long timeoutMs = raw.context().config().timeouts().upgradeMs();
     timeout = raw.schedule(timeoutMs, () -> onTimeout(timeoutMs));
+  }
+
+  /** Makes it no incident if the remote peer rejects the proposed security protocol. */
+  public void expectRejection() {
+    rejectionExpected = true;
+  }
+
+  /** Returns whether the remote peer has sent anything, which a peer that refuses us does not. */
+  public boolean hasReceived() {
+    return counters.bytesIn.sum() > 0;
   }
 
   /** Aborts the upgrade and closes the channel, unless the upgrade has finished. */
@@ -173,12 +184,15 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
   }
 
   private void onProtocolError(WireException e) {
-    raw.reportIncident("upgrade", e);
+    boolean noCommonSecurity =
+        e.fault() == WireException.Fault.NO_COMMON_PROTOCOL
+            && upgrade.phase() == ConnectionUpgrade.Phase.SECURITY;
+    if (!noCommonSecurity || !rejectionExpected) {
+      raw.reportIncident("upgrade", e);
+    }
     fail(
         switch (e) {
-          case WireException unsupported
-              when unsupported.fault() == WireException.Fault.NO_COMMON_PROTOCOL
-                  && upgrade.phase() == ConnectionUpgrade.Phase.SECURITY ->
+          case WireException unsupported when noCommonSecurity ->
               new TransportException.NoCommonSecurity(
                   raw.context().offer().securities().stream()
                       .filter(SecurityProtocol::isAvailable)

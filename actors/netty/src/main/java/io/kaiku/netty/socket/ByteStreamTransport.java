@@ -124,7 +124,7 @@ public final class ByteStreamTransport extends AbstractTransport {
   /**
    * Starts to upgrade a connected channel, replacing the calling handler with the upgrade handlers.
    */
-  void upgrade(
+  UpgradeHandler upgrade(
       ChannelHandlerContext ctx,
       RawConnection raw,
       ConnectionUpgrade.Offer offer,
@@ -135,8 +135,10 @@ public final class ByteStreamTransport extends AbstractTransport {
     if (!keys.get().isEmpty()) {
       ctx.pipeline().addLast(new PrivateNetworkHandler(raw.role(), keys));
     }
-    ctx.pipeline().addLast(new UpgradeHandler(raw, offer, expected, callback));
+    UpgradeHandler handler = new UpgradeHandler(raw, offer, expected, callback);
+    ctx.pipeline().addLast(handler);
     ctx.pipeline().remove(ctx.handler());
+    return handler;
   }
 
   /** Shares an existing socket on that address if possible, and otherwise binds a new one. */
@@ -220,12 +222,8 @@ public final class ByteStreamTransport extends AbstractTransport {
     private @Nullable SocketAddress target;
     private @Nullable Channel channel;
 
-    /**
-     * Index of the security protocol being tried. Its handshake is sent together with the proposal,
-     * which saves a round trip. If the remote peer rejects it, the address is dialed again with the
-     * next protocol.
-     */
-    private int securityIndex;
+    private @Nullable SecurityAttempts attempts;
+    private @Nullable UpgradeHandler upgrade;
 
     ChannelDial(EventLoop loop, Dial dial) {
       super(dial);
@@ -253,9 +251,7 @@ public final class ByteStreamTransport extends AbstractTransport {
      */
     @Override
     public void onFailure(TransportException failure) {
-      if (failure instanceof TransportException.NoCommonSecurity
-          && ++securityIndex < contextOf(loop()).offer().securities().size()
-          && contextOf(loop()).offer().securities().get(securityIndex).isAvailable()) {
+      if (attempts != null && attempts.advance(failure, upgrade != null && upgrade.hasReceived())) {
         connect(Objects.requireNonNull(target));
         return;
       }
@@ -294,6 +290,13 @@ public final class ByteStreamTransport extends AbstractTransport {
           });
     }
 
+    /** Returns whether this is a direct TCP dial that can be repeated, unlike a hole punch. */
+    private boolean isOrdinaryTcp() {
+      return channelType.isDirectTcp()
+          && dial.fromPort() <= 0
+          && Encapsulation.of(dial.address().withoutPeerId()) == Encapsulation.NONE;
+    }
+
     private void connectFailed(Throwable cause) {
       long timeoutMs = contextOf(loop()).config().timeouts().connectMs();
       onFailure(
@@ -323,10 +326,14 @@ public final class ByteStreamTransport extends AbstractTransport {
         }
         Multiaddr remote = dial.address().withoutPeerId();
         RawConnection raw = rawConnection(ctx.channel(), Direction.OUTBOUND, dial.role(), remote);
-        ConnectionUpgrade.Offer all = raw.context().offer();
-        ConnectionUpgrade.Offer offer =
-            dial.role() == Role.INITIATOR ? all.only(securityIndex) : all;
-        upgrade(ctx, raw, offer, dial.expected(), ChannelDial.this);
+        if (attempts == null && dial.role() == Role.INITIATOR) {
+          attempts = new SecurityAttempts(raw.context(), isOrdinaryTcp());
+        }
+        ConnectionUpgrade.Offer offer = attempts == null ? raw.context().offer() : attempts.offer();
+        upgrade = upgrade(ctx, raw, offer, dial.expected(), ChannelDial.this);
+        if (attempts != null && attempts.isOptional()) {
+          upgrade.expectRejection();
+        }
       }
 
       /** Fails the dial, since no other handler is installed yet. */

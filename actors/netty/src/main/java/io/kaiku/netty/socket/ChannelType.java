@@ -54,6 +54,11 @@ public interface ChannelType {
     return false;
   }
 
+  /** Returns whether channels are TCP connections directly to the remote peer. */
+  default boolean isDirectTcp() {
+    return false;
+  }
+
   /** Returns the cause to report for a channel that could not connect. */
   default Throwable connectFailure(Throwable cause) {
     return cause;

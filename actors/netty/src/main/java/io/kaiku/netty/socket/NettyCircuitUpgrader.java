@@ -52,8 +52,10 @@ public final class NettyCircuitUpgrader implements Circuits {
     Multiaddr remote = dial.address().withoutPeerId();
     RawConnection raw = raw(channel, circuit, Direction.OUTBOUND, remote, limited);
     CircuitDial pending = new CircuitDial(dial);
+    var offer = raw.context().offer();
     UpgradeHandler upgrade =
-        new UpgradeHandler(raw, raw.context().offer().only(0), dial.expected(), pending);
+        new UpgradeHandler(
+            raw, offer.only(offer.securities().getFirst()), dial.expected(), pending);
     pending.onCancel =
         () ->
             channel

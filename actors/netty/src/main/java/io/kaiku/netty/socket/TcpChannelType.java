@@ -122,6 +122,11 @@ public final class TcpChannelType implements ChannelType {
   }
 
   @Override
+  public boolean isDirectTcp() {
+    return true;
+  }
+
+  @Override
   public void connect(Channel channel, Dial dial, Runnable connect) {
     if (dial.hops() > 0 && limitsHops()) {
       engine.withTtl(channel, dial.hops(), connect);

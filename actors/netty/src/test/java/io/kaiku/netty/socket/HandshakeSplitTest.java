@@ -156,7 +156,10 @@ class HandshakeSplitTest {
     ByteStreamTransport transport = transport(dialerContext, layers);
     Multiaddr remote = layers.webSocket ? TCP.encapsulate(WS) : TCP;
     ConnectionUpgrade.Offer offer =
-        dialerContext.offer().only(CONFIG.security().indexOf(layers.security));
+        dialerContext
+            .offer()
+            .only(
+                dialerContext.offer().securities().get(CONFIG.security().indexOf(layers.security)));
     return new ChannelInboundHandlerAdapter() {
       @Override
       public void channelActive(ChannelHandlerContext ctx) {

@@ -18,6 +18,7 @@ public final class NettyConfigs {
     NettyConfig defaults = NettyConfig.defaults();
     return new NettyConfig(
         defaults.security(),
+        defaults.preferTls(),
         defaults.threads(),
         defaults.sockets(),
         timeouts,

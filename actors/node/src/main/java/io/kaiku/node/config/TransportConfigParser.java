@@ -29,6 +29,7 @@ public final class TransportConfigParser {
     int threads = netty.getInt("threads.count");
     return new NettyConfig(
         netty.getStringList("security").stream().map(TransportConfigParser::security).toList(),
+        netty.getBoolean("prefer-tls"),
         new ThreadConfig(
             netty.getStringList("threads.engines").stream()
                 .map(TransportConfigParser::engine)

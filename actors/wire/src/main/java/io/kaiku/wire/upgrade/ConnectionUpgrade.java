@@ -72,11 +72,11 @@ public final class ConnectionUpgrade {
     }
 
     /**
-     * Returns an offer with only the security protocol at this index, so that its handshake starts
-     * without waiting for the negotiation.
+     * Returns an offer with only this security protocol, so that its handshake starts without
+     * waiting for the negotiation.
      */
-    public Offer only(int security) {
-      return new Offer(List.of(securities.get(security)), muxers);
+    public Offer only(SecurityProtocol security) {
+      return new Offer(List.of(security), muxers);
     }
   }
 
