@@ -11,6 +11,8 @@ import io.kaiku.webrtc.core.IceChecks;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -29,12 +31,20 @@ class StunFloodTest extends WebRtcFixture {
       Connection established = client.dial(listener, server.peerId());
       flood(listener, 0);
       long heapBefore = heapUsed();
-      long cpuBefore = eventLoopCpuNanos();
+      Map<Long, Long> cpuBefore = cpuNanosByThread();
 
       flood(listener, 1);
       flood(listener, 2);
 
-      double cpuSeconds = (eventLoopCpuNanos() - cpuBefore) / 1e9;
+      // Threads of earlier tests may end meanwhile, so each thread is compared with itself.
+      double cpuSeconds =
+          cpuNanosByThread().entrySet().stream()
+                  .mapToLong(
+                      thread ->
+                          Math.max(
+                              0, thread.getValue() - cpuBefore.getOrDefault(thread.getKey(), 0L)))
+                  .sum()
+              / 1e9;
       double rate = 2.0 * SOCKETS_PER_ROUND * CHECKS_PER_SOCKET / cpuSeconds;
       long growth = heapUsed() - heapBefore;
       System.out.printf(Locale.ROOT, "%.0f checks per CPU second, heap %+d bytes%n", rate, growth);
@@ -65,12 +75,11 @@ class StunFloodTest extends WebRtcFixture {
     }
   }
 
-  private static long eventLoopCpuNanos() {
+  private static Map<Long, Long> cpuNanosByThread() {
     return Thread.getAllStackTraces().keySet().stream()
         .filter(thread -> thread.getName().startsWith("kaiku-"))
-        .mapToLong(
-            thread -> ManagementFactory.getThreadMXBean().getThreadCpuTime(thread.threadId()))
-        .sum();
+        .map(Thread::threadId)
+        .collect(Collectors.toMap(id -> id, ManagementFactory.getThreadMXBean()::getThreadCpuTime));
   }
 
   private static long heapUsed() {
