@@ -165,9 +165,4 @@ public record TopicConfig(
       return null;
     }
   }
-
-  /** Returns whether messages need asynchronous validation before delivery and forwarding. */
-  boolean needsValidation() {
-    return validated || policy == SignaturePolicy.STRICT_SIGN;
-  }
 }

@@ -67,11 +67,6 @@ final class ManualSubscriber implements Flow.Subscriber<Received> {
     return complete;
   }
 
-  /** Returns the subscription, or null before {@code onSubscribe}. */
-  public synchronized Flow.@Nullable Subscription subscription() {
-    return subscription;
-  }
-
   @Override
   public void onSubscribe(Flow.Subscription offered) {
     long first;

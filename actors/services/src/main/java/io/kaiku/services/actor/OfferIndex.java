@@ -28,11 +28,6 @@ public final class OfferIndex {
     return byProtocol.getOrDefault(protocol, List.of());
   }
 
-  /** Returns all offers. */
-  public synchronized List<Offer> all() {
-    return List.copyOf(byPeer.values());
-  }
-
   /** Replaces the offer of a peer; null removes it. */
   synchronized void set(PeerId peer, @Nullable Offer offer) {
     Offer previous = offer == null ? byPeer.remove(peer) : byPeer.put(peer, offer);

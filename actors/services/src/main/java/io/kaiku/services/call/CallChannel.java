@@ -117,10 +117,6 @@ abstract class CallChannel {
     }
   }
 
-  final boolean isAborted() {
-    return failure != null;
-  }
-
   /**
    * Replaces the listener for a failure of the channel. It runs on any thread, and must not block.
    */

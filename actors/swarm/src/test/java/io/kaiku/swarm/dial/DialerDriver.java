@@ -78,11 +78,6 @@ final class DialerDriver {
     nowMs = untilMs;
   }
 
-  /** Returns when the next timer is due, or {@link Long#MAX_VALUE} if there is none. */
-  long nextTimerMs() {
-    return timers.isEmpty() ? Long.MAX_VALUE : timers.peek().atMs;
-  }
-
   /** Returns all events of a type so far. */
   <E extends DialEvent> List<E> eventsOf(Class<E> kind) {
     return events.stream().filter(kind::isInstance).map(kind::cast).toList();

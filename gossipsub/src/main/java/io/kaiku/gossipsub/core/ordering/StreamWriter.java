@@ -69,10 +69,6 @@ public final class StreamWriter {
     bytes += entry.encodedSize();
   }
 
-  public boolean isEmpty() {
-    return entries.isEmpty();
-  }
-
   /**
    * Returns how long the open batch should wait for further events; 0 if it is due.
    *

@@ -129,15 +129,6 @@ public final class HostilePeer implements AutoCloseable {
     return peer;
   }
 
-  /**
-   * Installs the handler for inbound substreams of a protocol. Other protocols are rejected with
-   * {@code na}.
-   */
-  public HostilePeer withHandler(String protocol, StreamHandler handler) {
-    handlers.put(protocol, handler);
-    return this;
-  }
-
   /** Returns a handler that responds to identify with these messages. */
   public static Map<String, StreamHandler> identify(RawProtobuf... messages) {
     return Map.of(
@@ -177,10 +168,6 @@ public final class HostilePeer implements AutoCloseable {
     HostileStream stream = new HostileStream(this, nextId.getAndAdd(2));
     streams.put(stream.id, stream);
     return stream;
-  }
-
-  public void forget(HostileStream stream) {
-    streams.remove(stream.id);
   }
 
   public void send(RawYamuxFrame... frames) {

@@ -37,12 +37,6 @@ public final class HostileStream {
     return this;
   }
 
-  /** Sends data regardless of the window. */
-  public HostileStream force(byte[] data) {
-    peer.send(RawYamuxFrame.data(0, id, data));
-    return this;
-  }
-
   public HostileStream finish() {
     peer.send(RawYamuxFrame.data(RawYamuxFrame.FIN, id, END));
     return this;

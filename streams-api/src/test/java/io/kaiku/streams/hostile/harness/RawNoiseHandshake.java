@@ -2,9 +2,7 @@ package io.kaiku.streams.hostile.harness;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
-import io.kaiku.kernel.id.PublicKey;
 import java.io.ByteArrayOutputStream;
-import java.io.IOException;
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -255,14 +253,5 @@ public final class RawNoiseHandshake {
       out.writeBytes(part);
     }
     return out.toByteArray();
-  }
-
-  /** Returns the public key in an identity payload. */
-  public static PublicKey keyOf(byte[] payload) throws IOException {
-    try {
-      return PublicKey.decode(Bytes.wrap(RawProtobuf.field(payload, 1)));
-    } catch (io.kaiku.kernel.bytes.MalformedException e) {
-      throw new IOException(e);
-    }
   }
 }

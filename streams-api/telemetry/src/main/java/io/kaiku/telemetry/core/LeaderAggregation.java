@@ -34,10 +34,6 @@ final class LeaderAggregation {
     this.batch = new ReportBatch(task.parameters());
   }
 
-  long period() {
-    return period;
-  }
-
   /** Returns whether enough reports are left to reach the minimum batch size. */
   boolean isLargeEnough() {
     return store.size(period) - rejected >= task.parameters().minBatch();

@@ -126,10 +126,6 @@ final class Dispatcher implements StreamReader.Destination {
     }
   }
 
-  long active() {
-    return active;
-  }
-
   /** Returns the buckets that have a running task. */
   long busy() {
     return busy;
