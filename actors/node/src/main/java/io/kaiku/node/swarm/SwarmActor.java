@@ -325,7 +325,6 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     switch (event) {
       case DialEvent.Resolve(long resolution, Multiaddr name, int maxAddresses) ->
           resolve(resolution, name, maxAddresses);
-      case DialEvent.StopResolving stop -> {}
       case DialEvent.StartAttempt(long attempt, Multiaddr address, Optional<PeerId> expected) ->
           startAttempt(attempt, address, expected);
       case DialEvent.StopAttempt(long attempt) -> {

@@ -21,9 +21,6 @@ public sealed interface DialEvent {
    */
   record Resolve(long lookupId, Multiaddr name, int maxAddresses) implements DialEvent {}
 
-  /** Cancel a lookup. A reply is optional and is ignored. */
-  record StopResolving(long lookupId) implements DialEvent {}
-
   /**
    * Dial one address, and reply with {@link DialCommand.Established} or {@link
    * DialCommand.AttemptFailed}.

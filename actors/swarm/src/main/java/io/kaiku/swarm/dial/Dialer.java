@@ -556,7 +556,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
     resumeWaitingDials();
   }
 
-  /** Removes a dial, and cancels its attempts and lookups. */
+  /** Removes a dial, and cancels its attempts. The results of its lookups will be ignored. */
   private void stop(ActiveDial dial) {
     dials.remove(dial.target);
     byId.remove(dial.id);
@@ -567,10 +567,7 @@ public final class Dialer implements Machine<DialCommand, Void, DialTimer, DialE
       attempts.remove(attempt);
       out.emit(new DialEvent.StopAttempt(attempt));
     }
-    for (long lookup : dial.lookups.keySet()) {
-      lookups.remove(lookup);
-      out.emit(new DialEvent.StopResolving(lookup));
-    }
+    dial.lookups.keySet().forEach(lookups::remove);
   }
 
   private record Lookup(ActiveDial dial, Multiaddr name, int depth) {}

@@ -151,7 +151,6 @@ class DialerFuzzTest {
           case DialEvent.StartAttempt attempt -> attempts.put(attempt.attemptId(), attempt);
           case DialEvent.StopAttempt(long id) -> assertThat(stopped.add(id)).as("%s", id).isTrue();
           case DialEvent.Resolve resolve -> resolutions.put(resolve.lookupId(), resolve);
-          case DialEvent.StopResolving stop -> {}
           case DialEvent.CloseConnection(long id) -> assertThat(established.remove(id)).isNotNull();
           case DialEvent.KeepConnection(long id, PeerId peer) ->
               assertThat(established.remove(id)).isEqualTo(peer);

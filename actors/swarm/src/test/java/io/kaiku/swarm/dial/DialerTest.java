@@ -230,7 +230,6 @@ class DialerTest {
     assertThat(driver.eventsOf(StopAttempt.class)).isEmpty();
     driver.command(new Cancel(2));
     assertThat(driver.eventsOf(StopAttempt.class)).hasSize(1);
-    assertThat(driver.eventsOf(DialEvent.StopResolving.class)).hasSize(1);
     assertThat(driver.dialer.stats()).isEqualTo(new Dialer.Stats(0, 0, 0, 0, 0));
 
     driver.advance(60_000);
