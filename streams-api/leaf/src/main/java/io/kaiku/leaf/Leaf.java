@@ -8,6 +8,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.disk.Disk;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.text.Printable;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.leaf.core.OutboxStore;
 import io.kaiku.leaf.core.SecureLayer;
@@ -25,7 +26,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -51,9 +51,6 @@ import org.jspecify.annotations.Nullable;
 public final class Leaf implements AutoCloseable {
   private static final String OUTBOX = "sending the outbox";
   private static final int MAX_NETWORK_KEY_BYTES = 64 << 10;
-
-  /** A reason can quote a gateway. */
-  private static final Pattern UNPRINTABLE = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]");
 
   private final SecureRandom random = new SecureRandom();
   private final ReentrantLock syncing = new ReentrantLock();
@@ -262,7 +259,8 @@ public final class Leaf implements AutoCloseable {
           failures.add(new IOException(name + ": " + e.getMessage(), e.getCause()));
           return;
         }
-        String printable = UNPRINTABLE.matcher(String.valueOf(e.getMessage())).replaceAll("?");
+        // The reason can quote the gateway.
+        String printable = Printable.replaceControls(String.valueOf(e.getMessage()), '?');
         attempts.add(new IOException(gateway + ": " + printable, e.getCause()));
       }
     }

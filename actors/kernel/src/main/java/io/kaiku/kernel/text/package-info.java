@@ -1,5 +1,6 @@
 /**
- * Decodes the text that users supply. Callers open the files.
+ * Decodes the text that users supply, and makes untrusted text safe to display. Callers open the
+ * files.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

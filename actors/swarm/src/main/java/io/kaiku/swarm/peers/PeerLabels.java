@@ -1,5 +1,7 @@
 package io.kaiku.swarm.peers;
 
+import io.kaiku.kernel.text.Printable;
+
 /**
  * Human-readable labels of a peer.
  *
@@ -56,16 +58,7 @@ public record PeerLabels(String name, String dataCentre) {
   }
 
   private static boolean isPrintable(int point) {
-    return switch (Character.getType(point)) {
-      case Character.CONTROL,
-          Character.FORMAT,
-          Character.SURROGATE,
-          Character.UNASSIGNED,
-          Character.LINE_SEPARATOR,
-          Character.PARAGRAPH_SEPARATOR ->
-          false;
-      default -> true;
-    };
+    return !Printable.isControl(point) && Character.isDefined(point);
   }
 
   private static void check(String what, String text) {

@@ -3,6 +3,7 @@ package io.kaiku.uplink.core;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.text.Printable;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -94,7 +95,7 @@ public sealed interface UplinkResponse {
   }
 
   private static String printable(String text) {
-    return text.substring(0, Math.min(text.length(), MAX_REASON_CHARS))
-        .replaceAll("[\\p{Cc}\\p{Cf}\\p{Cs}\\p{Zl}\\p{Zp}]", "?");
+    return Printable.replaceControls(
+        text.substring(0, Math.min(text.length(), MAX_REASON_CHARS)), '?');
   }
 }

@@ -2,6 +2,7 @@ package io.kaiku.persona.core;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.text.Printable;
 
 /** Checks the texts in cards, offers and requests, which end up in terminals, logs and files. */
 public final class Labels {
@@ -23,22 +24,9 @@ public final class Labels {
     if (Bytes.utf8(text).size() > maxBytes) {
       throw new MalformedException(what + " has more than " + maxBytes + " bytes");
     }
-    if (!text.codePoints().allMatch(Labels::isPrintable)) {
+    if (Printable.hasControls(text)) {
       throw new MalformedException(what + " contains a control character");
     }
     return text;
-  }
-
-  /** Accepts unassigned code points, so that validity does not depend on the version of Unicode. */
-  private static boolean isPrintable(int point) {
-    return switch (Character.getType(point)) {
-      case Character.CONTROL,
-          Character.FORMAT,
-          Character.SURROGATE,
-          Character.LINE_SEPARATOR,
-          Character.PARAGRAPH_SEPARATOR ->
-          false;
-      default -> true;
-    };
   }
 }

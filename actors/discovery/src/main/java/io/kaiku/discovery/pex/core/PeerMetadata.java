@@ -9,6 +9,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
 import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.record.SignedEnvelope;
+import io.kaiku.kernel.text.Printable;
 import java.nio.charset.StandardCharsets;
 
 /**
@@ -112,19 +113,6 @@ public record PeerMetadata(PeerId peerId, long seq, String network, String dataC
 
   private static boolean isLabel(String text) {
     return text.getBytes(StandardCharsets.UTF_8).length <= MAX_LABEL_BYTES
-        && text.codePoints().noneMatch(PeerMetadata::isControl);
-  }
-
-  /** Returns whether a character could change how the surrounding text is displayed. */
-  private static boolean isControl(int codePoint) {
-    return switch (Character.getType(codePoint)) {
-      case Character.CONTROL,
-          Character.FORMAT,
-          Character.SURROGATE,
-          Character.LINE_SEPARATOR,
-          Character.PARAGRAPH_SEPARATOR ->
-          true;
-      default -> false;
-    };
+        && !Printable.hasControls(text);
   }
 }
