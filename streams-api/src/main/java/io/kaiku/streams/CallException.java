@@ -1,5 +1,6 @@
 package io.kaiku.streams;
 
+import io.kaiku.kernel.text.Printable;
 import io.kaiku.streams.internal.Headers;
 import java.util.Arrays;
 import java.util.Collections;
@@ -128,7 +129,7 @@ public sealed class CallException extends KaikuException.Unanswered {
                 : operation + (server.isEmpty() ? "" : " at " + server) + " failed with ")
             + code
             + ": "
-            + description.replaceAll("[\\p{Cc}\\p{Cf}]", " "),
+            + Printable.replaceControls(description, ' '),
         remedyOf(code, mayHaveRun));
     this.operation = operation;
     this.code = code;

@@ -2,6 +2,7 @@ package io.kaiku.node.metrics;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.text.Printable;
 import io.kaiku.node.AnchoredClock;
 import java.net.InetAddress;
 import java.util.ArrayList;
@@ -220,23 +221,6 @@ public final class RateLimitedLog {
    */
   private static String sanitize(@Nullable String given) {
     String text = String.valueOf(given);
-    StringBuilder out = new StringBuilder(Math.min(text.length(), 512));
-    for (int i = 0; i < text.length() && i < 512; i++) {
-      char c = text.charAt(i);
-      out.append(isUnsafe(c) ? '\ufffd' : c);
-    }
-    return out.toString();
-  }
-
-  /** Returns whether a character can start a new line or change the text direction. */
-  private static boolean isUnsafe(char c) {
-    return switch (Character.getType(c)) {
-      case Character.CONTROL,
-          Character.FORMAT,
-          Character.LINE_SEPARATOR,
-          Character.PARAGRAPH_SEPARATOR ->
-          true;
-      default -> false;
-    };
+    return Printable.replaceControls(text.substring(0, Math.min(text.length(), 512)), '\ufffd');
   }
 }

@@ -116,4 +116,13 @@ class RateLimitedLogTest {
     String line = lines.list.getFirst().getFormattedMessage();
     assertThat(line).doesNotContain("\n").hasSize((ALICE + ": ").length() + 512);
   }
+
+  @Test
+  void remoteTextCannotHideCharactersBeyondTheBasicPlane() {
+    String invisibleTag = Character.toString(0xe0041);
+
+    log.note("other", ALICE, () -> "a" + invisibleTag + "b");
+
+    assertThat(lines.list.getFirst().getFormattedMessage()).endsWith(": a\ufffdb");
+  }
 }
