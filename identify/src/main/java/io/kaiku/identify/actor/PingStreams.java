@@ -4,6 +4,7 @@ import io.kaiku.identify.core.Ping;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.protocol.Carrier;
@@ -231,7 +232,7 @@ final class PingStreams implements Carrier<Ping.Rpc> {
 
     @Override
     public void request(long n) {
-      signal(() -> demand = demand + n < 0 ? Long.MAX_VALUE : demand + n);
+      signal(() -> demand = Saturating.add(demand, n));
     }
 
     @Override

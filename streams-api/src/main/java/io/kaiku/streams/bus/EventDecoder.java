@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
@@ -58,8 +59,7 @@ final class EventDecoder<T> {
 
   /** Adds to {@link Event#missed} of the next event. */
   void onMissed(long count) {
-    missedSinceLastEvent =
-        missedSinceLastEvent + count < 0 ? Long.MAX_VALUE : missedSinceLastEvent + count;
+    missedSinceLastEvent = Saturating.add(missedSinceLastEvent, count);
   }
 
   /** Returns an {@link Event} or a {@link Delivery.Unreadable}. */

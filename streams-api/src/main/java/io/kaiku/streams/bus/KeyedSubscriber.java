@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.services.core.Backlog;
 import io.kaiku.streams.internal.OrderedEvent;
 import io.kaiku.streams.topic.Received;
@@ -64,7 +65,7 @@ abstract class KeyedSubscriber<T> implements Flow.Subscriber<Received>, OrderedE
   abstract void drain();
 
   final void addMissed(long count) {
-    missed.accumulateAndGet(count, (sum, more) -> sum + more < 0 ? Long.MAX_VALUE : sum + more);
+    missed.accumulateAndGet(count, Saturating::add);
     workers.signal();
   }
 

@@ -1,6 +1,7 @@
 package io.kaiku.streams.datagram;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.node.concurrent.SerialExecutor;
 import java.util.ArrayDeque;
 import java.util.Queue;
@@ -127,7 +128,7 @@ final class DatagramBuffer implements Flow.Publisher<Bytes> {
     @Override
     public void request(long n) {
       synchronized (DatagramBuffer.this) {
-        demand = demand + n < 0 ? Long.MAX_VALUE : demand + n;
+        demand = Saturating.add(demand, n);
       }
       serial.wake();
     }

@@ -2,6 +2,7 @@ package io.kaiku.streams.topic;
 
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.streams.internal.OrderedEvent;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -171,14 +172,14 @@ final class MessageBuffer {
       if (entry.content instanceof BatchReader reader && reader.isEvicted()) {
         references--;
         evicted += entry.messages;
-        gap = sum(gap, drop(entry));
+        gap = Saturating.add(gap, drop(entry));
       } else {
-        entry.missedBefore = sum(entry.missedBefore, gap);
+        entry.missedBefore = Saturating.add(entry.missedBefore, gap);
         gap = 0;
         entries.add(entry);
       }
     }
-    missedAtEnd = sum(missedAtEnd, gap);
+    missedAtEnd = Saturating.add(missedAtEnd, gap);
     scanAt = 2 * references + MIN_SCAN_INTERVAL;
   }
 
@@ -216,17 +217,12 @@ final class MessageBuffer {
 
   /** Records that messages are missing after those that are buffered. */
   void miss(long count) {
-    missedAtEnd = sum(missedAtEnd, count);
-    missed = sum(missed, count);
+    missedAtEnd = Saturating.add(missedAtEnd, count);
+    missed = Saturating.add(missed, count);
   }
 
   private static long sizeOf(OrderedEvent event) {
     return (long) event.attributes().size() + event.payload().size() + Buffer.EVENT_BYTES;
-  }
-
-  /** Adds counts without overflow, because a publisher can claim huge gaps. */
-  private static long sum(long first, long second) {
-    return first + second < 0 ? Long.MAX_VALUE : first + second;
   }
 
   private boolean fits(Entry entry) {
@@ -253,16 +249,16 @@ final class MessageBuffer {
   /** Counts a removed entry as missed, and returns the gap that it leaves. */
   private long drop(Entry entry) {
     discount(entry);
-    missed = sum(missed, entry.messages);
-    return sum(entry.missedBefore, entry.messages);
+    missed = Saturating.add(missed, entry.messages);
+    return Saturating.add(entry.missedBefore, entry.messages);
   }
 
   private void addGapAtFront(long count) {
     Entry first = entries.peek();
     if (first == null) {
-      missedAtEnd = sum(missedAtEnd, count);
+      missedAtEnd = Saturating.add(missedAtEnd, count);
     } else {
-      first.missedBefore = sum(first.missedBefore, count);
+      first.missedBefore = Saturating.add(first.missedBefore, count);
     }
   }
 

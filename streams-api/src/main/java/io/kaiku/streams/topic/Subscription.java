@@ -4,6 +4,7 @@ import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.TopicCounters;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
+import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.node.concurrent.SerialExecutor;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
@@ -337,7 +338,7 @@ public final class Subscription implements AutoCloseable {
       return;
     }
     synchronized (lock) {
-      demand = demand + n < 0 ? Long.MAX_VALUE : demand + n;
+      demand = Saturating.add(demand, n);
     }
     deliveryTask.wake();
   }

@@ -1,6 +1,7 @@
 package io.kaiku.node.carrier;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.node.concurrent.DrainLoop;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicLong;
@@ -92,7 +93,7 @@ public final class FrameWriter {
   private final class Demand implements Flow.Subscription {
     @Override
     public void request(long n) {
-      demand.accumulateAndGet(n, (sum, more) -> sum + more < 0 ? Long.MAX_VALUE : sum + more);
+      demand.accumulateAndGet(n, Saturating::add);
       loop.signal();
     }
 

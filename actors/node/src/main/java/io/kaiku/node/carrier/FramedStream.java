@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.FrameDecoder;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
@@ -365,7 +366,7 @@ public final class FramedStream implements Substream {
     public void request(long n) {
       serial.execute(
           () -> {
-            demand = demand + n < 0 ? Long.MAX_VALUE : demand + n;
+            demand = Saturating.add(demand, n);
             flush();
           });
     }

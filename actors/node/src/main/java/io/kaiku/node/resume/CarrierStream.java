@@ -2,6 +2,7 @@ package io.kaiku.node.resume;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
@@ -51,8 +52,7 @@ final class CarrierStream implements Flow.Subscriber<Bytes> {
             new Flow.Subscription() {
               @Override
               public void request(long n) {
-                demand.accumulateAndGet(
-                    n, (sum, more) -> sum + more < 0 ? Long.MAX_VALUE : sum + more);
+                demand.accumulateAndGet(n, Saturating::add);
                 listener.onWritable(CarrierStream.this);
               }
 

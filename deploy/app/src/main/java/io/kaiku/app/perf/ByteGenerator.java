@@ -1,6 +1,7 @@
 package io.kaiku.app.perf;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.limit.Saturating;
 import java.util.Random;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicLong;
@@ -41,7 +42,7 @@ final class ByteGenerator implements Flow.Subscription {
     if (n <= 0) {
       throw new IllegalArgumentException("rule 3.9: demand must be positive, not " + n);
     }
-    if (demand.getAndUpdate(old -> old + n < 0 ? Long.MAX_VALUE : old + n) == 0) {
+    if (demand.getAndAccumulate(n, Saturating::add) == 0) {
       do {
         emit();
       } while (!completed && !cancelled && demand.decrementAndGet() > 0);

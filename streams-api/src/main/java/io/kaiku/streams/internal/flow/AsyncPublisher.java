@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.flow;
 
+import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.node.concurrent.SerialExecutor;
 import java.util.Objects;
 import java.util.concurrent.Flow;
@@ -53,10 +54,7 @@ public final class AsyncPublisher<T> implements Flow.Publisher<T> {
     @Override
     public void request(long n) {
       demand.getAndUpdate(
-          old ->
-              n <= 0 || old == INVALID_DEMAND
-                  ? INVALID_DEMAND
-                  : old + n < 0 ? Long.MAX_VALUE : old + n);
+          old -> n <= 0 || old == INVALID_DEMAND ? INVALID_DEMAND : Saturating.add(old, n));
       serial.wake();
     }
 

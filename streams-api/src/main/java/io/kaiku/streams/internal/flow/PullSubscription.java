@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.flow;
 
+import io.kaiku.kernel.limit.Saturating;
 import java.util.Objects;
 import java.util.concurrent.Flow;
 import java.util.concurrent.ThreadFactory;
@@ -72,7 +73,7 @@ public final class PullSubscription<T> implements Flow.Subscription {
   public void request(long n) {
     if (n <= 0) {
       fail(new IllegalArgumentException("rule 3.9: demand must be positive, not " + n));
-    } else if (demand.getAndUpdate(old -> old + n < 0 ? Long.MAX_VALUE : old + n) == 0) {
+    } else if (demand.getAndAccumulate(n, Saturating::add) == 0) {
       LockSupport.unpark(thread);
     }
   }

@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.flow;
 
+import io.kaiku.kernel.limit.Saturating;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -133,7 +134,7 @@ public final class SubscriberSink<T, R> extends GraphStage<SinkShape<T>> {
           runInStage.invoke(() -> onInvalidDemand(n));
           return;
         }
-        demand.getAndUpdate(old -> old + n < 0 ? Long.MAX_VALUE : old + n);
+        demand.getAndAccumulate(n, Saturating::add);
         if (idle.compareAndSet(true, false)) {
           runInStage.invoke(Logic.this::pullIfRequested);
         }
