@@ -5,6 +5,7 @@ import io.kaiku.identify.proto.Identify;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.proto.ProtoBytes;
 import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.text.Printable;
 import java.util.LinkedHashSet;
@@ -76,13 +77,15 @@ public final class IdentifyReader {
     singularFields =
         singularFields.merge(
             new IdentifyMessage(
-                message.hasPublicKey() ? bytes(message.getPublicKey()) : null,
+                message.hasPublicKey() ? ProtoBytes.fromByteString(message.getPublicKey()) : null,
                 List.of(),
                 List.of(),
                 message.hasObservedAddr() ? address(message.getObservedAddr()) : null,
                 message.hasProtocolVersion() ? sanitize(message.getProtocolVersion()) : null,
                 message.hasAgentVersion() ? sanitize(message.getAgentVersion()) : null,
-                message.hasSignedPeerRecord() ? bytes(message.getSignedPeerRecord()) : null));
+                message.hasSignedPeerRecord()
+                    ? ProtoBytes.fromByteString(message.getSignedPeerRecord())
+                    : null));
   }
 
   /** Returns the merge of all messages added so far. */
@@ -146,15 +149,10 @@ public final class IdentifyReader {
       return null;
     }
     try {
-      return Multiaddr.fromBytes(bytes(encoded));
+      return Multiaddr.fromBytes(ProtoBytes.fromByteString(encoded));
     } catch (MalformedException e) {
       return null;
     }
-  }
-
-  /** Copies the bytes, so that the result does not retain the network buffer. */
-  private static Bytes bytes(ByteString from) {
-    return Bytes.wrap(from.toByteArray());
   }
 
   /**

@@ -1,8 +1,7 @@
 package io.kaiku.gossipsub.core.rpc;
 
 import io.kaiku.kernel.bytes.Bytes;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
+import io.kaiku.kernel.crypto.Sha256;
 
 /**
  * Computes message ids (pubsub spec, "Message Identification"). All peers of a topic must use the
@@ -22,16 +21,7 @@ public interface MessageIdFunction {
       };
 
   /** The SHA-256 of the payload, for unsigned topics. Equal payloads are then the same message. */
-  MessageIdFunction CONTENT =
-      message -> {
-        try {
-          MessageDigest sha256 = MessageDigest.getInstance("SHA-256");
-          sha256.update(message.data().asByteBuffer());
-          return Bytes.wrap(sha256.digest());
-        } catch (NoSuchAlgorithmException e) {
-          throw new IllegalStateException("every JVM has SHA-256", e);
-        }
-      };
+  MessageIdFunction CONTENT = message -> Sha256.of(message.data());
 
   /** Returns the id. An exception, or an empty or overlong id, makes the message invalid. */
   Bytes idOf(GossipMessage message);
