@@ -5,10 +5,10 @@ import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.file.FileDisk;
 import io.kaiku.durable.postgres.PostgresStore;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.text.TextReader;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -94,15 +94,13 @@ public record StoreSettings(
     return properties;
   }
 
-  private String readPassword() {
-    try (InputStream file = Files.newInputStream(Path.of(passwordFile))) {
-      return TextReader.readBytes(file, MAX_PASSWORD_BYTES)
-          .utf8()
-          .replace("\ufeff", "")
-          .lines()
-          .findFirst()
-          .orElse("");
-    } catch (IOException e) {
+  /** Returns the first line of the password file, including its spaces. */
+  String readPassword() {
+    try (var reader =
+        TextReader.of(Files.newInputStream(Path.of(passwordFile)), MAX_PASSWORD_BYTES)) {
+      TextReader.Line first = reader.nextLine();
+      return first == null ? "" : first.verbatimText();
+    } catch (IOException | MalformedException e) {
       throw new UnusableFileException(
           "kaiku.durable.jdbc.password-file",
           "the file " + passwordFile + " cannot be read: " + TextReader.describe(e),
