@@ -3,26 +3,19 @@ package io.kaiku.node.protocol;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Observer;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.kernel.machine.Reason;
-import io.kaiku.kernel.net.Connection;
-import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.metrics.StateMachineMetrics;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -90,39 +83,6 @@ public final class MachineActor<X, C, M, T, E>
     void command(C command);
   }
 
-  /** How long PeerDown is delayed for the remaining messages of a disconnected peer. */
-  private static final long DRAIN_TIMEOUT_MS = 5_000;
-
-  /**
-   * How long PeerDown is delayed for a disconnected peer if the protocol handler {@linkplain
-   * Carrier#resumes can continue on a new connection}.
-   */
-  private static final long RESUME_TIMEOUT_MS = 15_000;
-
-  private static final long REDIAL_INTERVAL_MS = 1_000;
-
-  /** A remote peer for which the state machine has received PeerUp. */
-  private static final class ActivePeer {
-    final PeerLink link;
-    long epoch;
-    long newestConnectionId;
-
-    /**
-     * Whether the protocol handler has reported the peer as broken, so that the state machine sees
-     * it as down.
-     */
-    boolean broken;
-
-    /** Whether the peer has lost its last connection and is being redialed. */
-    boolean suspended;
-
-    ActivePeer(long epoch, PeerLink link, long newestConnectionId) {
-      this.epoch = epoch;
-      this.link = link;
-      this.newestConnectionId = newestConnectionId;
-    }
-  }
-
   private final ActorRef<Message<X, M>> self;
   private final ProtocolContext context;
   private final TimerScheduler<Message<X, M>> timers;
@@ -130,16 +90,9 @@ public final class MachineActor<X, C, M, T, E>
   private final Machine<C, M, T, E> machine;
   private final Carrier<M> carrier;
   private final Observer<C, M, T, E> observer;
-  private final PeerFeed feed;
+  private final ActivePeers<C, M, T> peers;
   private final Outbox<M, T, E> out = new Outbox<>();
   private final Deque<In<C, M, T>> inputs = new ArrayDeque<>();
-  private final Map<PeerId, ActivePeer> peers = new HashMap<>();
-
-  /**
-   * The entries of {@link #peers} that have disconnected, but whose last messages are still
-   * arriving.
-   */
-  private final Map<PeerId, ActivePeer> draining = new HashMap<>();
 
   private boolean running;
 
@@ -245,10 +198,9 @@ public final class MachineActor<X, C, M, T, E>
     this.carrier = shell.carrier();
     this.observer =
         new StateMachineMetrics<C, M, T, E>(context.tools().counters()).and(shell.observer());
+    this.peers = new ActivePeers<>(context, shell, carrier, this::run, this::schedule);
     carrier.start(this);
-    boolean tracksPeers = !shell.protocols().isEmpty() || shell.isForAll();
-    this.feed =
-        tracksPeers ? context.swarm().feed(() -> step(this::drainPeerChanges)) : PeerFeed.NONE;
+    peers.start();
     shell.started(this);
   }
 
@@ -256,7 +208,7 @@ public final class MachineActor<X, C, M, T, E>
   public Behavior<Message<X, M>> onMessage(Message<X, M> message) {
     switch (message) {
       case Asked<X, M>(X request) -> {
-        drainPeerChanges(); // the caller may refer to a peer whose PeerUp is still pending
+        peers.drainChanges(); // the caller may refer to a peer whose PeerUp is still pending
         shell.asked(request);
       }
       case Incoming<X, M>(PeerId from, M received, Runnable release) ->
@@ -275,7 +227,7 @@ public final class MachineActor<X, C, M, T, E>
   @Override
   public Behavior<Message<X, M>> onSignal(Signal signal) {
     if (signal instanceof PreRestart || signal instanceof PostStop) {
-      feed.close();
+      peers.stop();
       carrier.stop();
       shell.stopped();
     }
@@ -283,165 +235,23 @@ public final class MachineActor<X, C, M, T, E>
   }
 
   private void onRemoteMessage(PeerId from, M message, Runnable release) {
-    ActivePeer sender = findSender(from);
-    if (sender == null) {
+    if (!peers.acceptsSender(from)) {
       release.run();
       return;
     }
-    if (sender.broken) {
-      // The peer was reported as down because sending to it failed. Its message shows that it is
-      // alive, so report it as up again, which allows replies to be queued.
-      mended(from);
+    // If sending to the peer has failed, its message shows that it is alive. Reporting it as up
+    // again allows replies to be queued.
+    if (peers.clearBroken(from)) {
       carrier.heard(from);
     }
     shell.received(() -> run(new In.Received<>(from, message)), release);
   }
 
   private void onRemoteRequest(PeerId from, long requestId, M request, Runnable handled) {
-    if (findSender(from) != null) {
+    if (peers.acceptsSender(from)) {
       run(new In.Asked<>(from, requestId, request));
     }
     handled.run();
-  }
-
-  /**
-   * Returns the state that is kept for the sender of a message. If the sender is down, counts the
-   * message as dropped and returns null. A message can overtake the notification that its sender
-   * has connected, so pending peer changes are processed before giving up.
-   */
-  private @Nullable ActivePeer findSender(PeerId from) {
-    ActivePeer sender = peers.get(from);
-    if (sender == null) {
-      drainPeerChanges();
-      sender = peers.get(from);
-    }
-    if (sender == null) {
-      context.tools().counters().count("message.of_departed_peer");
-    }
-    return sender;
-  }
-
-  private void drainPeerChanges() {
-    for (PeerState state : feed.drain()) {
-      PeerId peer = state.peer();
-      ActivePeer active = peers.get(peer);
-      if (active != null && updateSuspension(state, active)) {
-        continue;
-      }
-      Optional<String> protocol = state.connected() ? selectProtocol(state) : Optional.empty();
-      if (active != null && (protocol.isEmpty() || active.epoch != state.epoch())) {
-        startDraining(peer, active);
-      }
-      protocol.ifPresent(selected -> onPeerAvailable(state, selected));
-    }
-  }
-
-  /**
-   * Suspends a peer whose connection was lost, that is, redials it and delays its PeerDown, if the
-   * protocol handler can continue on a new connection. A reconnected peer stays suspended until its
-   * protocols are known again.
-   *
-   * @return whether the peer is suspended now
-   */
-  private boolean updateSuspension(PeerState state, ActivePeer active) {
-    PeerId peer = state.peer();
-    if (state.left().isPresent()) {
-      boolean wasSuspended = active.suspended;
-      End end = state.left().get();
-      // A remote peer that closes a connection with the error code SUPPLANTED has another
-      // connection to this peer, or expects to have one soon.
-      boolean temporary = end.by() == End.By.NETWORK || end.code().equals(ErrorCode.SUPPLANTED);
-      active.suspended = temporary && carrier.resumes(peer);
-      if (active.suspended && !wasSuspended) {
-        redial(peer, active, active.epoch, RESUME_TIMEOUT_MS);
-      }
-    }
-    if (active.suspended && state.connected() && selectProtocol(state).isPresent()) {
-      active.suspended = false;
-      active.epoch = state.epoch();
-    }
-    return active.suspended;
-  }
-
-  private void redial(PeerId peer, ActivePeer active, long epoch, long remainingMs) {
-    if (!active.suspended || active.epoch != epoch) {
-      return;
-    }
-    if (remainingMs > 0) {
-      // The side that dialed the lost connection redials first. If both sides redialed at once, a
-      // relayed connection would be replaced by two circuits on the relay.
-      if (active.link.direction() == Direction.OUTBOUND
-          || remainingMs <= RESUME_TIMEOUT_MS - 2 * REDIAL_INTERVAL_MS) {
-        var unused = context.swarm().dial(peer);
-      }
-      schedule(
-          REDIAL_INTERVAL_MS, () -> redial(peer, active, epoch, remainingMs - REDIAL_INTERVAL_MS));
-    } else {
-      active.suspended = false;
-      startDraining(peer, active);
-    }
-  }
-
-  private void onPeerAvailable(PeerState state, String protocol) {
-    PeerId peer = state.peer();
-    if (draining.containsKey(peer)) {
-      removePeer(peer);
-    }
-    long newestId = state.connections().stream().mapToLong(Connection::id).max().orElse(0);
-    ActivePeer active = peers.get(peer);
-    if (active == null) {
-      Connection preferred = state.connections().getFirst();
-      PeerLink link =
-          new PeerLink(
-              preferred.direction(), protocol, preferred.limited(), preferred.remoteAddress());
-      peers.put(peer, new ActivePeer(state.epoch(), link, newestId));
-      carrier.peerUp(peer, link);
-      run(new In.PeerUp<>(peer, link));
-    } else if (newestId > active.newestConnectionId) {
-      active.newestConnectionId = newestId;
-      carrier.connectedAgain(peer);
-      shell.connectedAgain(peer);
-    }
-  }
-
-  /**
-   * Returns the protocol id to use with a connected peer, or empty if the state machine ignores it.
-   */
-  private Optional<String> selectProtocol(PeerState state) {
-    if (shell.isForDirect() && state.connections().getFirst().relayed()) {
-      return Optional.empty();
-    }
-    List<String> ours = shell.protocols();
-    return state
-        .bestOf(ours)
-        .or(() -> shell.isForAll() ? ours.stream().findFirst() : Optional.empty());
-  }
-
-  /**
-   * Removes a peer once the state machine has received its remaining messages, or after a timeout.
-   */
-  private void startDraining(PeerId peer, ActivePeer active) {
-    if (draining.putIfAbsent(peer, active) == null) {
-      carrier.peerDown(peer);
-      Runnable remove =
-          () -> {
-            if (draining.get(peer) == active) {
-              removePeer(peer);
-            }
-          };
-      carrier.drained(peer, remove);
-      if (draining.containsKey(peer)) {
-        schedule(DRAIN_TIMEOUT_MS, remove);
-      }
-    }
-  }
-
-  private void removePeer(PeerId peer) {
-    draining.remove(peer);
-    ActivePeer removed = peers.remove(peer);
-    if (removed != null && !removed.broken) {
-      run(new In.PeerDown<>(peer));
-    }
   }
 
   /**
@@ -549,20 +359,12 @@ public final class MachineActor<X, C, M, T, E>
 
   @Override
   public void broken(PeerId peer) {
-    ActivePeer active = peers.get(peer);
-    if (active != null && !active.broken) {
-      active.broken = true;
-      run(new In.PeerDown<>(peer));
-    }
+    peers.markBroken(peer);
   }
 
   @Override
   public void mended(PeerId peer) {
-    ActivePeer active = peers.get(peer);
-    if (active != null && active.broken) {
-      active.broken = false;
-      run(new In.PeerUp<>(peer, active.link));
-    }
+    peers.clearBroken(peer);
   }
 
   @Override
