@@ -4,9 +4,6 @@ import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.belief.Beliefs;
-import io.kaiku.kernel.belief.Beliefs.Decision;
-import io.kaiku.kernel.belief.Beliefs.Question;
-import io.kaiku.kernel.belief.Beliefs.Subject;
 import io.kaiku.kernel.belief.Odds;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -16,21 +13,14 @@ import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.net.Role;
-import io.kaiku.nat.dcutr.core.HolePunchMessage.Candidate;
 import io.kaiku.nat.dcutr.core.HolePunchMessage.Connect;
 import io.kaiku.nat.dcutr.core.HolePunchMessage.Sync;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.dcutr.Upgrades.Attempt;
 import io.kaiku.reach.dcutr.Upgrades.Outcome;
-import io.kaiku.reach.nat.Nat;
 import io.kaiku.reach.nat.StunMessage;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
@@ -50,11 +40,6 @@ import org.jspecify.annotations.Nullable;
 public final class HolePuncher
     implements Machine<
         HolePuncher.Command, HolePunchMessage, HolePuncher.Timer, HolePuncher.Event> {
-  /**
-   * The minimum probability of success for an attempt. A less promising attempt costs more than it
-   * is expected to save.
-   */
-  private static final double MIN_PROBABILITY = 0.1;
 
   private static final long ATTEMPT_TIMEOUT_MS = 6_000;
 
@@ -77,9 +62,6 @@ public final class HolePuncher
    * times as long.
    */
   private static final long INITIAL_RETRY_MS = 2_000;
-
-  /** The number of predicted ports that are offered, over all listeners. */
-  private static final int MAX_PREDICTED_PORTS = 6;
 
   /**
    * The interval at which the local NAT is opened again while SYNC crosses a slow signalling
@@ -127,7 +109,7 @@ public final class HolePuncher
   public record LocalCandidates(List<Port> ports, Bytes token) {
     /** Returns the first CONNECT of a handshake. */
     public Connect request() {
-      return new Connect(candidates(ports), token, false);
+      return new Connect(CandidateSelector.candidates(ports), token, false);
     }
   }
 
@@ -271,8 +253,7 @@ public final class HolePuncher
 
   private final PeerId self;
   private final int openerTtl;
-  private final boolean allowPrivate;
-  private final Beliefs beliefs;
+  private final CandidateSelector selector;
   private final RandomGenerator random;
   private final Map<PeerId, RelayedPeer> peers = new LinkedHashMap<>();
   private final PunchRateLimiter limiter = new PunchRateLimiter();
@@ -293,8 +274,7 @@ public final class HolePuncher
       PeerId self, int openerTtl, boolean allowPrivate, Beliefs beliefs, RandomGenerator random) {
     this.self = self;
     this.openerTtl = openerTtl;
-    this.allowPrivate = allowPrivate;
-    this.beliefs = beliefs;
+    this.selector = new CandidateSelector(allowPrivate, beliefs);
     this.random = random;
     this.pruner = new CircuitPruner(self);
   }
@@ -460,7 +440,10 @@ public final class HolePuncher
     if (peer.phase == Phase.PREPARING_REQUEST) {
       peer.startedMs = nowMs;
       enter(peer, Phase.AWAITING_RESPONSE, CONNECT_TIMEOUT_MS);
-      out.ask(peer.id, peer.phaseId, new Connect(candidates(ports), peer.localToken, false));
+      out.ask(
+          peer.id,
+          peer.phaseId,
+          new Connect(CandidateSelector.candidates(ports), peer.localToken, false));
       return;
     }
     out.reply(peer.requestId, beginAsInitiator(peer));
@@ -476,7 +459,7 @@ public final class HolePuncher
     if (opened && peer.signallingMs > 0) {
       out.after(RENEW_OPENERS_MS, new RenewOpeners(peer.id, peer.phaseId, begun.get()));
     }
-    return new Connect(candidates(peer.localPorts), peer.localToken, opened);
+    return new Connect(CandidateSelector.candidates(peer.localPorts), peer.localToken, opened);
   }
 
   private void onResponse(RelayedPeer peer, Connect response) {
@@ -530,7 +513,7 @@ public final class HolePuncher
         beginAsResponder(peer);
       }
     }
-    boolean isPromising = peer.hasActiveAttempt() && !isBehindSameNat(peer.pairs);
+    boolean isPromising = peer.hasActiveAttempt() && !CandidateSelector.isBehindSameNat(peer.pairs);
     out.emit(new SignalledOutcome(connect.local.token, response, isPromising));
   }
 
@@ -561,38 +544,21 @@ public final class HolePuncher
     return peer.attemptNumber == 2 ? 0 : openerTtl;
   }
 
-  /** Lists predicted ports as ordinary addresses, so that every implementation tries them. */
-  private static List<Candidate> candidates(List<Port> ports) {
-    List<Candidate> candidates = new ArrayList<>();
-    for (Port port : ports) {
-      if (port.nat().mapping() != Nat.Mapping.SEQUENTIAL) {
-        candidates.add(new Candidate(port.address(), port.nat()));
-      }
-      int end =
-          port.next() == 0 ? 0 : Math.min(65_536, port.next() + MAX_PREDICTED_PORTS / ports.size());
-      for (int number = port.next(); number < end; number++) {
-        candidates.add(new Candidate(Port.withNumber(port.address(), number), port.nat()));
-      }
-    }
-    return candidates;
-  }
-
   // The decision to punch
 
   /** Begins an attempt if it is worthwhile and within the rate limits, and otherwise backs off. */
   private Optional<BeginPunch> tryBeginPunch(RelayedPeer peer, Role role, int ttl) {
-    List<CandidatePair> possible = pairs(peer);
-    boolean behindSameNat = isBehindSameNat(possible);
+    List<CandidatePair> possible = selector.pairs(peer.localPorts, peer.remoteConnect);
+    boolean behindSameNat = CandidateSelector.isBehindSameNat(possible);
     if (behindSameNat || possible.isEmpty()) {
       out.emit(new DialAdvertised(peer.id, behindSameNat));
     }
-    List<CandidatePair> promising =
-        possible.stream().filter(pair -> odds(peer, pair).mean() > MIN_PROBABILITY).toList();
+    List<CandidatePair> promising = selector.promising(peer.id, possible, nowMs);
     peer.pairs = limiter.acquire(peer.id, promising, nowMs);
     if (peer.pairs.isEmpty()) {
       Outcome outcome = promising.isEmpty() ? Outcome.HOPELESS : Outcome.THROTTLED;
       if (!possible.isEmpty() && peer.lastOutcome != outcome) {
-        report(peer, outcome, mostPromising(peer, possible));
+        report(peer, outcome, selector.mostPromising(peer.id, possible, nowMs));
       }
       backOff(peer);
       return Optional.empty();
@@ -609,54 +575,6 @@ public final class HolePuncher
     return Optional.of(punch);
   }
 
-  private static boolean isBehindSameNat(List<CandidatePair> pairs) {
-    return pairs.stream()
-        .anyMatch(
-            pair ->
-                pair.remoteAddress()
-                    .ip()
-                    .equals(pair.local().flatMap(port -> port.address().ip())));
-  }
-
-  /**
-   * Pairs the remote candidates with the local ports. It skips ports below 1024, which belong to
-   * other services, except for 443, which peers use to pass firewalls.
-   */
-  private List<CandidatePair> pairs(RelayedPeer peer) {
-    List<CandidatePair> pairs = new ArrayList<>();
-    for (Candidate remote : peer.remoteConnect.candidates()) {
-      Multiaddr address = remote.address();
-      int number = Port.numberOf(address);
-      if (Port.isOutside(address, allowPrivate) && (number >= 1_024 || number == 443)) {
-        var local = peer.localPorts.stream().filter(port -> port.kind().has(address)).findFirst();
-        pairs.add(new CandidatePair(remote, local));
-      }
-    }
-    return pairs;
-  }
-
-  private CandidatePair mostPromising(RelayedPeer peer, List<CandidatePair> pairs) {
-    return Collections.max(pairs, Comparator.comparingDouble(pair -> odds(peer, pair).mean()));
-  }
-
-  private Odds odds(RelayedPeer peer, CandidatePair pair) {
-    return beliefs.odds(successModel(peer, pair), nowMs);
-  }
-
-  /**
-   * Returns the model for the success of a pair. Peers report their own NAT types and can fail on
-   * purpose. The prior of a combination of NAT types is therefore so strong that no number of
-   * failures rules out a good one. The failures of one peer can rule it out for that peer only.
-   */
-  private static Question successModel(RelayedPeer peer, CandidatePair pair) {
-    String subject = "punch " + pair.describe();
-    return new Question(
-        pair.localNat().punchPrior(pair.remote().nat()),
-        List.of(
-            new Subject(subject, 20, Duration.ofDays(1)),
-            new Subject(subject + " " + peer.id, 1, Duration.ofHours(6))));
-  }
-
   // The end of an attempt
 
   /**
@@ -671,8 +589,7 @@ public final class HolePuncher
                 pair -> pair.kind().has(address) && pair.remoteAddress().ip().equals(address.ip()))
             .findFirst();
     report(peer, Outcome.DIRECT, winner.orElse(peer.pairs.getFirst()));
-    winner.ifPresent(
-        pair -> beliefs.succeeded(successModel(peer, pair), nowMs - peer.startedMs, nowMs));
+    winner.ifPresent(pair -> selector.recordSuccess(peer.id, pair, nowMs - peer.startedMs, nowMs));
     address.ip().ifPresent(host -> limiter.onSuccess(peer.id, host, nowMs));
   }
 
@@ -682,12 +599,9 @@ public final class HolePuncher
    */
   private void onFailure(RelayedPeer peer) {
     stopPunch(peer, false);
-    report(peer, Outcome.FAILED, mostPromising(peer, peer.pairs));
+    report(peer, Outcome.FAILED, selector.mostPromising(peer.id, peer.pairs, nowMs));
     if (peer.phase == Phase.PUNCHING) {
-      peer.pairs.stream()
-          .map(pair -> successModel(peer, pair))
-          .distinct()
-          .forEach(model -> beliefs.failed(model, 1, nowMs));
+      selector.recordFailure(peer.id, peer.pairs, nowMs);
     }
     // The third attempt with another implementation must start before the circuit expires.
     boolean canWait = peer.attemptNumber > 1 && peer.remoteConnect.isKaiku();
@@ -697,10 +611,7 @@ public final class HolePuncher
 
   private void report(RelayedPeer peer, Outcome outcome, CandidatePair pair) {
     peer.lastOutcome = outcome;
-    Odds odds = odds(peer, pair);
-    String decision =
-        "punch " + pair.describe() + " (" + outcome.name().toLowerCase(Locale.ROOT) + ")";
-    beliefs.decided(peer.id, new Decision(nowMs, decision, odds));
+    Odds odds = selector.recordDecision(peer.id, pair, outcome, nowMs);
     long tookMs = nowMs - peer.startedMs;
     out.emit(
         new AttemptEnded(
