@@ -1,43 +1,19 @@
 package io.kaiku.app.command;
 
-import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.command.DoctorReport.Status;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
-import io.kaiku.kernel.addr.AddressScope;
-import io.kaiku.kernel.addr.Component;
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.reach.Port;
-import io.kaiku.reach.nat.Nat;
-import io.kaiku.reach.nat.NatDiagnosis;
-import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PingSummary;
-import io.kaiku.streams.Reach;
 import io.kaiku.streams.internal.AddressParser;
-import java.io.IOException;
-import java.net.DatagramSocket;
-import java.net.InetAddress;
-import java.net.UnknownHostException;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
-import java.util.Arrays;
-import java.util.Locale;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -55,15 +31,6 @@ import picocli.CommandLine.Parameters;
             + " 1 if a check fails.",
     footer = {"", "Example: kaiku doctor relay.example.org:4001 --stun stun.example.org"})
 public final class DoctorCommand implements Callable<Integer> {
-  private static final long CHECK_TIMEOUT_S = 30;
-
-  /**
-   * How long a check waits for its result, in seconds. It exceeds the 5 s timeout of a dial that a
-   * NAT drops, and of a request to an unresponsive gateway.
-   */
-  private static final long SETTLE_S = 9;
-
-  private static final int UDP_BUFFER = 4 << 20;
 
   @Parameters(
       paramLabel = "ADDR",
@@ -83,39 +50,32 @@ public final class DoctorCommand implements Callable<Integer> {
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
-  private enum Status {
-    OK,
-    NOTE,
-    WARN,
-    FAIL
-  }
-
-  private boolean failed;
-  private long stepTimeoutS = CHECK_TIMEOUT_S;
-
   @Override
   public Integer call() {
     Optional<Multiaddr> target =
         Optional.ofNullable(address).map(text -> AddressParser.parse("ADDR", text));
-    checkClock();
+    var report = new DoctorReport(outputOptions.output());
+    var host = new HostChecks(report);
+    host.checkClock();
     boolean direct = !options.hasProxy();
     if (direct) {
-      checkUdpBuffers();
+      host.checkUdpBuffers();
     } else {
-      report(
+      report.add(
           Status.NOTE,
           "proxy",
           "the checks of UDP, DNS and the NAT are skipped, because they would bypass the proxy");
     }
-    boolean quic = direct && hasQuic();
+    boolean quic = direct && host.hasQuic();
     try (var live =
         CommandPeer.start(
             quic
                 ? options.builder(options.wildcardAddresses(0))
                 : options.builder(CommandPeer.ALL_INTERFACES))) {
       Peer peer = live.peer();
-      stepTimeoutS = live.dialTimeoutS(CHECK_TIMEOUT_S);
-      report(
+      report.setStepTimeout(
+          live.dialTimeoutS(DoctorReport.CHECK_TIMEOUT_S) + Math.max(0, lifetimeSeconds));
+      report.add(
           Status.OK,
           "addresses",
           peer.addresses().isEmpty()
@@ -124,126 +84,36 @@ public final class DoctorCommand implements Callable<Integer> {
                   .map(at -> at.withoutPeerId().toString())
                   .collect(Collectors.joining(" ")));
       if (options.hasSeeds()) {
-        step("seeds", peer.seeded(), seed -> seed + " is reachable");
+        report.step("seeds", peer.seeded(), seed -> seed + " is reachable");
       }
-      if ((!direct || checkDns(target)) && address != null) {
-        step("connect", peer.connect(address), remote -> remote + " is connected and authenticated")
-            .ifPresent(remote -> checkConnection(peer, remote));
+      if ((!direct || host.checkDns(target)) && address != null) {
+        report
+            .step(
+                "connect",
+                peer.connect(address),
+                remote -> remote + " is connected and authenticated")
+            .ifPresent(remote -> checkConnection(peer, remote, report));
       }
       if (direct) {
-        checkNat(peer);
-        checkStun(peer);
-        checkPortMapping(peer);
+        var nat = new NatChecks(peer, report);
+        nat.checkNat();
+        nat.checkStun(Duration.ofSeconds(lifetimeSeconds));
+        nat.checkPortMapping();
       }
     }
-    return failed ? ExitCode.FAILED : ExitCode.OK;
+    return report.hasFailed() ? ExitCode.FAILED : ExitCode.OK;
   }
 
-  // Checks of this host
-
-  /** Checks the system clock, on which the expiry of relay vouchers and certificates depends. */
-  private void checkClock() {
-    Instant now = Instant.now().truncatedTo(ChronoUnit.SECONDS);
-    if (now.isBefore(Instant.parse("2026-01-01T00:00:00Z"))) {
-      report(
-          Status.FAIL,
-          "clock",
-          now + " is earlier than this release of Kaiku; set the clock, preferably with NTP");
-      return;
-    }
-    switch (synchronised()) {
-      case "yes" -> report(Status.OK, "clock", now + ", synchronised");
-      case "no" ->
-          report(Status.WARN, "clock", now + ", not synchronised; run timedatectl set-ntp true");
-      default ->
-          report(
-              Status.NOTE, "clock", now + "; cannot determine whether the clock is synchronised");
-    }
-  }
-
-  private static String synchronised() {
-    try (var result =
-        new ProcessBuilder("timedatectl", "show", "-p", "NTPSynchronized", "--value")
-            .start()
-            .inputReader(StandardCharsets.UTF_8)) {
-      return String.valueOf(result.readLine());
-    } catch (IOException noSystemd) {
-      return "";
-    }
-  }
-
-  private void checkUdpBuffers() {
-    try (var socket = new DatagramSocket()) {
-      socket.setReceiveBufferSize(UDP_BUFFER);
-      socket.setSendBufferSize(UDP_BUFFER);
-      int given = Math.min(socket.getReceiveBufferSize(), socket.getSendBufferSize());
-      String remedy =
-          ", which drops QUIC packets at high rates; run sysctl -w net.core.rmem_max="
-              + UDP_BUFFER
-              + " net.core.wmem_max="
-              + UDP_BUFFER;
-      report(
-          given < UDP_BUFFER ? Status.WARN : Status.OK,
-          "udp-buffers",
-          given / 1024 + " KiB" + (given < UDP_BUFFER ? remedy : ""));
-    } catch (IOException e) {
-      report(
-          Status.WARN, "udp-buffers", "cannot open a UDP socket (" + e.getMessage() + "); use TCP");
-    }
-  }
-
-  private boolean hasQuic() {
-    try {
-      CommandPeer.start(Peer.builder().listen("/ip4/127.0.0.1/udp/0/quic-v1")).close();
-      report(Status.OK, "quic", "the native QUIC library is available");
-      return true;
-    } catch (KaikuException e) {
-      report(Status.WARN, "quic", String.valueOf(e.getMessage()));
-      return false;
-    }
-  }
-
-  /**
-   * Resolves the target's host name, or else {@code localhost}, and returns whether that succeeded.
-   */
-  private boolean checkDns(Optional<Multiaddr> target) {
-    String name =
-        target
-            .filter(at -> at.decapsulate(Protocol.P2P_CIRCUIT).scope() != AddressScope.OVERLAY)
-            .map(at -> at.components().getFirst())
-            .filter(
-                first ->
-                    Set.of(Protocol.DNS, Protocol.DNS4, Protocol.DNS6).contains(first.protocol()))
-            .map(Component::text)
-            .filter(host -> !host.startsWith("_"))
-            .orElse("localhost");
-    try {
-      report(
-          Status.OK,
-          "dns",
-          name
-              + " is "
-              + Arrays.stream(InetAddress.getAllByName(name))
-                  .map(InetAddress::getHostAddress)
-                  .toList());
-      return true;
-    } catch (UnknownHostException e) {
-      report(Status.FAIL, "dns", e.getMessage() + "; correct the name, or /etc/resolv.conf");
-      return false;
-    }
-  }
-
-  // Checks of the connection to the target
-
-  private void checkConnection(Peer peer, PeerId remote) {
-    step(
+  private void checkConnection(Peer peer, PeerId remote, DoctorReport report) {
+    report.step(
         "identify",
         peer.identify(remote),
         result ->
             result.agentVersion()
                 + result.observed().address().map(at -> " observes this host at " + at).orElse(""));
     boolean direct =
-        CommandFutures.await(peer.reach().direct(remote), "hole punching", CHECK_TIMEOUT_S);
+        CommandFutures.await(
+            peer.reach().direct(remote), "hole punching", DoctorReport.CHECK_TIMEOUT_S);
     String path =
         peer.reach().punches().stream()
             .filter(punch -> punch.peer().equals(remote))
@@ -254,168 +124,19 @@ public final class DoctorCommand implements Callable<Integer> {
                     ? (options.hasProxy() ? "through the proxy" : "direct")
                     : "relayed, because the remote peer offered no public address for hole"
                         + " punching");
-    report(direct ? Status.OK : Status.WARN, "path", path);
+    report.add(direct ? Status.OK : Status.WARN, "path", path);
     PingSummary pings =
         CommandFutures.await(
-            peer.ping(remote, 1, Duration.ZERO, each -> {}), "the ping", CHECK_TIMEOUT_S);
+            peer.ping(remote, 1, Duration.ZERO, each -> {}),
+            "the ping",
+            DoctorReport.CHECK_TIMEOUT_S);
     if (pings.answered() == 0) {
-      report(
+      report.add(
           Status.FAIL,
           "ping",
           "no response; the peer may be frozen or may not support the ping protocol");
     } else {
-      report(Status.OK, "ping", pings.times().p50().toMillis() + " ms");
+      report.add(Status.OK, "ping", pings.times().p50().toMillis() + " ms");
     }
-  }
-
-  // Checks of the NAT
-
-  private void checkNat(Peer peer) {
-    Reach reach = peer.reach();
-    boolean observed =
-        CommandFutures.await(peer.peers(), "reading the peerstore", CHECK_TIMEOUT_S).stream()
-            .flatMap(remote -> remote.connections().stream())
-            .anyMatch(link -> link.address().scope().isFar());
-    if (observed) {
-      awaitCondition(
-          () ->
-              !reach.ports().isEmpty()
-                  && reach.ports().stream()
-                      .allMatch(port -> port.nat().filtering() != Nat.Filtering.UNKNOWN));
-    }
-    for (Port port : reach.ports()) {
-      report(statusOf(port.nat()), "nat", port + "; " + adviceFor(port.nat()));
-    }
-    if (reach.ports().isEmpty()) {
-      report(
-          Status.NOTE,
-          "nat",
-          "no public peer has reported an observed address; specify one as ADDR, or preferably"
-              + " three with --seed");
-    } else if (reach.ports().stream().noneMatch(port -> port.kind().isQuic())) {
-      report(
-          Status.NOTE,
-          "nat",
-          "no address was observed over QUIC: UDP is blocked, or one of the peers does not listen"
-              + " on QUIC");
-    }
-    reach
-        .relays()
-        .forEach(relay -> report(Status.OK, "relay", "reachable through the relay " + relay));
-  }
-
-  private void checkStun(Peer peer) {
-    if ("[]".equals(peer.settings().get("kaiku.reach.stun-servers"))) {
-      report(
-          Status.NOTE,
-          "stun",
-          "skipped; use --stun HOST to test filtering, hairpinning and mapping lifetime");
-      return;
-    }
-    for (NatDiagnosis found :
-        attempt("stun", peer.reach().diagnose(Duration.ofSeconds(lifetimeSeconds))).stream()
-            .toList()) {
-      if (found.hosts().isEmpty()) {
-        report(
-            Status.WARN,
-            "stun",
-            "no STUN server responded; if they are running, UDP is blocked, so use TCP");
-      } else {
-        report(statusOf(found.nat()), "stun", found + "; " + adviceFor(found.nat()));
-      }
-      found.remarks().forEach(remark -> report(Status.NOTE, "stun", remark));
-    }
-  }
-
-  private void checkPortMapping(Peer peer) {
-    if (!"true".equals(peer.settings().get("kaiku.reach.port-mapping"))) {
-      report(
-          Status.NOTE,
-          "mapping",
-          "skipped; use --port-mapping to request port forwarding from the gateway");
-      return;
-    }
-    awaitCondition(() -> peer.reach().mapped().isPresent());
-    peer.reach()
-        .mapped()
-        .ifPresentOrElse(
-            mapped -> {
-              boolean none = mapped.addresses().isEmpty();
-              report(
-                  none ? Status.WARN : Status.OK,
-                  "mapping",
-                  (none ? "" : mapped.addresses() + " ") + mapped.how());
-            },
-            () ->
-                report(
-                    Status.NOTE,
-                    "mapping",
-                    "no result: this peer does not listen on a private IPv4 address, or the gateway"
-                        + " is slow"));
-  }
-
-  private static Status statusOf(Nat checkNat) {
-    return checkNat.mapping() == Nat.Mapping.ENDPOINT_DEPENDENT ? Status.WARN : Status.OK;
-  }
-
-  private static String adviceFor(Nat checkNat) {
-    if (checkNat.filtering() == Nat.Filtering.ENDPOINT_INDEPENDENT) {
-      return "remote peers can dial this host";
-    }
-    return switch (checkNat.mapping()) {
-      case NONE, ENDPOINT_INDEPENDENT, SEQUENTIAL ->
-          "with a relay, hole punching works with most peers";
-      case ENDPOINT_DEPENDENT ->
-          "connections to most peers behind NATs stay relayed; forward a port, or run `kaiku relay"
-              + " --unlimited`";
-      case UNKNOWN -> "a second observing peer is needed to determine the mapping behaviour";
-    };
-  }
-
-  private static void awaitCondition(BooleanSupplier condition) {
-    long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(SETTLE_S);
-    while (!condition.getAsBoolean() && System.nanoTime() - endNanos < 0) {
-      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
-    }
-  }
-
-  private <T> Optional<T> step(
-      String check, CompletionStage<T> future, Function<T, String> finding) {
-    Optional<T> result = attempt(check, future);
-    result.ifPresent(found -> report(Status.OK, check, finding.apply(found)));
-    return result;
-  }
-
-  /**
-   * Awaits a check and reports its failure. The exception's message already names the failed step
-   * and the remedy.
-   */
-  private <T> Optional<T> attempt(String check, CompletionStage<T> future) {
-    try {
-      return Optional.of(
-          CommandFutures.await(future, check, stepTimeoutS + Math.max(0, lifetimeSeconds)));
-    } catch (KaikuException | CommandException e) {
-      report(Status.FAIL, check, String.valueOf(e.getMessage()));
-      return Optional.empty();
-    }
-  }
-
-  private void report(Status status, String check, String finding) {
-    failed |= status == Status.FAIL;
-    String word = status.name().toLowerCase(Locale.ROOT);
-    outputOptions
-        .output()
-        .event(
-            JsonFields.event("check")
-                .put("check", check)
-                .put("verdict", word)
-                .put("finding", finding),
-            () ->
-                String.format(
-                    Locale.ROOT,
-                    "%-4s  %-11s  %s",
-                    word,
-                    check,
-                    finding.replaceAll("\\p{C}+", " ")));
   }
 }
