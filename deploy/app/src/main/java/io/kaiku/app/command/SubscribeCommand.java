@@ -8,6 +8,7 @@ import io.kaiku.app.durable.StartConverter;
 import io.kaiku.app.durable.SubscriptionPrinter;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
+import io.kaiku.app.peer.PrintOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.streams.bus.Start;
 import java.util.ArrayList;
@@ -28,26 +29,7 @@ public final class SubscribeCommand implements Callable<Integer> {
   @Parameters(paramLabel = "TOPIC", arity = "1..*", description = "The topics.")
   private List<String> topics = new ArrayList<>();
 
-  @Option(
-      names = "--count",
-      paramLabel = "N",
-      description = "Exit after this many events (default: no limit).")
-  private long count;
-
-  @Option(
-      names = "--subject",
-      paramLabel = "PATTERN",
-      description =
-          "Print only events with a matching subject: * matches one token, and a final > the"
-              + " rest. Repeat it for alternatives.")
-  private List<String> subjects = new ArrayList<>();
-
-  @Option(
-      names = "--metadata",
-      description =
-          "Print the publisher, epoch, sequence number, key, subject and headers before each"
-              + " event. JSON always has them.")
-  private boolean metadata;
+  @Mixin private final PrintOptions print = new PrintOptions();
 
   @Option(
       names = "--group",
@@ -78,33 +60,32 @@ public final class SubscribeCommand implements Callable<Integer> {
   @Override
   public Integer call() throws Exception {
     topicOptions.validate();
-    if (!group.isEmpty() && count > 0) {
+    if (!group.isEmpty() && print.count() > 0) {
       throw new CommandException(
           ExitCode.USAGE,
           "--count would discard the rest of this member's events; omit it with --group");
     }
-    if (!subjects.isEmpty()) {
+    if (!print.subjects().isEmpty()) {
       topicOptions.requireOrdered();
     }
-    if (count < 0) {
-      throw new CommandException(ExitCode.USAGE, "--count must be positive, or 0 for no limit");
-    }
+    print.validate();
     checkSubscription();
     var output = outputOptions.output();
     try (var live = CommandPeer.start(options.builder(CommandPeer.ALL_INTERFACES))) {
       live.announce(output, output.isJson());
       if (subscription != null) {
-        return new SubscriptionPrinter(live, output, count, metadata)
+        return new SubscriptionPrinter(live, output, print.count(), print.metadata())
             .run(
                 topicOptions.topic(live, topics.getFirst()).durable(),
                 subscription,
-                subjects,
+                print.subjects(),
                 from);
       }
       return EventPrinter.print(
           live,
           topicOptions,
-          new EventPrinter.Options(topics, subjects, count, metadata, group),
+          new EventPrinter.Options(
+              topics, print.subjects(), print.count(), print.metadata(), group),
           output);
     }
   }

@@ -5,17 +5,17 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.peer.EventFormat;
+import io.kaiku.app.peer.PrintOptions;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventReplay;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.internal.flow.Blocking;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.function.Predicate;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** Prints the stored events of a topic. */
@@ -34,35 +34,14 @@ public final class ReplayCommand extends KeeperClientCommand {
   @Option(names = "--follow", description = "Go on with new events instead of exiting at the end.")
   private boolean follow;
 
-  @Option(
-      names = "--count",
-      paramLabel = "N",
-      description = "Exit after this many events (default: no limit).")
-  private long count;
-
-  @Option(
-      names = "--subject",
-      paramLabel = "PATTERN",
-      description =
-          "Print only events with a matching subject: * matches one token, and a final > the rest."
-              + " Repeat it for alternatives.")
-  private List<String> subjects = new ArrayList<>();
-
-  @Option(
-      names = "--metadata",
-      description =
-          "Print the publisher, epoch, sequence number, key, subject and headers before each event."
-              + " JSON always has them.")
-  private boolean metadata;
+  @Mixin private final PrintOptions print = new PrintOptions();
 
   private long printed;
   private boolean missed;
 
   @Override
   void validate() {
-    if (count < 0) {
-      throw new CommandException(ExitCode.USAGE, "--count must be positive, or 0 for no limit");
-    }
+    print.validate();
     if (isDeadLetters()) {
       throw new CommandException(
           ExitCode.USAGE, "use `kaiku dead-letters list` to read dead letters");
@@ -79,14 +58,14 @@ public final class ReplayCommand extends KeeperClientCommand {
                   missed = true;
                   printGap(topic.name(), events, output);
                 });
-    for (String pattern : subjects) {
+    for (String pattern : print.subjects()) {
       replay = replay.subject(pattern);
     }
     forEachWhile(
         follow ? replay.following() : replay,
         message -> {
-          EventFormat.printStored(message, metadata, output);
-          return ++printed != count && !output.isBroken();
+          EventFormat.printStored(message, print.metadata(), output);
+          return ++printed != print.count() && !output.isBroken();
         });
     if (printed == 0) {
       output.notice(
