@@ -37,6 +37,10 @@ class ArgumentFilesTest {
     "pub t -- @F,                      --json",
     "pub t @@F,                        --json",
     "trace t @F,                       my private notes",
+    "request prices @F,                secret",
+    "request prices @@F,               secret",
+    "reply prices @F,                  secret",
+    "records write --grant g @F,       secret",
     "dht put /open/key @F,             secret"
   })
   void aPayloadStaysAsTyped(String command, String content) throws IOException {

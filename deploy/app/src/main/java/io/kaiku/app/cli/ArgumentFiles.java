@@ -27,7 +27,7 @@ public final class ArgumentFiles {
   private static final int MAX_BYTES = 1 << 20;
 
   /** The labels of the positional parameters whose values are sent to other peers. */
-  private static final Set<String> PAYLOAD_LABELS = Set.of("EVENT", "VALUE");
+  private static final Set<String> PAYLOAD_LABELS = Set.of("EVENT", "VALUE", "BODY", "RESPONSE");
 
   private final Function<String[], CommandLine> parsers;
 
