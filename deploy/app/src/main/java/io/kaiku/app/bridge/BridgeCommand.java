@@ -10,11 +10,13 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kafka.KafkaBridge;
 import io.kaiku.kafka.KafkaBridgeBuilder;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InputStream;
+import java.io.StringReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -125,26 +127,34 @@ public final class BridgeCommand implements Callable<Integer> {
   }
 
   private Properties kafkaProperties() {
-    var properties = new Properties();
-    if (kafkaConfig != null) {
-      try (InputStream file = Files.newInputStream(kafkaConfig)) {
-        byte[] text = file.readNBytes(MAX_CONFIG_BYTES);
-        if (file.read() >= 0) {
-          throw new IOException("it has more than 1 MiB");
-        }
-        properties.load(new ByteArrayInputStream(text));
-      } catch (IOException | IllegalArgumentException e) {
-        String cause = Files.exists(kafkaConfig) ? e.getMessage() : "it does not exist";
-        throw new CommandException(
-            ExitCode.USAGE, "cannot read " + kafkaConfig + ": " + cause + " (--kafka-config)", e);
-      }
-    }
+    Properties properties = kafkaConfig == null ? new Properties() : readProperties(kafkaConfig);
     if (servers != null) {
       properties.setProperty("bootstrap.servers", servers);
     } else if (!properties.containsKey("bootstrap.servers")) {
       throw new CommandException(ExitCode.USAGE, "specify a broker with --kafka HOST:PORT");
     }
     return properties;
+  }
+
+  /** Reads a file as Latin-1, as Kafka's tools do, unless a byte order mark names its encoding. */
+  static Properties readProperties(Path file) {
+    var properties = new Properties();
+    try {
+      Bytes content = TextReader.readBytes(Files.newInputStream(file), MAX_CONFIG_BYTES);
+      try (var reader = TextReader.of(content)) {
+        if (reader.hasByteOrderMark()) {
+          properties.load(new StringReader(reader.remainingText()));
+        } else {
+          properties.load(new ByteArrayInputStream(content.toArray()));
+        }
+      }
+      return properties;
+    } catch (IOException | IllegalArgumentException e) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "cannot read " + file + ": " + TextReader.describe(e) + " (--kafka-config)",
+          e);
+    }
   }
 
   private void onRejected(ConsumerRecord<?, ?> record, String reason, Output output) {
