@@ -157,7 +157,7 @@ public final class PublishCommand implements Callable<Integer> {
       var joined = topicOptions.topic(live, topic);
       if (durable) {
         new DurablePublication(joined.durable(), meta)
-            .run(input(), output, () -> throwIfSeedsAreDown(peer));
+            .run(input(), output, () -> options.throwIfSeedsAreDown(peer));
         return ExitCode.OK;
       }
       var notReady = awaitSubscriber(peer, joined);
@@ -197,7 +197,7 @@ public final class PublishCommand implements Callable<Integer> {
       if (uplink.isSet()) {
         throw notReady;
       }
-      throwIfSeedsAreDown(peer);
+      options.throwIfSeedsAreDown(peer);
       return Optional.of(
           EventBus.of(peer).isDurable(topic)
               ? new CommandException(
@@ -207,19 +207,6 @@ public final class PublishCommand implements Callable<Integer> {
                       + "; add --durable to store the events",
                   notReady)
               : notReady);
-    }
-  }
-
-  /**
-   * Throws the dial failure if no seed is reachable, which explains more than a lack of subscribers
-   * does.
-   */
-  private void throwIfSeedsAreDown(Peer peer) {
-    var seeded = peer.seeded().toCompletableFuture();
-    if (options.hasSeeds()
-        && seeded.isCompletedExceptionally()
-        && ErrorReporter.unwrap(seeded.exceptionNow()) instanceof KaikuException unreachable) {
-      throw unreachable;
     }
   }
 

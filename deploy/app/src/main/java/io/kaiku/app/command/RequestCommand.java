@@ -1,7 +1,6 @@
 package io.kaiku.app.command;
 
 import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
@@ -11,7 +10,6 @@ import io.kaiku.app.peer.EventFormat;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.CallException;
-import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.Blocking;
@@ -101,12 +99,7 @@ public final class RequestCommand implements Callable<Integer> {
             ? printAll(Blocking.join(topic.requestAll(request, call)), output)
             : print(Blocking.join(topic.request(request, call)), output);
       } catch (CallException failure) {
-        var seeded = live.peer().seeded().toCompletableFuture();
-        if (options.hasSeeds()
-            && seeded.isCompletedExceptionally()
-            && ErrorReporter.unwrap(seeded.exceptionNow()) instanceof KaikuException unreachable) {
-          throw unreachable;
-        }
+        options.throwIfSeedsAreDown(live.peer());
         throw new CommandException(
             failure instanceof CallException.NoResponders ? ExitCode.UNREACHABLE : ExitCode.FAILED,
             describe(failure),

@@ -2,8 +2,10 @@ package io.kaiku.app.peer;
 
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.PasswordOptions;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
 import java.nio.file.Files;
@@ -363,6 +365,16 @@ public final class PeerOptions {
 
   public boolean hasSeeds() {
     return !seeds.isEmpty();
+  }
+
+  /** Throws the failure of the seeds if all have failed, which explains other failures best. */
+  public void throwIfSeedsAreDown(Peer peer) {
+    var seeded = peer.seeded().toCompletableFuture();
+    if (hasSeeds()
+        && seeded.isCompletedExceptionally()
+        && ErrorReporter.unwrap(seeded.exceptionNow()) instanceof KaikuException unreachable) {
+      throw unreachable;
+    }
   }
 
   /** Returns whether the peer can dial, discover or accept any other peer. */
