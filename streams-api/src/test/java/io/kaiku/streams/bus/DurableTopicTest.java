@@ -26,6 +26,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -74,6 +75,15 @@ class DurableTopicTest {
               assertThat(keeper.oldest()).isPresent();
               assertThat(keeper.problem()).isEmpty();
             });
+  }
+
+  @Test
+  void aSinkCompletesWhenAllItsEventsAreStoredInOrder() {
+    EventBus keeper = keeper("");
+
+    Poll.done(Source.range(1, 500).runWith(Orders.of(keeper).sink(), BUSES.system()));
+
+    assertThat(Orders.replay(keeper)).isEqualTo(Orders.numbers(1, 500));
   }
 
   @Test

@@ -291,6 +291,18 @@ class RequestTopicTest {
   }
 
   @Test
+  void aListOfServersInCodeKeepsACallFromANearerReplica() {
+    respondWithId(server);
+    EventBus listed = BUSES.start("us", "", client);
+    respondWithId(listed);
+    Poll.done(prices(client).ready(2, Duration.ofMinutes(1)));
+
+    var restricted = prices(client, ServiceRules.open().withServers(listed.id()));
+
+    assertThat(Poll.done(restricted.request("?", LONG_TIMEOUT))).isEqualTo(listed.id());
+  }
+
+  @Test
   void theAddressBookReachesAPeerByName() {
     respondWithId(server);
     EventBus unknown = BUSES.start("us", "");

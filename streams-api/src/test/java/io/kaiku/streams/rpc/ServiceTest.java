@@ -7,6 +7,7 @@ import com.google.protobuf.StringValue;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.CallException.Code;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.QueueingSubscriber;
@@ -154,6 +155,24 @@ class ServiceTest {
         .hasStackTraceContaining("ServiceTest")
         .matches(failure -> failure.code() == Code.FAILED_PRECONDITION);
     assertThat(stock).hasToString("client of Stock");
+  }
+
+  interface Greeter {
+    String greet(String name, int times);
+  }
+
+  @Test
+  void aCustomCodecReplacesJsonOnlyForItsType() {
+    ServiceRules plainText =
+        ServiceRules.open().withCodecs(type -> type.equals(String.class) ? Codec.utf8() : null);
+    server.rpc().service(Greeter.class, plainText).serve(String::repeat);
+    ServiceDefinition<Greeter> greeter = client.rpc().service(Greeter.class, plainText);
+    assertThat(Poll.done(greeter.ready())).containsExactly(server.id());
+    Greeter inJson = client.rpc().service(Greeter.class).client(LONG_TIMEOUT);
+
+    assertThat(greeter.client(LONG_TIMEOUT).greet("hi", 2)).isEqualTo("hihi");
+    assertThat(inJson.greet("hi", 1)).as("its quotes are echoed as text").isEqualTo("hi");
+    assertThat(Failures.of(() -> inJson.greet("hi", 2)).code()).isEqualTo(Code.INTERNAL);
   }
 
   @ParameterizedTest
