@@ -300,7 +300,7 @@ public final class DhtCommand implements Runnable {
     if ((value == null) == (file == null)) {
       throw new CommandException(ExitCode.USAGE, "specify either VALUE or --file");
     }
-    var bytes = file == null ? Bytes.utf8(String.valueOf(value)) : read(file);
+    var bytes = file == null ? Bytes.utf8(String.valueOf(value)) : ValueFile.read(file);
     var parsed = keys.valueKey(key);
     return session.run(
         parsed.unvalidated(),
@@ -365,14 +365,6 @@ public final class DhtCommand implements Runnable {
       Files.write(file, value.toArray());
     } catch (IOException e) {
       throw new CommandException(ExitCode.FAILED, "cannot write " + file + ": " + e, e);
-    }
-  }
-
-  private static Bytes read(Path file) {
-    try {
-      return Bytes.wrap(Files.readAllBytes(file));
-    } catch (IOException e) {
-      throw new CommandException(ExitCode.USAGE, "cannot read " + file + "; correct --file", e);
     }
   }
 }

@@ -12,7 +12,6 @@ import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.kernel.text.TextReader;
 import io.kaiku.records.RecordEntry;
 import io.kaiku.records.RecordGrant;
 import io.kaiku.records.RecordId;
@@ -20,8 +19,6 @@ import io.kaiku.records.RecordWriter;
 import io.kaiku.records.Records;
 import io.kaiku.records.SharedRecord;
 import io.kaiku.records.WriteResult;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -57,9 +54,6 @@ import picocli.CommandLine.Spec;
 public final class RecordsCommand implements Runnable {
   private static final long TIMEOUT_S = 180;
   private static final int DEFAULT_VALID_DAYS = 30;
-
-  /** More than a slot holds, so that the writer reports the size of an oversized file. */
-  private static final int MAX_FILE_BYTES = 64 << 10;
 
   private static final String GRANT_HELP = "A file from `kaiku records grant`.";
 
@@ -194,7 +188,7 @@ public final class RecordsCommand implements Runnable {
     if (given > 1 || (given == 0 && !renew)) {
       throw new CommandException(ExitCode.USAGE, "specify one of VALUE, --file and --add");
     }
-    Bytes bytes = file != null ? readValue(file) : value != null ? Bytes.utf8(value) : null;
+    Bytes bytes = file != null ? ValueFile.read(file) : value != null ? Bytes.utf8(value) : null;
     if (bytes != null && bytes.isEmpty()) {
       throw new CommandException(
           ExitCode.USAGE, "the value is empty; to clear the slot, use `kaiku records delete`");
@@ -337,17 +331,6 @@ public final class RecordsCommand implements Runnable {
       throw new CommandException(
           ExitCode.USAGE,
           "--not-before must be a time such as 2031-01-01T00:00:00Z, not " + text,
-          e);
-    }
-  }
-
-  private static Bytes readValue(Path file) {
-    try (var content = Files.newInputStream(file)) {
-      return TextReader.readBytes(content, MAX_FILE_BYTES);
-    } catch (IOException e) {
-      throw new CommandException(
-          ExitCode.USAGE,
-          "cannot read " + file + ": " + TextReader.describe(e) + "; correct --file",
           e);
     }
   }
