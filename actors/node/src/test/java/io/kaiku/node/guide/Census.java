@@ -23,17 +23,17 @@ public final class Census implements Machine<Census.Count, Census.Exchange, Void
   /** The messages between peers. */
   public sealed interface Exchange {
     /** The request for a peer's neighbours. */
-    record Who() implements Exchange {}
+    record Request() implements Exchange {}
 
     /** The response, with the peers to which the responder is connected. */
-    record These(List<PeerId> neighbours) implements Exchange {}
+    record Response(List<PeerId> neighbours) implements Exchange {}
   }
 
   private final PeerId self;
   private final Set<PeerId> neighbours = new LinkedHashSet<>();
   private final Set<PeerId> found = new LinkedHashSet<>();
-  private long asked;
-  private long over;
+  private long sent;
+  private long finished;
 
   /** Creates a state machine without neighbours. */
   public Census(PeerId self) {
@@ -55,32 +55,32 @@ public final class Census implements Machine<Census.Count, Census.Exchange, Void
     switch (in) {
       case In.PeerUp<Count, Exchange, Void>(var peer, var link) -> neighbours.add(peer);
       case In.PeerDown<Count, Exchange, Void>(var peer) -> neighbours.remove(peer);
-      case In.Asked<Count, Exchange, Void>(var from, long exchange, var question) ->
-          out.reply(exchange, new Exchange.These(List.copyOf(neighbours)));
+      case In.Asked<Count, Exchange, Void>(var from, long exchange, var request) ->
+          out.reply(exchange, new Exchange.Response(List.copyOf(neighbours)));
       case In.Do<Count, Exchange, Void>(var count) -> {
         found.clear();
         found.add(self);
-        askNew(neighbours, out);
+        query(neighbours, out);
       }
-      case In.Answered<Count, Exchange, Void>(long exchange, Exchange.These(var more)) -> {
-        over++;
-        askNew(more, out);
+      case In.Answered<Count, Exchange, Void>(long exchange, Exchange.Response(var more)) -> {
+        finished++;
+        query(more, out);
       }
-      case In.Failed<Count, Exchange, Void>(long exchange, var why) -> {
-        over++;
-        askNew(List.of(), out);
+      case In.Failed<Count, Exchange, Void>(long exchange, var reason) -> {
+        finished++;
+        query(List.of(), out);
       }
       default -> throw in.unexpected();
     }
   }
 
-  private void askNew(Collection<PeerId> peers, Outbox<Exchange, Void, Counted> out) {
+  private void query(Collection<PeerId> peers, Outbox<Exchange, Void, Counted> out) {
     for (PeerId peer : peers) {
       if (found.add(peer)) {
-        out.ask(peer, ++asked, new Exchange.Who());
+        out.ask(peer, ++sent, new Exchange.Request());
       }
     }
-    if (over == asked) {
+    if (finished == sent) {
       out.emit(new Counted(found.size()));
     }
   }

@@ -39,7 +39,7 @@ public final class CensusModule extends MachineModule<Count, Exchange, Void, Cou
 
   @Override
   protected Carrier<Exchange> carrier() {
-    return new Requests<>(BOUNDS, List.of(new OnTheWire()));
+    return new Requests<>(BOUNDS, List.of(new CensusCodec()));
   }
 
   @Override
@@ -51,7 +51,7 @@ public final class CensusModule extends MachineModule<Count, Exchange, Void, Cou
    * The wire format: opening a substream is the request, and the response is one message of
    * PeerIds.
    */
-  private static final class OnTheWire implements Requests.Protocol<Exchange> {
+  private static final class CensusCodec implements Requests.Protocol<Exchange> {
     @Override
     public String id() {
       return ID;
@@ -63,32 +63,33 @@ public final class CensusModule extends MachineModule<Count, Exchange, Void, Cou
     }
 
     @Override
-    public Requests.Frames answer(Exchange question) {
+    public Requests.Frames answer(Exchange request) {
       return Requests.Frames.one(64 << 10);
     }
 
     @Override
     public List<Bytes> encode(Exchange message) {
-      return message instanceof Exchange.These(var neighbours)
+      return message instanceof Exchange.Response(var neighbours)
           ? List.of(
               Bytes.utf8(String.join(" ", neighbours.stream().map(PeerId::toString).toList())))
           : List.of();
     }
 
     @Override
-    public Exchange readQuestion(Connection way, List<Bytes> frames) {
-      return new Exchange.Who();
+    public Exchange readQuestion(Connection connection, List<Bytes> frames) {
+      return new Exchange.Request();
     }
 
     @Override
-    public Exchange readAnswer(Connection way, List<Bytes> frames) throws MalformedException {
+    public Exchange readAnswer(Connection connection, List<Bytes> frames)
+        throws MalformedException {
       List<PeerId> neighbours = new ArrayList<>();
       for (Bytes frame : frames) {
         for (String peer : frame.utf8().split(" ")) {
           neighbours.add(PeerId.parse(peer));
         }
       }
-      return new Exchange.These(neighbours);
+      return new Exchange.Response(neighbours);
     }
   }
 }

@@ -104,7 +104,7 @@ class ChildrenTest {
             probe
                 .ref()
                 .tell("request to " + (to.equals(neighbour) ? "the neighbour" : "another peer"));
-            return CompletableFuture.completedFuture(new Exchange.These(List.of()));
+            return CompletableFuture.completedFuture(new Exchange.Response(List.of()));
           }
 
           @Override
