@@ -1,16 +1,13 @@
 package io.kaiku.lab.sim.gossip;
 
-import io.kaiku.gossipsub.core.GossipsubEvent;
-import io.kaiku.gossipsub.core.GossipsubTimer;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.RpcCodec;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.lab.sim.gossip.ScenarioCounters.Counter;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Frame;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Signal;
-import io.kaiku.simkit.PartitionEventQueue;
 import io.kaiku.simkit.PartitionEventQueue.Envelope;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
@@ -21,6 +18,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.DoubleConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -36,8 +34,7 @@ final class GossipSimulation {
   private final @Nullable SimCluster cluster;
   private final int processes;
   private final int process;
-  private final List<PartitionEventQueue<ScenarioEvent>> shards = new ArrayList<>();
-  private final List<ScenarioCounters> shardCounters = new ArrayList<>();
+  private final List<Shard> shards = new ArrayList<>();
 
   /** The peers of this process. Peers are assigned to processes in round-robin order. */
   private final ScenarioPeer[] nodes;
@@ -56,19 +53,26 @@ final class GossipSimulation {
     this.process = cluster == null ? 0 : cluster.index();
     this.nodes = new ScenarioPeer[Math.ceilDiv(scenario.peers() - process, processes)];
     for (int thread = 0; thread < threads; thread++) {
-      var shard = new PartitionEventQueue<ScenarioEvent>(scenario.windowMicros());
-      var counters = new ScenarioCounters();
-      var outbox = new Outbox<Rpc, GossipsubTimer, GossipsubEvent>();
+      var shard = new Shard(scenario);
+      shard.counters.add(Counter.LAST_DELIVERY, scenario.messages - 1, 0); // sizes the row
       for (int i = thread; i < nodes.length; i += threads) {
-        nodes[i] = new ScenarioPeer(scenario, i * processes + process, shard, counters, outbox);
+        nodes[i] = new ScenarioPeer(scenario, i * processes + process, shard);
       }
       shards.add(shard);
-      shardCounters.add(counters);
     }
   }
 
   /** Runs the scenario to its end, and returns the counters summed over all processes. */
   ScenarioCounters run() {
+    return run(share -> {});
+  }
+
+  /**
+   * Runs the scenario like {@link #run()}.
+   *
+   * @param progress receives the share of the virtual time that has passed, after each window
+   */
+  ScenarioCounters run(DoubleConsumer progress) {
     byte[] fingerprint = ByteBuffer.allocate(Integer.BYTES).putInt(scenario.fingerprint()).array();
     Scenario.require(
         broadcast(fingerprint).stream().allMatch(theirs -> Arrays.equals(theirs, fingerprint)),
@@ -76,16 +80,20 @@ final class GossipSimulation {
     for (long micros = 0; micros < 1_000 * scenario.endMs(); micros += scenario.windowMicros()) {
       var sent =
           shards.parallelStream()
-              .map(shard -> shard.advance(letter -> nodes[letter.to() / processes].onEvent(letter)))
+              .map(
+                  shard ->
+                      shard.queue.advance(letter -> nodes[letter.to() / processes].onEvent(letter)))
               .toList();
       try {
         deliver(sent);
       } catch (IOException | MalformedException e) {
         throw new IllegalStateException("cannot decode an event from another process", e);
       }
+      progress.accept(micros / 1_000.0 / scenario.endMs());
     }
+    Arrays.stream(nodes).forEach(ScenarioPeer::finish);
     ScenarioCounters all = new ScenarioCounters();
-    shardCounters.forEach(counters -> all.addEncoded(counters.encoded()));
+    shards.forEach(shard -> all.addEncoded(shard.counters.encoded()));
     broadcast(all.encoded()).forEach(all::addEncoded);
     return all;
   }
@@ -117,7 +125,7 @@ final class GossipSimulation {
   }
 
   private void receive(Envelope<ScenarioEvent> letter) {
-    shards.get(letter.to() / processes % shards.size()).receive(letter);
+    shards.get(letter.to() / processes % shards.size()).queue.receive(letter);
   }
 
   /**

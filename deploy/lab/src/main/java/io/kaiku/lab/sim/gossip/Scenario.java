@@ -2,16 +2,22 @@ package io.kaiku.lab.sim.gossip;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigRenderOptions;
+import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.gossipsub.core.Gossipsub;
 import io.kaiku.gossipsub.core.GossipsubConfig;
+import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.SimPeer;
 import java.math.BigDecimal;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
@@ -30,11 +36,8 @@ final class Scenario {
   /** The limit on the p99 latency in the gossipsub v1.1 evaluation report. */
   static final long DEADLINE_MS = 6_000;
 
-  /** How long it takes other peers to detect a crash. */
-  static final long FAILURE_DETECTION_MS = 5_000;
-
-  static final long DOWNTIME_MS = 10_000;
   private static final long SETTLE_MS = 3_000;
+  private static final long NEVER_MS = Integer.MAX_VALUE;
 
   final String name;
   final long seed;
@@ -46,6 +49,9 @@ final class Scenario {
   final int dataCentres;
   final int publishers;
   final int messages;
+  final boolean ordered;
+  final long detectionMs;
+  final long downtimeMs;
   final long connectMs;
   final long verifyMicros;
   final long partitionStartMs;
@@ -56,12 +62,18 @@ final class Scenario {
   private final List<Integer> megabits;
   private final long beginMs;
   private final double rate;
+  private final long drainMs;
+  private final long faultsFromMs;
   private final double churn;
+  private final double outages;
   private final double slow;
   private final long localMicros;
   private final long minLatencyMicros;
   private final long maxLatencyMicros;
   private final PeerId[] ids;
+
+  /** The RPC that opens a connection, by data centre. All peers share these instances. */
+  private final List<Optional<Rpc>> hellos;
 
   /** The purpose of a random draw, which keeps draws for different purposes independent. */
   enum Purpose {
@@ -70,7 +82,8 @@ final class Scenario {
     LATENCY,
     CHURN,
     SLOW,
-    LURE
+    LURE,
+    OUTAGE
   }
 
   Scenario(String name, Config file, long seed) {
@@ -87,11 +100,17 @@ final class Scenario {
     this.rate = number(file, "rate", 0.001, 1_000_000);
     this.loss = number(file, "loss", 0, 1);
     this.churn = number(file, "churn", 0, 1);
+    this.outages = number(file, "outages", 0, 1);
+    this.ordered = file.getBoolean("ordered");
     this.slow = number(file, "slow", 0, 1);
     this.sizes = file.getBytesList("sizes");
     this.megabits = file.getIntList("megabits");
     this.connectMs = ms(file, "connect");
     this.beginMs = ms(file, "begin");
+    this.drainMs = ms(file, "drain");
+    this.faultsFromMs = ms(file, "faults-from");
+    this.detectionMs = ms(file, "detection");
+    this.downtimeMs = ms(file, "downtime");
     this.partitionStartMs = ms(file, "partition.from");
     this.partitionEndMs = ms(file, "partition.until");
     this.verifyMicros = file.getDuration("verify", TimeUnit.MICROSECONDS);
@@ -111,18 +130,51 @@ final class Scenario {
                     size -> size >= Integer.BYTES && size <= router.topicDefaults().maxDataBytes()),
         "sizes must be from 4 to gossipsub.topic.max-data-bytes");
     require(megabits.stream().allMatch(speed -> speed > 0), "megabits must be positive");
-    this.ids =
-        IntStream.range(0, honest + attack.sybils())
-            .mapToObj(SimPeer::numbered)
-            .toArray(PeerId[]::new);
+    require(
+        1_000 * detectionMs >= minLatencyMicros || churn + outages == 0,
+        "detection must be at least latency.min");
+    require(detectionMs < downtimeMs, "detection must be shorter than downtime");
+    require(
+        !ordered || protocol.equals(Gossipsub.PROTOCOLS.getFirst()),
+        "ordered streams need the protocol " + Gossipsub.PROTOCOLS.getFirst());
+    require(
+        !ordered || router.topicDefaults().publishesBatches(),
+        "gossipsub.topic does not allow ordered streams; set ordered = false");
+    require(
+        !ordered || attack.sybils() == 0,
+        "the sybils do not attack ordered streams; set ordered = false or attack.sybils = 0");
+    this.ids = new PeerId[honest + attack.sybils()];
+    this.hellos =
+        IntStream.range(0, Math.max(1, dataCentres))
+            .mapToObj(peer -> Gossipsub.hello(protocol, dataCentre(peer)))
+            .toList();
+  }
+
+  /** Returns this scenario with another number of honest peers. */
+  Scenario withPeers(int peers) {
+    return new Scenario(name, file.withValue("peers", ConfigValueFactory.fromAnyRef(peers)), seed);
   }
 
   int peers() {
     return ids.length;
   }
 
+  /**
+   * Returns a peer's ID, which is created on first use, so that a scenario takes little memory
+   * before it runs. Threads that race create equal IDs.
+   */
   PeerId id(int peer) {
-    return ids[peer];
+    PeerId id = ids[peer];
+    if (id == null) {
+      id = SimPeer.numbered(peer);
+      ids[peer] = id;
+    }
+    return id;
+  }
+
+  /** Returns the RPC with which a peer opens a connection, if its protocol has one. */
+  Optional<Rpc> hello(int peer) {
+    return hellos.get(peer % hellos.size());
   }
 
   static int numberOf(Bytes id) {
@@ -135,16 +187,17 @@ final class Scenario {
    */
   Multiaddr address(int peer) {
     int host = peer < honest || attack.addresses() == 0 ? peer : honest + peer % attack.addresses();
-    return Multiaddr.of(
-        "/ip4/"
-            + (11 + (host >> 16) % 80)
-            + "."
-            + (host >> 8 & 255)
-            + "."
-            + (host & 255)
-            + "."
-            + (1 + (host >> 16) / 80)
-            + "/tcp/4001");
+    byte[] ip = {
+      (byte) (11 + (host >> 16) % 80),
+      (byte) (host >> 8),
+      (byte) host,
+      (byte) (1 + (host >> 16) / 80)
+    };
+    try {
+      return Multiaddr.of(InetAddress.getByAddress(ip), Protocol.TCP, 4001);
+    } catch (UnknownHostException e) {
+      throw new IllegalStateException("four bytes are not an IP address", e);
+    }
   }
 
   String dataCentre(int peer) {
@@ -201,7 +254,11 @@ final class Scenario {
     return megabits.isEmpty() ? 0 : megabits.get(peer % megabits.size());
   }
 
-  boolean isSlow(int peer) {
+  boolean isSlow(PeerId peer) {
+    return slow > 0 && isSlow(numberOf(peer.bytes()));
+  }
+
+  private boolean isSlow(int peer) {
     return slow > 0
         && peer >= publishers
         && draw(Purpose.SLOW, peer, 0, 1_000_000) < slow * 1_000_000;
@@ -216,14 +273,21 @@ final class Scenario {
   }
 
   long endMs() {
-    return publishedMicros(messages) / 1_000 + DEADLINE_MS + SETTLE_MS;
+    return publishedMicros(messages) / 1_000 + (outages > 0 ? downtimeMs : 0) + drainMs;
   }
 
-  /** Returns the time at which a peer crashes, which may be after the end of the scenario. */
-  long crashTimeMs(int peer) {
-    return churn == 0 || peer < publishers
-        ? Integer.MAX_VALUE
-        : beginMs + draw(Purpose.CHURN, peer, 0, (int) (60_000 / churn));
+  /** Returns the time of a peer's crash or outage, which may be after the end of the scenario. */
+  long faultTimeMs(int peer) {
+    if (churn + outages == 0 || peer < publishers) {
+      return NEVER_MS;
+    }
+    long atMs = faultsFromMs + draw(Purpose.CHURN, peer, 0, (int) (60_000 / (churn + outages)));
+    return hasOutage(peer) && 1_000 * atMs > publishedMicros(messages - 1) ? NEVER_MS : atMs;
+  }
+
+  /** Returns whether a peer's fault is an outage instead of a crash. */
+  boolean hasOutage(int peer) {
+    return draw(Purpose.OUTAGE, peer, 0, 1_000_000) * (churn + outages) < outages * 1_000_000;
   }
 
   boolean isPartitioned(int one, int other, long atMs) {
@@ -236,6 +300,7 @@ final class Scenario {
    */
   boolean isExpected(int peer, int message) {
     long atMs = publishedMicros(message) / 1_000;
+    long faultMs = faultTimeMs(peer);
     int publisher = message % publishers;
     boolean partitioned =
         isPartitioned(peer, publisher, partitionStartMs)
@@ -243,7 +308,7 @@ final class Scenario {
     return peer < honest
         && peer != publisher
         && !partitioned
-        && !overlaps(atMs, crashTimeMs(peer), crashTimeMs(peer) + DOWNTIME_MS);
+        && !overlaps(atMs, faultMs, faultMs + downtimeMs);
   }
 
   /**

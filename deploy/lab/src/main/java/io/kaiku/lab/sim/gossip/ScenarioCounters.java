@@ -6,7 +6,7 @@ import java.util.EnumMap;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** The counters of one shard. They are plain sums, so shards can be merged in any order. */
+/** The counters of one shard. They are sums or maxima, so shards can be merged in any order. */
 final class ScenarioCounters {
   /** The counters. Each is an array; those without a documented index use only element 0. */
   enum Counter {
@@ -34,18 +34,38 @@ final class ScenarioCounters {
     MESH,
     SYBILS_IN_MESH,
     /** Rejected input, indexed by the ordinal of the reason. */
-    REJECTED
+    REJECTED,
+    /** The latency in milliseconds of the last expected delivery, indexed by message. */
+    LAST_DELIVERY,
+    CRASHES,
+    OUTAGES,
+    /** The longest time from the end of an outage to the delivery of an earlier event. */
+    CATCH_UP_MS,
+    REPAIRED,
+    /** The subscriptions that {@link StreamAudit} has checked. Its findings follow. */
+    HISTORIES,
+    CHECKED,
+    LOST,
+    MISSED,
+    DUPLICATED,
+    REORDERED,
+    INVENTED;
+
+    private boolean isMaximum() {
+      return this == LAST_DELIVERY || this == CATCH_UP_MS;
+    }
   }
 
   private final Map<Counter, long[]> rows = new EnumMap<>(Counter.class);
 
+  /** Adds to a sum, or raises a maximum. */
   void add(Counter counter, int at, long amount) {
     long[] row = rows.get(counter);
     if (row == null || at >= row.length) {
       row = Arrays.copyOf(row(counter), at + 1);
       rows.put(counter, row);
     }
-    row[at] += amount;
+    row[at] = counter.isMaximum() ? Math.max(row[at], amount) : row[at] + amount;
   }
 
   long[] row(Counter counter) {

@@ -31,9 +31,9 @@ import picocli.CommandLine.Parameters;
  */
 public final class ScenarioOptions {
   static final String NAMES =
-      "steady, data-centres, churn, partition, loss, mixed-bandwidth, slow-consumers,"
-          + " large-messages, eclipse-one, eclipse-network, eclipse-publishers, censorship,"
-          + " degradation, cold-boot, covert-flash, attack-at-dawn, ip-colocation,"
+      "steady, streams, streams-churn, data-centres, churn, partition, loss, mixed-bandwidth,"
+          + " slow-consumers, large-messages, eclipse-one, eclipse-network, eclipse-publishers,"
+          + " censorship, degradation, cold-boot, covert-flash, attack-at-dawn, ip-colocation,"
           + " score-laundering, ihave-flood, iwant-flood, idontwant-flood, graft-flood,"
           + " poisoned-peer-exchange, false-bridges";
 
@@ -166,7 +166,8 @@ public final class ScenarioOptions {
             .withFallback(
                 ConfigFactory.defaultReference().getConfig("kaiku").withOnlyPath("gossipsub"));
     Config all = given.withFallback(defaults).resolve();
-    List<String> keys = defaults.entrySet().stream().map(Map.Entry::getKey).sorted().toList();
+    List<String> keys =
+        defaults.resolve().entrySet().stream().map(Map.Entry::getKey).sorted().toList();
     for (var setting : all.entrySet()) {
       if (!keys.contains(setting.getKey())) {
         throw new IllegalArgumentException(

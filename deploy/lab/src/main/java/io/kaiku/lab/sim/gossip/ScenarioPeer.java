@@ -8,22 +8,25 @@ import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.GossipsubTimer;
 import io.kaiku.gossipsub.core.NetworkStatus;
 import io.kaiku.gossipsub.core.PeerExchangeBudget;
+import io.kaiku.gossipsub.core.ordering.OrderingEvent;
+import io.kaiku.gossipsub.core.ordering.StreamWriter;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.Rpc;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
-import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.lab.sim.gossip.ScenarioCounters.Counter;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Frame;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Input;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Signal;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Task;
-import io.kaiku.simkit.PartitionEventQueue;
+import io.kaiku.simkit.HistoryChecker;
 import io.kaiku.simkit.PartitionEventQueue.Envelope;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -31,15 +34,14 @@ import java.util.BitSet;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.SplittableRandom;
-import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
  * One peer of a gossipsub scenario. It runs the production router with a model of its host: a CPU
  * that verifies one signature at a time, and an uplink that sends one message at a time. It also
- * checks the router's invariants.
+ * checks the router's invariants. A process holds up to a million peers, so state that few of them
+ * need is created on first use.
  */
 final class ScenarioPeer implements NetworkStatus {
   /** A placeholder of the size of a signed peer record. */
@@ -52,47 +54,46 @@ final class ScenarioPeer implements NetworkStatus {
   private static final int HASHED_BYTES_PER_MICRO = 500;
 
   private final Scenario scenario;
-  private final PartitionEventQueue<ScenarioEvent> shard;
+  private final Shard shard;
   private final ScenarioCounters counters;
-  private final Outbox<Rpc, GossipsubTimer, GossipsubEvent> outbox;
   private final int self;
   private final boolean honest;
   private final SplittableRandom random;
-  private final MessageAuthor author;
-  private final Set<Integer> connected = new TreeSet<>();
+  private final PeerSet connected = new PeerSet();
   private final Deque<Queued> uplink = new ArrayDeque<>(0);
-  private final PeerExchangeBudget budget = new PeerExchangeBudget(0);
 
   /** For each message: 0 until it is received, then its hop count plus one. */
   private final byte[] hops;
 
   private final BitSet delivered = new BitSet();
   private @Nullable Gossipsub router;
+  private @Nullable MessageAuthor author;
+  private @Nullable StreamWriter writer;
+  private @Nullable PeerExchangeBudget budget;
+
+  /** What the current router has delivered; null without ordered streams, and after a crash. */
+  private HistoryChecker.@Nullable Subscriber history;
+
   private Bytes lastId = Bytes.EMPTY;
   private long nowMicros;
   private long sequence;
   private long verifyingUntilMicros;
   private boolean sending;
+  private boolean offline;
+  private long outageEndMicros;
 
   private record Queued(int to, Frame frame, long sinceMicros) {}
 
-  ScenarioPeer(
-      Scenario scenario,
-      int self,
-      PartitionEventQueue<ScenarioEvent> shard,
-      ScenarioCounters counters,
-      Outbox<Rpc, GossipsubTimer, GossipsubEvent> outbox) {
+  ScenarioPeer(Scenario scenario, int self, Shard shard) {
     this.scenario = scenario;
     this.self = self;
     this.shard = shard;
-    this.counters = counters;
-    this.outbox = outbox;
+    this.counters = shard.counters;
     this.honest = self < scenario.honest;
     this.random =
         new SplittableRandom(
             (long) scenario.draw(Scenario.Purpose.MACHINE, self, 0, Integer.MAX_VALUE) << 32
                 | self);
-    this.author = new MessageAuthor(scenario.id(self).bytes(), KEY, signed -> SIGNATURE, 1L << 60);
     this.hops = new byte[scenario.messages];
     schedule();
   }
@@ -102,13 +103,16 @@ final class ScenarioPeer implements NetworkStatus {
     atMs(
         (honest ? scenario.connectMs : scenario.attack.connectMs()) + random.nextInt(1_000),
         this::dialContacts);
-    atMs(scenario.attack.connectMs(), () -> scenario.lures(self).forEach(this::dial));
-    atMs(scenario.crashTimeMs(self), this::crash);
+    if (scenario.attack.sybils() > 0) {
+      atMs(scenario.attack.connectMs(), () -> scenario.lures(self).forEach(this::dial));
+    }
+    atMs(scenario.faultTimeMs(self), scenario.hasOutage(self) ? this::loseNetwork : this::crash);
     if (scenario.partitionStartMs < scenario.partitionEndMs) {
       atMs(
           scenario.partitionStartMs,
           () ->
-              List.copyOf(connected).stream()
+              connected
+                  .snapshot()
                   .filter(other -> scenario.isPartitioned(self, other, nowMs()))
                   .forEach(this::down));
       atMs(scenario.partitionEndMs, this::dialContacts);
@@ -142,6 +146,13 @@ final class ScenarioPeer implements NetworkStatus {
     }
   }
 
+  /** Counts the history of this peer's subscription at the end of the run. */
+  void finish() {
+    if (history != null) {
+      shard.audit.onFinished(history);
+    }
+  }
+
   @Override
   public long roundTripMs(PeerId peer) {
     return 2 * scenario.latencyMicros(self, Scenario.numberOf(peer.bytes())) / 1_000;
@@ -149,7 +160,7 @@ final class ScenarioPeer implements NetworkStatus {
 
   @Override
   public boolean isSlow(PeerId peer) {
-    return scenario.isSlow(Scenario.numberOf(peer.bytes()));
+    return scenario.isSlow(peer);
   }
 
   @Override
@@ -167,6 +178,7 @@ final class ScenarioPeer implements NetworkStatus {
     router =
         new Gossipsub(
             scenario.id(self), honest ? config : SybilAttack.routerConfig(config), this, random);
+    history = scenario.ordered ? shard.audit.subscribe(nowMicros) : null;
     boolean farmed = honest && scenario.attack.spam() == SybilAttack.Spam.LAUNDER;
     handle(
         new In.Do<>(
@@ -177,17 +189,42 @@ final class ScenarioPeer implements NetworkStatus {
   }
 
   private void crash() {
-    connected.forEach(
-        other -> post(other, nowMicros + 1_000 * Scenario.FAILURE_DETECTION_MS, Signal.CLOSED));
+    counters.add(Counter.CRASHES, 0, 1);
+    goOffline();
     connected.clear();
-    uplink.clear();
     router = null;
+    if (history != null) {
+      shard.audit.onCrashed(history);
+      history = null;
+    }
     atMs(
-        nowMs() + Scenario.DOWNTIME_MS,
+        nowMs() + scenario.downtimeMs,
         () -> {
           start();
-          dialContacts();
+          goOnline();
         });
+  }
+
+  private void loseNetwork() {
+    counters.add(Counter.OUTAGES, 0, 1);
+    goOffline();
+    outageEndMicros = nowMicros + 1_000 * scenario.downtimeMs;
+    atMs(nowMs() + scenario.detectionMs, () -> connected.snapshot().forEach(this::down));
+    atMs(outageEndMicros / 1_000, this::goOnline);
+  }
+
+  /** Stops all traffic. The neighbours keep sending to this peer until they detect that. */
+  private void goOffline() {
+    offline = true;
+    uplink.clear();
+    connected
+        .snapshot()
+        .forEach(other -> post(other, nowMicros + 1_000 * scenario.detectionMs, Signal.CLOSED));
+  }
+
+  private void goOnline() {
+    offline = false;
+    dialContacts();
   }
 
   private void dialContacts() {
@@ -195,20 +232,19 @@ final class ScenarioPeer implements NetworkStatus {
   }
 
   private void dial(int other) {
-    if (other != self && router != null && !connected.contains(other)) {
+    if (other != self && !offline && !connected.contains(other)) {
       transmit(other, Signal.DIALED);
     }
   }
 
   private void up(int other, Direction direction) {
-    if (router == null || scenario.isPartitioned(self, other, nowMs()) || !connected.add(other)) {
+    if (offline || scenario.isPartitioned(self, other, nowMs()) || !connected.add(other)) {
       return;
     }
     if (direction == Direction.INBOUND) {
       transmit(other, Signal.ACCEPTED);
     }
-    Gossipsub.hello(scenario.protocol, scenario.dataCentre(self))
-        .ifPresent(hello -> send(other, hello));
+    scenario.hello(self).ifPresent(hello -> send(other, hello));
     handle(
         new In.PeerUp<>(
             scenario.id(other),
@@ -223,8 +259,8 @@ final class ScenarioPeer implements NetworkStatus {
 
   private void heartbeat(Gossipsub current) {
     if (!honest) {
-      for (Rpc rpc : scenario.attack.spam(scenario, author, lastId, nowMs(), random)) {
-        connected.forEach(victim -> transmit(victim, new Frame(rpc, 0)));
+      for (Rpc rpc : scenario.attack.spam(scenario, author(), lastId, nowMs(), random)) {
+        connected.snapshot().forEach(victim -> transmit(victim, new Frame(rpc, 0)));
       }
       return;
     }
@@ -235,7 +271,7 @@ final class ScenarioPeer implements NetworkStatus {
     for (PeerId member : mesh) {
       int other = Scenario.numberOf(member.bytes());
       check(connected.contains(other), "a mesh peer is not connected");
-      if (self < scenario.attack.victims()) {
+      if (scenario.attack.sybils() > 0 && self < scenario.attack.victims()) {
         counters.add(Counter.MESH, (int) (nowMs() / 1_000), 1);
         counters.add(
             Counter.SYBILS_IN_MESH, (int) (nowMs() / 1_000), other < scenario.honest ? 0 : 1);
@@ -248,20 +284,32 @@ final class ScenarioPeer implements NetworkStatus {
   private void publish(int number) {
     Bytes data = Bytes.wrap(ByteBuffer.allocate(scenario.size(number)).putInt(number).array());
     hops[number] = 1;
-    GossipMessage message =
-        author
-            .create(Scenario.TOPIC, data, scenario.router.topicDefaults().policy(), false)
-            .detached();
+    SignaturePolicy policy = scenario.router.topicDefaults().policy();
+    GossipMessage message;
+    if (scenario.ordered) {
+      writer = writer == null ? new StreamWriter(Scenario.TOPIC, author(), random) : writer;
+      writer.add(new Batch.Entry(Bytes.EMPTY, data));
+      message = writer.seal(policy, false, nowMs());
+    } else {
+      message = author().create(Scenario.TOPIC, data, policy, false).detached();
+    }
     afterSignature(message, new GossipsubCommand.Publish(number, message));
   }
 
+  private MessageAuthor author() {
+    if (author == null) {
+      author = new MessageAuthor(scenario.id(self).bytes(), KEY, signed -> SIGNATURE, 1L << 60);
+    }
+    return author;
+  }
+
   private void received(int from, Frame frame) {
-    if (router == null) {
+    if (offline) {
       return;
     }
     for (GossipMessage message : frame.rpc().messages()) {
       if (isEvent(message)) {
-        int number = message.data().beInt(0);
+        int number = numberOf(message);
         if (hops[number] == 0) {
           hops[number] = (byte) Math.min(Byte.MAX_VALUE, frame.hops() + 1);
           counters.add(Counter.FIRST_COPIES, 0, honest ? 1 : 0);
@@ -277,8 +325,8 @@ final class ScenarioPeer implements NetworkStatus {
   }
 
   private void handle(In<GossipsubCommand, Rpc, GossipsubTimer> in) {
-    Objects.requireNonNull(router).handle(in, nowMs(), outbox);
-    outbox.drain(this::perform);
+    Objects.requireNonNull(router).handle(in, nowMs(), shard.outbox);
+    shard.outbox.drain(this::perform);
   }
 
   private void perform(Out<Rpc, GossipsubTimer, GossipsubEvent> effect) {
@@ -290,6 +338,7 @@ final class ScenarioPeer implements NetworkStatus {
               self,
               nowMicros + 1_000 * delayMs,
               new Input(Objects.requireNonNull(router), new In.Fired<>(timer)));
+      case Out.Dial(PeerId publisher) -> dial(Scenario.numberOf(publisher.bytes()));
       default -> check(false, "unexpected effect " + effect);
     }
   }
@@ -305,6 +354,7 @@ final class ScenarioPeer implements NetworkStatus {
                   isForged(request.message()) ? ValidationResult.FORGED : ValidationResult.ACCEPT));
       case GossipsubEvent.Delivered(Bytes id, GossipMessage message, PeerId from) ->
           deliver(id, message);
+      case GossipsubEvent.Ordering(OrderingEvent output) -> onOrderingEvent(output);
       case GossipsubEvent.Dropped refused ->
           counters.add(Counter.REJECTED, refused.reason().ordinal(), honest ? refused.count() : 0);
       case GossipsubEvent.IDontWantReceived(PeerId by, Bytes id) -> {
@@ -325,26 +375,62 @@ final class ScenarioPeer implements NetworkStatus {
     }
   }
 
+  private void onOrderingEvent(OrderingEvent event) {
+    switch (event) {
+      case OrderingEvent.Deliver events -> {
+        for (int i = events.next(0); i >= 0; i = events.next(i + 1)) {
+          deliverOrdered(events.batch().entry(i).payload());
+        }
+      }
+      case OrderingEvent.Missed missed -> Objects.requireNonNull(history).missed(missed.count());
+      case OrderingEvent.Verify(long ticket, List<Batch> batches) ->
+          afterSignature(
+              batches.getLast().message(), new GossipsubCommand.CompleteRepair(ticket, true));
+      case OrderingEvent.Counted(String topic, OrderingEvent.Counter counter, long count) ->
+          counters.add(Counter.REPAIRED, 0, counter == OrderingEvent.Counter.REPAIRED ? count : 0);
+      default -> check(false, "unexpected event " + event);
+    }
+  }
+
+  private void deliverOrdered(Bytes payload) {
+    shard.audit.onDelivered(Objects.requireNonNull(history), payload);
+    int number = payload.beInt(0);
+    if (scenario.publishedMicros(number) < outageEndMicros && nowMicros > outageEndMicros) {
+      counters.add(Counter.CATCH_UP_MS, 0, (nowMicros - outageEndMicros) / 1_000);
+    }
+    if (!delivered.get(number)) {
+      countDelivery(number);
+    }
+  }
+
   private void deliver(Bytes id, GossipMessage message) {
     check(!isForged(message), "a forged message was delivered");
     if (!isEvent(message)) {
       return;
     }
-    int number = message.data().beInt(0);
+    int number = numberOf(message);
     check(!delivered.get(number), "a message was delivered twice");
-    delivered.set(number);
     lastId = id;
+    countDelivery(number);
+  }
+
+  private void countDelivery(int number) {
+    delivered.set(number);
     if (scenario.isExpected(self, number)) {
       long publishedMicros = scenario.publishedMicros(number);
       int ms = (int) ((nowMicros - publishedMicros) / 1_000);
       counters.add(Counter.LATENCY, ms, 1);
       counters.add(Counter.DELIVERIES, (int) (publishedMicros / 1_000_000), 1);
       counters.add(Counter.DELAY, (int) (publishedMicros / 1_000_000), ms);
-      counters.add(Counter.HOPS, hops[number] - 1, 1);
+      counters.add(Counter.LAST_DELIVERY, number, ms);
+      if (hops[number] > 0) { // A repaired event has no hop count.
+        counters.add(Counter.HOPS, hops[number] - 1, 1);
+      }
     }
   }
 
   private void dialExchangedPeer(int exchangedPeer) {
+    budget = budget == null ? new PeerExchangeBudget(0) : budget;
     if (honest
         && !connected.contains(exchangedPeer)
         && budget.tryVerify(nowMs())
@@ -364,16 +450,17 @@ final class ScenarioPeer implements NetworkStatus {
   }
 
   /**
-   * Sends an RPC. Only RPCs with messages queue for the uplink, and control RPCs that change the
-   * state of a link are never lost.
+   * Sends an RPC. Only RPCs with messages or repairs queue for the uplink, and control RPCs that
+   * change the state of a link are never lost.
    */
   private void send(int to, Rpc rpc) {
-    int controlBytes = rpc.size();
+    boolean isRepair = rpc.priority() == Rpc.Priority.REPAIR;
+    int controlBytes = isRepair ? 0 : rpc.size();
     int hopCount = 0;
     for (GossipMessage message : rpc.messages()) {
       controlBytes -= message.encodedSize();
       if (isEvent(message)) {
-        int number = message.data().beInt(0);
+        int number = numberOf(message);
         hopCount = Math.max(hopCount, hops[number]);
         if (!honest && scenario.attack.drops(number % scenario.publishers, nowMs(), random)) {
           return;
@@ -387,7 +474,7 @@ final class ScenarioPeer implements NetworkStatus {
         && random.nextDouble() < scenario.loss) {
       return;
     }
-    if (scenario.megabits(self) == 0 || rpc.messages().isEmpty()) {
+    if (scenario.megabits(self) == 0 || (rpc.messages().isEmpty() && !isRepair)) {
       transmit(to, new Frame(rpc, hopCount));
     } else {
       uplink.add(new Queued(to, new Frame(rpc, hopCount), nowMicros));
@@ -415,7 +502,9 @@ final class ScenarioPeer implements NetworkStatus {
   }
 
   private void transmit(int to, ScenarioEvent body) {
-    post(to, nowMicros + scenario.latencyMicros(self, to), body);
+    if (!offline) {
+      post(to, nowMicros + scenario.latencyMicros(self, to), body);
+    }
   }
 
   private void atMs(long atMs, Runnable action) {
@@ -425,7 +514,7 @@ final class ScenarioPeer implements NetworkStatus {
   }
 
   private void post(int to, long atMicros, ScenarioEvent body) {
-    shard.send(new Envelope<>(atMicros, self, sequence++, to, body));
+    shard.queue.send(new Envelope<>(atMicros, self, sequence++, to, body));
   }
 
   private long nowMs() {
@@ -438,6 +527,10 @@ final class ScenarioPeer implements NetworkStatus {
    */
   private static boolean isEvent(GossipMessage message) {
     return !message.data().isEmpty();
+  }
+
+  private static int numberOf(GossipMessage event) {
+    return (event.isBatch() ? event.validBatch().entry(0).payload() : event.data()).beInt(0);
   }
 
   private static boolean isForged(GossipMessage message) {

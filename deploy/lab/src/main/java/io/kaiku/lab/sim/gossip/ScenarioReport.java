@@ -11,6 +11,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Formats the results of a scenario as JSON, text or an SVG plot. The results do not depend on the
@@ -19,11 +20,25 @@ import java.util.stream.IntStream;
 record ScenarioReport(Scenario scenario, ScenarioCounters counters) {
   /**
    * Returns whether all expected deliveries were made with a p99 of at most 6 s, the criterion of
-   * the gossipsub v1.1 evaluation report.
+   * the gossipsub v1.1 evaluation report, and every ordered stream is complete.
    */
   boolean passed() {
     return counters.total(Counter.LATENCY) == counters.total(Counter.EXPECTED)
-        && latencyMs(0.99) <= Scenario.DEADLINE_MS;
+        && latencyMs(0.99) <= Scenario.DEADLINE_MS
+        && streamFaults().values().stream().allMatch(count -> count == 0);
+  }
+
+  /** Returns the mean time from a publish until the last peer that expects the message has it. */
+  double allReachedMs() {
+    return ratio(counters.total(Counter.LAST_DELIVERY), scenario.messages);
+  }
+
+  /** Returns the number of ordered events with each kind of fault, summed over all subscribers. */
+  Map<String, Long> streamFaults() {
+    Map<String, Long> faults = new LinkedHashMap<>();
+    Stream.of(Counter.LOST, Counter.MISSED, Counter.DUPLICATED, Counter.REORDERED, Counter.INVENTED)
+        .forEach(kind -> faults.put(kind.name().toLowerCase(Locale.ROOT), counters.total(kind)));
+    return faults;
   }
 
   int latencyMs(double share) {
@@ -113,6 +128,9 @@ record ScenarioReport(Scenario scenario, ScenarioCounters counters) {
                     .put("p90", latencyMs(0.9))
                     .put("p99", latencyMs(0.99))
                     .put("max", latencyMs(1)))
+            .put("allReachedMs", allReachedMs())
+            .put("crashes", counters.total(Counter.CRASHES))
+            .put("outages", counters.total(Counter.OUTAGES))
             .put("meanLatencyMsBySecond", meanLatenciesMs())
             .put("copiesPerDelivery", copiesPerDelivery())
             .put("medianHop", counters.quantile(Counter.HOPS, 0.5))
@@ -122,6 +140,16 @@ record ScenarioReport(Scenario scenario, ScenarioCounters counters) {
             .put("refused", rejections())
             .put("copiesPerPairOfDataCentres", copiesBetweenDataCentres())
             .put("copiesIntoEachDataCentre", copiesPerDataCentre());
+    if (scenario.ordered) {
+      JsonFields streams =
+          JsonFields.document()
+              .put("subscriptions", counters.total(Counter.HISTORIES))
+              .put("delivered", counters.total(Counter.CHECKED))
+              .put("repaired", counters.total(Counter.REPAIRED))
+              .put("catchUpMs", counters.total(Counter.CATCH_UP_MS));
+      streamFaults().forEach(streams::put);
+      all.put("streams", streams);
+    }
     return scenario.attack.sybils() == 0
         ? all
         : all.put("sybilShareOfMeshesBySecond", sybilShares());
@@ -134,6 +162,7 @@ record ScenarioReport(Scenario scenario, ScenarioCounters counters) {
 %s, seed %d: %d peers, %d sybils, %d messages
   delivered      %d of %d: %s
   latency        p50 %d ms, p90 %d, p99 %d, max %d
+  all reached    %.0f ms after a publish, on average
   hops           median %d, last %d
   per delivery   %.3f copies, %.0f control bytes
   rejected       %s
@@ -150,11 +179,30 @@ record ScenarioReport(Scenario scenario, ScenarioCounters counters) {
             latencyMs(0.9),
             latencyMs(0.99),
             latencyMs(1),
+            allReachedMs(),
             counters.quantile(Counter.HOPS, 0.5),
             counters.quantile(Counter.HOPS, 1),
             copiesPerDelivery(),
             controlBytes(),
             listed(rejections()));
+    if (counters.total(Counter.CRASHES) + counters.total(Counter.OUTAGES) > 0) {
+      text +=
+          format(
+              "  faults         %d crashes, %d outages\n",
+              counters.total(Counter.CRASHES), counters.total(Counter.OUTAGES));
+    }
+    if (scenario.ordered) {
+      text +=
+          format(
+              "  streams        %d events in %d subscriptions: %s\n  repaired       %d events%s\n",
+              counters.total(Counter.CHECKED),
+              counters.total(Counter.HISTORIES),
+              listed(streamFaults()),
+              counters.total(Counter.REPAIRED),
+              counters.total(Counter.OUTAGES) == 0
+                  ? ""
+                  : ", at most " + counters.total(Counter.CATCH_UP_MS) + " ms after an outage");
+    }
     if (scenario.dataCentres > 1) {
       text +=
           format(
