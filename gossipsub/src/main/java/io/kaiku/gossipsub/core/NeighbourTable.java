@@ -68,8 +68,11 @@ final class NeighbourTable {
     /** Whether the peer was {@linkplain NetworkStatus#isSlow slow} at the last heartbeat. */
     boolean slow;
 
-    /** The hashes of the peer's topics that this peer does not use; see {@link RemoteTopics}. */
-    FingerprintSet remoteTopics = new FingerprintSet();
+    /**
+     * The hashes of the peer's topics that this peer does not use, or null; see {@link
+     * RemoteTopics}.
+     */
+    @Nullable FingerprintSet remoteTopics;
 
     /** The ids in the peer's recent IDONTWANTs; null if there are none. */
     @Nullable SeenCache unwanted;

@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,13 +45,60 @@ final class PeerScorer {
     @Nullable IpPrefix address;
 
     private @Nullable SharedAddress sharedAddress;
-    private final Map<String, TopicCounts> topics = new LinkedHashMap<>(2);
+
+    /**
+     * The head of a linked list. Most peers have counters in one topic or none, and need no map.
+     */
+    private @Nullable TopicCounts topics;
+
+    /** An index of {@link #topics}; null until the peer has had two at a time. */
+    private @Nullable Map<String, TopicCounts> byName;
+
     private double behaviour;
     private long decayedMs;
+
+    private @Nullable TopicCounts get(String topic) {
+      if (byName != null) {
+        return byName.get(topic);
+      }
+      return topics != null && topics.name.equals(topic) ? topics : null;
+    }
+
+    private void add(TopicCounts added) {
+      if (byName == null && topics != null) {
+        byName = new HashMap<>(4);
+        byName.put(topics.name, topics);
+      }
+      if (byName != null) {
+        byName.put(added.name, added);
+      }
+      added.next = topics;
+      topics = added;
+    }
+
+    private void removeIf(Predicate<TopicCounts> obsolete) {
+      TopicCounts previous = null;
+      for (TopicCounts topic = topics; topic != null; topic = topic.next) {
+        if (!obsolete.test(topic)) {
+          previous = topic;
+          continue;
+        }
+        if (previous == null) {
+          topics = topic.next;
+        } else {
+          previous.next = topic.next;
+        }
+        if (byName != null) {
+          byName.remove(topic.name);
+        }
+      }
+    }
   }
 
   /** The score counters of one peer in one topic. */
   private static final class TopicCounts {
+    final String name;
+    @Nullable TopicCounts next;
     ScoreParams.TopicScoreParams params;
     boolean inMesh;
     long graftedMs;
@@ -59,7 +107,8 @@ final class PeerScorer {
     double failures;
     double invalid;
 
-    TopicCounts(ScoreParams.TopicScoreParams params) {
+    TopicCounts(String name, ScoreParams.TopicScoreParams params) {
+      this.name = name;
       this.params = params;
     }
 
@@ -117,9 +166,11 @@ final class PeerScorer {
     if (stats.sharedAddress != null && --stats.sharedAddress.peers == 0) {
       sharedAddresses.remove(stats.address);
     }
-    stats.topics.values().removeIf(topic -> topic.invalid + topic.failures == 0);
-    stats.topics.values().forEach(topic -> topic.first = 0);
-    if (stats.behaviour > 0 || !stats.topics.isEmpty()) {
+    stats.removeIf(topic -> topic.invalid + topic.failures == 0);
+    for (TopicCounts topic = stats.topics; topic != null; topic = topic.next) {
+      topic.first = 0;
+    }
+    if (stats.behaviour > 0 || stats.topics != null) {
       retained.put(peer.id, stats);
       if (retained.size() > MAX_RETAINED) {
         retained.pollFirstEntry();
@@ -188,7 +239,7 @@ final class PeerScorer {
       if (seconds > 0) {
         stats.decayedMs += 1_000 * seconds;
         stats.behaviour = params.behaviour().decayed(stats.behaviour, seconds);
-        stats.topics.values().removeIf(topic -> topic.decay(seconds));
+        stats.removeIf(topic -> topic.decay(seconds));
       }
       recompute(peer);
     }
@@ -211,7 +262,7 @@ final class PeerScorer {
     double first = 0;
     double mesh = 0;
     double invalid = 0;
-    for (TopicCounts topic : stats.topics.values()) {
+    for (TopicCounts topic = stats.topics; topic != null; topic = topic.next) {
       ScoreParams.TopicScoreParams topicParams = topic.params;
       long seconds = topic.inMesh ? Math.max(0, nowMs - topic.graftedMs) / 1_000 : 0;
       time += topicParams.weight() * topicParams.timeInMesh().reward((double) seconds);
@@ -259,8 +310,11 @@ final class PeerScorer {
 
   private TopicCounts countsOf(Neighbour peer, LocalTopic topic) {
     ScoreParams.TopicScoreParams topicParams = paramsOf(topic);
-    TopicCounts counters =
-        peer.stats.topics.computeIfAbsent(topic.name, first -> new TopicCounts(topicParams));
+    TopicCounts counters = peer.stats.get(topic.name);
+    if (counters == null) {
+      counters = new TopicCounts(topic.name, topicParams);
+      peer.stats.add(counters);
+    }
     counters.params = topicParams;
     return counters;
   }

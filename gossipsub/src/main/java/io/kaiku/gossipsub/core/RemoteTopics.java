@@ -35,6 +35,9 @@ final class RemoteTopics {
 
   /** Records a subscription. Returns false if a limit is reached. */
   boolean add(Neighbour peer, String topic) {
+    if (peer.remoteTopics == null) {
+      peer.remoteTopics = new FingerprintSet();
+    }
     FingerprintSet names = peer.remoteTopics;
     long hash = hash(topic);
     if (names.contains(hash)) {
@@ -52,7 +55,7 @@ final class RemoteTopics {
   void remove(Neighbour peer, String topic) {
     FingerprintSet names = peer.remoteTopics;
     long hash = hash(topic);
-    if (names.contains(hash)) {
+    if (names != null && names.contains(hash)) {
       long before = names.bytes();
       names.remove(hash);
       bytes += names.bytes() - before;
@@ -60,7 +63,7 @@ final class RemoteTopics {
   }
 
   boolean contains(Neighbour peer, String topic) {
-    return peer.remoteTopics.contains(hash(topic));
+    return peer.remoteTopics != null && peer.remoteTopics.contains(hash(topic));
   }
 
   /** Returns the indices of the given peers that subscribe to a topic. */
@@ -68,7 +71,7 @@ final class RemoteTopics {
     long hash = hash(topic);
     BitSet indices = new BitSet();
     for (Neighbour peer : peers) {
-      if (peer.remoteTopics.contains(hash)) {
+      if (peer.remoteTopics != null && peer.remoteTopics.contains(hash)) {
         indices.set(peer.index);
       }
     }
@@ -87,8 +90,8 @@ final class RemoteTopics {
   }
 
   void removePeer(Neighbour peer) {
-    bytes -= peer.remoteTopics.bytes();
-    peer.remoteTopics = new FingerprintSet();
+    bytes -= peer.remoteTopics == null ? 0 : peer.remoteTopics.bytes();
+    peer.remoteTopics = null;
   }
 
   /** Returns the memory of all hash sets. */

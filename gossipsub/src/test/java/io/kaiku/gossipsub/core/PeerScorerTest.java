@@ -119,6 +119,22 @@ class PeerScorerTest {
     assertThat(router.down(1).heartbeats(601).up(1).scoreOf(1).total()).isZero();
   }
 
+  @Test
+  void discardingTheCountersOfSomeTopicsKeepsThoseOfTheOthers() {
+    router.up(1);
+    for (int i = 0; i < 5; i++) {
+      router.join("t" + i);
+      sends(1, "t" + i, 1, i % 2 == 0 ? ValidationResult.ACCEPT : ValidationResult.FORGED);
+    }
+    assertThat(router.down(1).up(1).scoreOf(1).total()).isEqualTo(-2 * 100);
+
+    for (int i = 0; i < 5; i++) {
+      sends(1, "t" + i, 1, ValidationResult.ACCEPT);
+    }
+    sends(1, "t1", 1, ValidationResult.FORGED);
+    assertThat(router.scoreOf(1).total()).isEqualTo(5 - 100 - 30 * 30);
+  }
+
   @ParameterizedTest
   @CsvSource({
     "/ip4/45.1.1.1/tcp/#, -8000",

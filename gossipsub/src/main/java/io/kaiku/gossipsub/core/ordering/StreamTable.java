@@ -57,8 +57,8 @@ final class StreamTable {
   /** The streams of one author in one topic. */
   static final class Source {
 
-    /** The streams, with the longest silent first. */
-    final SequencedSet<OrderedStream> streams = new LinkedHashSet<>(2);
+    /** The streams, with the longest silent first. There is usually one. */
+    final List<OrderedStream> streams = new ArrayList<>(1);
 
     /** The local time before which a forgotten stream of this source may have been delivered. */
     long forgottenMs = Long.MIN_VALUE;
@@ -133,6 +133,7 @@ final class StreamTable {
       streams.put(id, stream);
     }
     all.addLast(stream);
+    stream.source.streams.remove(stream);
     stream.source.streams.addLast(stream);
     if (stream.source.streams.size() > MAX_EPOCHS) {
       forget(stream.source.streams.getFirst());
