@@ -213,6 +213,15 @@ class LauncherTest {
   }
 
   @Test
+  void aSimulationKeepsItsOptionsUnlessTheUserChoosesACollector() throws IOException {
+    assertThat(kaiku(Map.of("KAIKU_JAVA_OPTS", "-Xmx20g"), "sim").out())
+        .containsSubsequence("<-XX:+UseParallelGC>", "<-XX:+UseCompactObjectHeaders>", "<-Xmx20g>");
+    assertThat(kaiku(Map.of("KAIKU_JAVA_OPTS", "-XX:+UseZGC"), "sim").out())
+        .contains("<-XX:+UseZGC>")
+        .doesNotContain("ParallelGC");
+  }
+
+  @Test
   void jdk25NeitherStoresNorLoadsMachineCodeInTheCache() throws IOException {
     var affected = jdk("affected", 25);
     script(
