@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.lab.stats;
+
+import org.jspecify.annotations.NullMarked;
