@@ -43,6 +43,13 @@ public final class LabProcess implements AutoCloseable {
     return Files.readString(stdout).stripTrailing();
   }
 
+  /** Waits for the process, asserts that it failed without a result, and returns its stderr. */
+  public String error() throws IOException {
+    assertThat(process.onExit().join().exitValue()).as(Files.readString(stderr)).isOne();
+    assertThat(stdout).isEmptyFile();
+    return Files.readString(stderr);
+  }
+
   @Override
   public void close() {
     process.descendants().forEach(ProcessHandle::destroyForcibly);

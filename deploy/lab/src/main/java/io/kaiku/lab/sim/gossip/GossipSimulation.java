@@ -45,6 +45,9 @@ final class GossipSimulation {
    */
   private final Map<GossipMessage, GossipMessage> messages = new HashMap<>();
 
+  /** Interns the RPCs of one window. Most are sent to many peers, and are decoded only once. */
+  private final Map<Bytes, Rpc> rpcs = new HashMap<>();
+
   /** Creates this process's peers, which are all peers if there is no cluster. */
   GossipSimulation(Scenario scenario, int threads, @Nullable SimCluster cluster) {
     this.scenario = scenario;
@@ -89,7 +92,7 @@ final class GossipSimulation {
       } catch (IOException | MalformedException e) {
         throw new IllegalStateException("cannot decode an event from another process", e);
       }
-      progress.accept(micros / 1_000.0 / scenario.endMs());
+      progress.accept(Math.min(1, (micros + scenario.windowMicros()) / 1_000.0 / scenario.endMs()));
     }
     Arrays.stream(nodes).forEach(ScenarioPeer::finish);
     ScenarioCounters all = new ScenarioCounters();
@@ -105,17 +108,19 @@ final class GossipSimulation {
   private void deliver(List<List<Envelope<ScenarioEvent>>> sent)
       throws IOException, MalformedException {
     var batches = Stream.generate(ByteArrayOutputStream::new).limit(processes).toList();
+    var outputs = batches.stream().map(DataOutputStream::new).toList();
     for (var letters : sent) {
       for (var letter : letters) {
         int destination = letter.to() % processes;
         if (destination == process) {
           receive(letter);
         } else {
-          write(letter, new DataOutputStream(batches.get(destination)));
+          write(letter, outputs.get(destination));
         }
       }
     }
     if (cluster != null) {
+      rpcs.clear();
       for (byte[] batch : cluster.exchange(destination -> batches.get(destination).toByteArray())) {
         for (var in = ByteBuffer.wrap(batch); in.hasRemaining(); ) {
           receive(new Envelope<>(in.getLong(), in.getInt(), in.getLong(), in.getInt(), read(in)));
@@ -155,16 +160,24 @@ final class GossipSimulation {
     }
     byte[] body = new byte[in.getInt()];
     in.get(body);
-    Rpc rpc = CODEC.decode(Bytes.wrap(body));
-    GossipMessage message = rpc.singleMessage();
-    if (message != null) {
-      rpc =
-          Rpc.ofMessage(
-              messages.computeIfAbsent(message, GossipMessage::detached),
-              Bytes.EMPTY,
-              rpc.priority(),
-              rpc.served());
+    Bytes encoded = Bytes.wrap(body);
+    Rpc rpc = rpcs.get(encoded);
+    if (rpc == null) {
+      rpc = decode(encoded);
+      rpcs.put(encoded, rpc);
     }
     return new Frame(rpc, hops);
+  }
+
+  private Rpc decode(Bytes encoded) throws MalformedException {
+    Rpc rpc = CODEC.decode(encoded);
+    GossipMessage message = rpc.singleMessage();
+    return message == null
+        ? rpc
+        : Rpc.ofMessage(
+            messages.computeIfAbsent(message, GossipMessage::detached),
+            Bytes.EMPTY,
+            rpc.priority(),
+            rpc.served());
   }
 }

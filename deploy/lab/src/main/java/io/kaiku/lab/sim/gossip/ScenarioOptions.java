@@ -13,13 +13,20 @@ import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.text.TextReader;
+import io.kaiku.lab.stats.Extrapolation;
 import io.kaiku.lab.stats.LinearFit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.ToDoubleFunction;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -49,7 +56,7 @@ public final class ScenarioOptions {
       split = ",",
       description =
           "Number of honest peers. With several values, also fit the time of the last delivery to"
-              + " the network size.")
+              + " the network size. With four or more, extrapolate to a billion peers.")
   private List<Integer> peers = new ArrayList<>();
 
   @Option(names = "--messages", paramLabel = "N", description = "Number of messages to publish.")
@@ -114,35 +121,59 @@ public final class ScenarioOptions {
         read(
             name,
             String.join("\n", overrides) + (messages == null ? "" : "\nmessages = " + messages));
+    List<Scenario> sizes =
+        (peers.isEmpty() ? List.of(file.getInt("peers")) : peers)
+            .stream()
+                .map(size -> file.withValue("peers", ConfigValueFactory.fromAnyRef(size)))
+                .map(sized -> new Scenario(name, sized, seed))
+                .toList();
     List<ScenarioReport> reports = new ArrayList<>();
     try (SimCluster processes = cluster.isEmpty() ? null : new SimCluster(cluster, member)) {
-      for (int size : peers.isEmpty() ? List.of(file.getInt("peers")) : peers) {
-        var sized =
-            new Scenario(name, file.withValue("peers", ConfigValueFactory.fromAnyRef(size)), seed);
-        var report =
-            new ScenarioReport(
-                sized,
-                new GossipSimulation(sized, Runtime.getRuntime().availableProcessors(), processes)
-                    .run());
+      var runner = new ScenarioRunner(processes);
+      runner.requireRoom(Collections.max(sizes, Comparator.comparingInt(Scenario::peers)));
+      for (Scenario sized : sizes) {
+        ScenarioReport report = runner.run(sized);
         outputOptions.output().event(report.document(), report::text);
         reports.add(report);
       }
     }
     if (reports.size() > 1) {
-      LinearFit fit =
-          LinearFit.of(
-              reports.stream().mapToDouble(report -> depth(report.scenario())).toArray(),
-              reports.stream().mapToDouble(report -> report.latencyMs(1)).toArray());
-      outputOptions
-          .output()
-          .event(
-              JsonFields.document().put("lastDeliveryMsByLogNOverLogD", fit.document()),
-              () -> "ms to the last delivery = " + fit.in("log N / log D"));
+      printScaling(reports);
     }
     if (svg != null) {
       Files.writeString(svg, reports.getLast().svg());
     }
     return reports.stream().allMatch(ScenarioReport::passed) ? ExitCode.OK : ExitCode.FAILED;
+  }
+
+  private void printScaling(List<ScenarioReport> reports) {
+    LinearFit fit =
+        LinearFit.of(
+            reports.stream().mapToDouble(report -> depth(report.scenario())).toArray(),
+            reports.stream().mapToDouble(report -> report.latencyMs(1)).toArray());
+    JsonFields document = JsonFields.document().put("lastDeliveryMsByLogNOverLogD", fit.document());
+    List<String> lines = new ArrayList<>();
+    lines.add("ms to the last delivery = " + fit.in("log N / log D"));
+    extrapolate(reports, report -> report.latencyMs(0.99))
+        .ifPresent(
+            p99 -> {
+              document.put("p99", p99.document());
+              lines.add(p99.text("time to reach 99 %"));
+            });
+    extrapolate(reports, ScenarioReport::allReachedMs)
+        .ifPresent(
+            all -> {
+              document.put("allReached", all.document());
+              lines.add(all.text("time to reach all"));
+            });
+    outputOptions.output().event(document, () -> String.join("\n", lines));
+  }
+
+  private static Optional<Extrapolation> extrapolate(
+      List<ScenarioReport> reports, ToDoubleFunction<ScenarioReport> figure) {
+    SortedMap<Integer, Double> bySize = new TreeMap<>();
+    reports.forEach(report -> bySize.put(report.scenario().honest, figure.applyAsDouble(report)));
+    return Extrapolation.of(bySize);
   }
 
   private static double depth(Scenario scenario) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.lab.LabProcess;
+import io.kaiku.lab.sim.gossip.ScenarioCounters.Counter;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.nio.file.Path;
@@ -45,6 +46,49 @@ class ScenariosSimTest {
       })
   void deliversEverythingWithAtMostOneDuplicate(String name) {
     assertThat(passed(name, "peers = 100").copiesPerDelivery()).isBetween(1.0, 2.0);
+  }
+
+  @Test
+  void orderedStreamsAreCompleteUnderChurnWithAnyNumberOfThreads() {
+    String overrides = "peers = 120, churn = 1, outages = 1";
+    ScenarioReport report = passed("streams-churn", overrides);
+
+    assertThat(report.counters().total(Counter.CRASHES)).isPositive();
+    assertThat(report.counters().total(Counter.REPAIRED)).isPositive();
+    assertThat(report.counters().total(Counter.HISTORIES)).isGreaterThan(120);
+    assertThat(report.allReachedMs()).isBetween(40.0, (double) report.latencyMs(1));
+    assertThat(run("streams-churn", overrides, 3).document().json())
+        .isEqualTo(report.document().json());
+  }
+
+  @Test
+  void orderedStreamsAreRepairedAfterHeavyLoss() {
+    ScenarioReport report =
+        run("streams", "peers = 40, messages = 20, loss = 0.5, megabits = [10], drain = 60s", 1);
+
+    assertThat(report.streamFaults().values()).containsOnly(0L);
+    assertThat(report.counters().total(Counter.CHECKED)).isEqualTo(40 * 20);
+    assertThat(report.counters().total(Counter.REPAIRED)).isPositive();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"gossipsub.ordering.retention = 1s, missed", "drain = 0s, lost"})
+  void anUnrepairedOutageFailsTheRun(String override, String fault) {
+    ScenarioReport report =
+        run("streams-churn", "peers = 60, outages = 1, messages = 40, rate = 10, " + override, 1);
+
+    assertThat(report.streamFaults().get(fault)).as(report.text()).isPositive();
+    assertThat(report.passed()).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "attack.sybils = 1, do not attack ordered streams",
+    "gossipsub.topic.ordered = off, does not allow ordered streams",
+    "detection = 3s, shorter than downtime"
+  })
+  void anImpossibleScenarioIsRejected(String override, String error) {
+    assertThatThrownBy(() -> run("streams-churn", override, 1)).hasMessageContaining(error);
   }
 
   @Test
@@ -143,7 +187,19 @@ class ScenariosSimTest {
     String overrides =
         "peers = 20, messages = 4, begin = 2s, loss = 0.1, latency.min = 70ms, attack.sybils = 2,"
             + " sizes = [1KiB, 300KiB]";
-    ScenarioReport alone = run("steady", overrides, 1);
+    assertSameInThreeProcesses("steady", overrides, directory);
+  }
+
+  @Test
+  @Tag("long")
+  void orderedStreamsAreRepairedAcrossProcesses(@TempDir Path directory) throws IOException {
+    assertSameInThreeProcesses(
+        "streams-churn", "peers = 60, churn = 1, outages = 1, latency.min = 70ms", directory);
+  }
+
+  private static void assertSameInThreeProcesses(String name, String overrides, Path directory)
+      throws IOException {
+    ScenarioReport alone = run(name, overrides, 1);
     // Below the ephemeral range, so that no other socket takes a port before its process binds it.
     String cluster =
         IntStream.range(19_000, 20_000)
@@ -158,7 +214,7 @@ class ScenariosSimTest {
                     new LabProcess(
                         directory,
                         "sim",
-                        "steady",
+                        name,
                         "--set",
                         overrides,
                         "--cluster",
@@ -173,7 +229,7 @@ class ScenariosSimTest {
     } finally {
       members.forEach(LabProcess::close);
     }
-    assertThat(run("steady", overrides, 5).svg()).isEqualTo(alone.svg());
+    assertThat(run(name, overrides, 5).svg()).isEqualTo(alone.svg());
   }
 
   @Test
