@@ -12,6 +12,7 @@ import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.lab.sim.heap.HeapGuard;
 import io.kaiku.simkit.Latency;
 import io.kaiku.simkit.SimNetwork;
 import io.kaiku.simkit.SimPeer;
@@ -22,14 +23,15 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Simulates Kademlia lookups in a large network. Routing tables start in their steady state, with
- * each bucket filled with random peers of its distance.
+ * Simulates Kademlia lookups in a large network. Routing tables start in their {@linkplain
+ * SteadyStateTables steady state}.
  */
 final class DhtSimulation {
   private static final int K = 20;
@@ -43,6 +45,12 @@ final class DhtSimulation {
   private static final ValidatorRegistry VALIDATORS =
       new ValidatorRegistry(Map.of(), List.of("sim"));
   private static final Bytes VALUE = Bytes.utf8("a stored value");
+
+  /** The least heap that a peer takes, which is before it has a routing table. */
+  private static final int IDLE_PEER_BYTES = 400;
+
+  /** The virtual time between two checks of the heap, and between two rounds of steady churn. */
+  private static final long SLICE_MS = 10;
 
   /** The duration of the churn before the lookups start. */
   private static final int CHURN_HOURS = 1;
@@ -61,9 +69,28 @@ final class DhtSimulation {
    * @param sybils the number of peers next to each key that hide its records
    * @param hostile the percentage of peers that return only each other as closer peers
    * @param paths the number of disjoint paths per lookup
+   * @param steadyChurn the same as {@code churn}, but the effect of the past on the tables is
+   *     sampled instead of simulated, so that it needs no state for idle peers. Requests to
+   *     departed peers time out.
    */
   record Faults(
-      String name, int unreachable, int silent, int churn, int sybils, int hostile, int paths) {}
+      String name,
+      int unreachable,
+      int silent,
+      int churn,
+      int sybils,
+      int hostile,
+      int paths,
+      int steadyChurn) {
+    Faults(
+        String name, int unreachable, int silent, int churn, int sybils, int hostile, int paths) {
+      this(name, unreachable, silent, churn, sybils, hostile, paths, 0);
+    }
+
+    static Faults ofSteadyChurn(int percent) {
+      return new Faults("steady churn, " + percent + " %/h", 0, 0, 0, 0, 0, 1, percent);
+    }
+  }
 
   /** The distribution of a quantity over all lookups. */
   record Distribution(double mean, long p50, long p95) {
@@ -88,6 +115,7 @@ final class DhtSimulation {
    * @param hops the mean length of the chain of peers that led to the target
    * @param greedyHops the same for greedy routing, in which each peer returns the closest one that
    *     it knows; 0 in a network with faults
+   * @param deadPercent the percentage of requests that were sent to departed or silent peers
    * @param requests the requests per lookup
    * @param millis the virtual time per lookup
    */
@@ -96,6 +124,7 @@ final class DhtSimulation {
       double foundPercent,
       double hops,
       double greedyHops,
+      double deadPercent,
       Distribution requests,
       Distribution millis) {}
 
@@ -104,9 +133,12 @@ final class DhtSimulation {
   private final SplittableRandom random;
   private final SimNetwork<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> network;
 
-  /** The initial peers, sorted by key. */
-  private final List<Contact> sorted = new ArrayList<>();
+  private final SteadyStateTables tables;
 
+  /** The initial number of peers, including sybils. */
+  private final int size;
+
+  private final Set<PeerId> killed = new HashSet<>();
   private final Set<PeerId> silent = new HashSet<>();
   private final Set<PeerId> hostile = new HashSet<>();
   private final List<Contact> hostileContacts = new ArrayList<>();
@@ -130,6 +162,9 @@ final class DhtSimulation {
   /** The listeners of the measured lookups. A lookup's request ID is its index plus one. */
   private final List<Predicate<Lookup.Event>> listeners = new ArrayList<>();
 
+  private int finishedLookups;
+  private long deadRequests;
+
   private DhtSimulation(int peers, long seed, int lookups, Faults faults) {
     this.lookups = lookups;
     this.faults = faults;
@@ -140,18 +175,48 @@ final class DhtSimulation {
             .latency(LATENCY)
             .roundTripsToConnect(3);
     network.told(this::onEvent);
-    populate(peers, seed);
+    List<Contact> contacts = populate(peers, seed);
+    this.size = contacts.size();
+    Map<PeerId, Long> departedForMs = new HashMap<>();
+    for (long i = departures(peers, faults, SteadyStateTables.PROBE_CYCLE_MS); i > 0; i--) {
+      PeerId id = SimPeer.numbered(contacts.size());
+      silent.add(id);
+      network.add(id);
+      contacts.add(new Contact(id, List.of()));
+      departedForMs.put(id, random.nextLong(SteadyStateTables.PROBE_CYCLE_MS));
+    }
+    this.tables = new SteadyStateTables(contacts, departedForMs, K, random);
   }
 
   /** Runs lookups in a new network. The same seed gives the same report. */
   static LookupReport run(int peers, long seed, int lookups, Faults faults) {
-    int size = faults.churn > 0 ? Math.min(peers, MAX_PEERS_WITH_CHURN) : peers;
-    return new DhtSimulation(size, seed, lookups, faults).report();
+    try {
+      return new DhtSimulation(limit(peers, faults), seed, lookups, faults).report();
+    } catch (OutOfMemoryError e) {
+      throw HeapGuard.exhausted();
+    }
   }
 
-  private void populate(int peers, long seed) {
+  /** Refuses a network whose peers would not fit into the heap even if all were idle. */
+  static void requireRoom(int peers, Faults faults) {
+    long withDeparted = peers + departures(peers, faults, SteadyStateTables.PROBE_CYCLE_MS);
+    HeapGuard.requireRoom(limit(peers, faults), IDLE_PEER_BYTES * withDeparted / peers);
+  }
+
+  private static int limit(int peers, Faults faults) {
+    return faults.churn > 0 ? Math.min(peers, MAX_PEERS_WITH_CHURN) : peers;
+  }
+
+  /** Returns the number of peers that steady churn replaces in a time. */
+  private static long departures(int peers, Faults faults, long durationMs) {
+    return durationMs * peers * faults.steadyChurn / (100 * HOUR_MS);
+  }
+
+  /** Adds the initial peers, and returns them. */
+  private List<Contact> populate(int peers, long seed) {
+    List<Contact> contacts = new ArrayList<>();
     for (int number = 0; number < peers; number++) {
-      sorted.add(new Contact(SimPeer.numbered(number), List.of()));
+      contacts.add(new Contact(SimPeer.numbered(number), List.of()));
     }
     if (faults.sybils > 0 || faults.churn > 0) {
       // Each key is attacked by 60 sybils, so one key per 600 peers limits them to a tenth.
@@ -161,13 +226,13 @@ final class DhtSimulation {
     }
     for (var key : keys) {
       for (int number = 0; number < faults.sybils; number++) {
-        var sybil = new Contact(SimPeer.numbered(sorted.size()), near(Key.of(key)), List.of());
-        sorted.add(sybil);
+        var sybil = new Contact(SimPeer.numbered(contacts.size()), near(Key.of(key)), List.of());
+        contacts.add(sybil);
         hostile.add(sybil.peer());
       }
     }
-    for (int number = 0; number < sorted.size(); number++) {
-      var id = sorted.get(number).peer();
+    for (int number = 0; number < contacts.size(); number++) {
+      var id = contacts.get(number).peer();
       int percentile = random.nextInt(100);
       if (number < peers && percentile < faults.hostile) {
         hostile.add(id);
@@ -177,14 +242,16 @@ final class DhtSimulation {
       var peer = network.add(id);
       if (percentile < faults.unreachable) {
         network.kill(peer);
+        killed.add(id);
       } else if (!hostile.contains(id) && !silent.contains(id)) {
         honest.add(peer);
       }
     }
-    sorted.sort(Comparator.comparing(Contact::key));
-    sorted.stream()
+    contacts.stream()
         .filter(contact -> hostile.contains(contact.peer()))
+        .sorted(Comparator.comparing(Contact::key))
         .forEach(hostileContacts::add);
+    return contacts;
   }
 
   /**
@@ -212,7 +279,9 @@ final class DhtSimulation {
         peer,
         first -> {
           var table =
-              newcomers.contains(peer) ? List.<Contact>of() : table(new Contact(peer, List.of()));
+              newcomers.contains(peer)
+                  ? List.<Contact>of()
+                  : tables.tableOf(new Contact(peer, List.of()));
           return new Kademlia(peer, K, 1_000, VALIDATORS, id -> false, table, random.split());
         });
   }
@@ -261,48 +330,6 @@ final class DhtSimulation {
     }
   }
 
-  /**
-   * Builds a peer's routing table. Peers with a common prefix are adjacent in {@link #sorted}, so
-   * each bucket is sampled from one range.
-   */
-  private List<Contact> table(Contact self) {
-    var table = new ArrayList<Contact>();
-    int from = 0;
-    int to = sorted.size();
-    for (int shared = 0; to - from > 1; shared++) {
-      int middle = from;
-      int end = to;
-      while (middle < end) { // binary search for the first key with this bit set
-        int half = (middle + end) >>> 1;
-        if (bit(sorted.get(half), shared)) {
-          end = half;
-        } else {
-          middle = half + 1;
-        }
-      }
-      if (bit(self, shared)) {
-        choose(from, middle, table);
-        from = middle;
-      } else {
-        choose(middle, to, table);
-        to = middle;
-      }
-    }
-    return table;
-  }
-
-  private static boolean bit(Contact contact, int index) {
-    return (contact.key().bytes().at(index / 8) >> (7 - index % 8) & 1) == 1;
-  }
-
-  private void choose(int from, int to, List<Contact> table) {
-    int count = Math.min(K, to - from);
-    int step = count == 0 ? 0 : (to - from) / count;
-    for (int i = 0; i < count; i++) {
-      table.add(sorted.get(from + i * step + random.nextInt(step)));
-    }
-  }
-
   private LookupReport report() {
     storeRecords();
     runChurn();
@@ -312,18 +339,43 @@ final class DhtSimulation {
       measured.add(lookup);
       network.after(number, lookup::start);
     }
-    network.runUntil(
-        () -> measured.stream().allMatch(lookup -> lookup.finished), lookups + TIMEOUT_MS);
+    runLookups(measured);
     var found = measured.stream().filter(lookup -> lookup.found).toList();
     return new LookupReport(
-        sorted.size(),
+        size,
         100.0 * found.size() / lookups,
         found.stream().mapToLong(lookup -> lookup.hops).average().orElse(0),
         honest.size() == network.peers().size()
             ? found.stream().mapToLong(this::greedyHops).average().orElse(0)
             : 0,
+        100.0
+            * (double) deadRequests
+            / (double) Math.max(1, measured.stream().mapToLong(lookup -> lookup.requests).sum()),
         Distribution.of(measured.stream().map(lookup -> lookup.requests).toList()),
         Distribution.of(measured.stream().map(lookup -> lookup.endMs - lookup.startMs).toList()));
+  }
+
+  /** Runs until all lookups have finished. Steady churn spares their origins and targets. */
+  private void runLookups(List<MeasuredLookup> measured) {
+    Set<PeerId> spared = new HashSet<>();
+    for (var lookup : measured) {
+      spared.add(lookup.origin.id());
+      spared.add(Objects.requireNonNullElse(lookup.target, lookup.origin.id()));
+    }
+    long replaced = 0;
+    for (long ms = 0; ms < lookups + TIMEOUT_MS && finishedLookups < lookups; ms += SLICE_MS) {
+      for (; replaced < departures(size, faults, ms); replaced++) {
+        int index = random.nextInt(honest.size());
+        if (!spared.contains(honest.get(index).id())) {
+          var leaving = honest.remove(index);
+          silent.add(leaving.id());
+          network.relaunch(leaving);
+          replace(leaving);
+        }
+      }
+      network.runUntil(() -> finishedLookups == lookups, SLICE_MS);
+      HeapGuard.check();
+    }
   }
 
   private void storeRecords() {
@@ -347,15 +399,23 @@ final class DhtSimulation {
       network.runForMs(CHURN_HOURS * HOUR_MS / events);
       var leaving = honest.remove(random.nextInt(honest.size()));
       network.kill(leaving);
-      machines.remove(leaving.id());
-      newcomers.add(SimPeer.numbered(network.peers().size()));
-      var newcomer = network.add();
-      for (int seed = 0; seed < 3; seed++) {
-        network.connect(newcomer, pick(honest));
-      }
-      honest.add(newcomer);
+      killed.add(leaving.id());
+      replace(leaving);
+      HeapGuard.check();
     }
     network.runForMs(events == 0 ? 0 : TIMEOUT_MS);
+  }
+
+  /** Replaces a departed peer with a new one, which joins through three seeds. */
+  private void replace(
+      SimPeer<Kademlia.Command, Message, Kademlia.Timer, Kademlia.Event> departed) {
+    machines.remove(departed.id());
+    newcomers.add(SimPeer.numbered(network.peers().size()));
+    var newcomer = network.add();
+    for (int seed = 0; seed < 3; seed++) {
+      network.connect(newcomer, pick(honest));
+    }
+    honest.add(newcomer);
   }
 
   private <X> X pick(List<X> candidates) {
@@ -406,7 +466,6 @@ final class DhtSimulation {
     private long requests;
     private long hops;
     private boolean found;
-    private boolean finished;
     private long startMs;
     private long endMs;
 
@@ -427,7 +486,10 @@ final class DhtSimulation {
 
     boolean onLookupEvent(Lookup.Event event) {
       switch (event) {
-        case Lookup.Event.Queried(PeerId peer) -> requests++;
+        case Lookup.Event.Queried(PeerId peer) -> {
+          requests++;
+          deadRequests += silent.contains(peer) || killed.contains(peer) ? 1 : 0;
+        }
         case Lookup.Event.Responded(PeerId peer, var response) -> {
           depth = depths.getOrDefault(peer, 1L);
           if (peer.equals(target)) {
@@ -438,7 +500,7 @@ final class DhtSimulation {
         case Lookup.Event.Value value -> found();
         case Lookup.Event.Provider provider -> found();
         case Lookup.Event.Finished done -> {
-          finished = true;
+          finishedLookups++;
           endMs = network.nowMs();
         }
         default -> {

@@ -8,12 +8,17 @@ import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.lab.sim.DhtSimulation.Faults;
 import io.kaiku.lab.sim.DhtSimulation.LookupReport;
 import io.kaiku.lab.sim.gossip.ScenarioOptions;
+import io.kaiku.lab.stats.Extrapolation;
+import io.kaiku.lab.stats.LinearFit;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -35,6 +40,7 @@ import picocli.CommandLine.Option;
     footer = {
       "",
       "Examples: kaiku sim steady --peers 10000 --messages 1000",
+      "          kaiku sim streams-churn --peers 1000,2000,5000,10000",
       "          kaiku sim covert-flash --svg flash.svg",
       "          kaiku sim dht",
       "          kaiku sim dht --scenario healthy --peers 1000,10000,100000,1000000"
@@ -60,6 +66,7 @@ public final class SimCommand implements Callable<Integer> {
             .flatMap(tens -> Stream.of(hostile(10 * tens, 1), hostile(10 * tens, 3)))
             .toList());
     SCENARIOS.put("churn", List.of(new Faults("10 % an hour come and go", 0, 0, 10, 0, 0, 1)));
+    SCENARIOS.put("steady-churn", List.of(Faults.ofSteadyChurn(10), Faults.ofSteadyChurn(100)));
   }
 
   private static final String HEADER =
@@ -82,20 +89,24 @@ public final class SimCommand implements Callable<Integer> {
       name = "dht",
       description = {
         "Simulate DHT lookups of peers, values and providers, with and without faults.",
-        "healthy: no faults. Give several values of --peers to see how the cost scales.",
+        "With four or more values of --peers, extrapolate the lookup time to a billion peers.",
+        "healthy: no faults.",
         "dead: 30 % of the peers refuse connections, or accept them and never respond.",
         "sybils: 60 sybils next to each key hide its records.",
         "hostile: 10 to 50 % of the peers return only each other; lookups use 1 or 3 disjoint"
             + " paths.",
         "churn: 10 % of the peers are replaced within an hour.",
-        "The churn scenario is limited to 10,000 peers, which take a few minutes."
+        "The churn scenario is limited to 10,000 peers, which take a few minutes.",
+        "steady-churn: 10 or 100 % are replaced each hour, with sampled routing tables, at any"
+            + " size."
       })
   int dht(
       @Option(
               names = "--scenario",
               paramLabel = "NAME",
               split = ",",
-              description = "Any of healthy, dead, sybils, hostile and churn (default: all).")
+              description =
+                  "Any of healthy, dead, sybils, hostile, churn and steady-churn (default: all).")
           @Nullable List<String> scenarios,
       @Option(
               names = "--peers",
@@ -127,23 +138,31 @@ public final class SimCommand implements Callable<Integer> {
             ExitCode.USAGE,
             "--scenario must be one of " + String.join(", ", SCENARIOS.keySet()) + ", not " + name);
       }
+      SCENARIOS
+          .get(name)
+          .forEach(faults -> DhtSimulation.requireRoom(Collections.max(peers), faults));
     }
     var output = outputOptions.output();
     if (!output.isJson()) {
       output.stream().println(HEADER);
     }
     var healthy = new ArrayList<LookupReport>();
+    var lookupMs = new LinkedHashMap<Faults, SortedMap<Integer, Double>>();
     for (var name : chosen) {
       for (int size : peers) {
         for (var faults : SCENARIOS.getOrDefault(name, List.of())) {
           var report = DhtSimulation.run(size, seed, lookups, faults);
           output.event(fields(name, faults, seed, lookups, report), () -> row(faults, report));
+          lookupMs
+              .computeIfAbsent(faults, first -> new TreeMap<>())
+              .put(report.peers(), report.millis().mean());
           if (report.greedyHops() > 0) {
             healthy.add(report);
           }
         }
       }
     }
+    lookupMs.forEach((faults, bySize) -> printExtrapolation(faults, bySize, output));
     printScaling(healthy, output);
     return ExitCode.OK;
   }
@@ -168,6 +187,7 @@ public final class SimCommand implements Callable<Integer> {
         .put("foundPercent", report.foundPercent())
         .put("hops", report.hops())
         .put("greedyHops", report.greedyHops() > 0 ? report.greedyHops() : null)
+        .put("deadPercent", report.deadPercent())
         .put("questions", report.requests().mean())
         .put("questionsP95", report.requests().p95())
         .put("millis", report.millis().mean())
@@ -188,6 +208,18 @@ public final class SimCommand implements Callable<Integer> {
         report.millis().p95());
   }
 
+  private static void printExtrapolation(
+      Faults faults, SortedMap<Integer, Double> lookupMs, Output output) {
+    Extrapolation.of(lookupMs)
+        .ifPresent(
+            lookup ->
+                output.event(
+                    JsonFields.event("extrapolation")
+                        .put("trouble", faults.name())
+                        .put("lookup", lookup.document()),
+                    () -> "\n" + lookup.text(faults.name() + ": lookup time")));
+  }
+
   /**
    * Compares the hop counts with those of greedy routing, and prints how the cost of a lookup
    * scales.
@@ -198,12 +230,12 @@ public final class SimCommand implements Callable<Integer> {
     }
     double ratio =
         healthy.stream().mapToDouble(report -> report.hops() / report.greedyHops()).max().orElse(0);
-    var growth = Growth.of(healthy);
+    var growth = growthOf(healthy);
     output.event(
         JsonFields.event("growth")
             .put("hopsOverGreedy", ratio)
-            .put("questionsPerTenfold", growth == null ? null : growth.perTenfold())
-            .put("rSquared", growth == null ? null : growth.rSquared()),
+            .put("questionsPerTenfold", growth == null ? null : growth.slope())
+            .put("rSquared", growth == null ? null : growth.r2()),
         () ->
             String.format(
                 Locale.ROOT,
@@ -216,38 +248,19 @@ public final class SimCommand implements Callable<Integer> {
                         Locale.ROOT,
                         "%nRequests per lookup grow by %.1f with each tenfold increase in peers (R²"
                             + " = %.3f).",
-                        growth.perTenfold(),
-                        growth.rSquared())));
+                        growth.slope(),
+                        growth.r2())));
   }
 
-  /** The linear regression of requests per lookup on the logarithm of the network size. */
-  private record Growth(double perTenfold, double rSquared) {
-    /** Returns null for fewer than three sizes, because a line always fits two points. */
-    static @Nullable Growth of(List<LookupReport> reports) {
-      if (reports.stream().mapToInt(LookupReport::peers).distinct().count() < 3) {
-        return null;
-      }
-      double meanX = reports.stream().mapToDouble(Growth::x).average().orElse(0);
-      double meanY = reports.stream().mapToDouble(Growth::y).average().orElse(0);
-      double xx = 0;
-      double xy = 0;
-      double yy = 0;
-      for (var report : reports) {
-        double x = x(report) - meanX;
-        double y = y(report) - meanY;
-        xx += x * x;
-        xy += x * y;
-        yy += y * y;
-      }
-      return new Growth(xy / xx, xy * xy / (xx * yy));
-    }
-
-    private static double x(LookupReport report) {
-      return Math.log10(report.peers());
-    }
-
-    private static double y(LookupReport report) {
-      return report.requests().mean();
-    }
+  /**
+   * Fits the requests per lookup to the logarithm of the network size. Returns null for fewer than
+   * three sizes, because a line always fits two points.
+   */
+  private static @Nullable LinearFit growthOf(List<LookupReport> reports) {
+    return reports.stream().mapToInt(LookupReport::peers).distinct().count() < 3
+        ? null
+        : LinearFit.of(
+            reports.stream().mapToDouble(report -> Math.log10(report.peers())).toArray(),
+            reports.stream().mapToDouble(report -> report.requests().mean()).toArray());
   }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.lab.sim.DhtSimulation.Faults;
 import io.kaiku.lab.sim.DhtSimulation.LookupReport;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -50,6 +51,28 @@ class DhtSimulationTest {
   void findsPeersWhenHalfAreHostile() {
     assertThat(run(2_000, new Faults("", 0, 0, 0, 0, 50, 3)).foundPercent())
         .isGreaterThanOrEqualTo(99);
+  }
+
+  @Test
+  void findsEveryPeerUnderSteadyChurn() {
+    var report = run(3_000, Faults.ofSteadyChurn(100));
+
+    assertThat(report.peers()).isEqualTo(3_000);
+    assertThat(report.foundPercent()).isEqualTo(100);
+    // A peer lives for an hour on average. It then stays in one table for half a probe cycle of 31
+    // minutes, and in the union of many for a whole one.
+    assertThat(report.deadPercent()).isBetween(100 * 15.5 / (60 + 15.5), 100 * 31.0 / (60 + 31));
+  }
+
+  /** Compares the sampled tables with those that the peers have maintained for an hour. */
+  @Test
+  @Tag("long")
+  void steadyChurnIsAtLeastAsHarshAsSimulatedChurn() {
+    double simulated = run(400, new Faults("", 0, 0, 100, 0, 0, 1)).deadPercent();
+    double sampled = run(400, Faults.ofSteadyChurn(100)).deadPercent();
+
+    System.out.println("requests to departed peers: " + simulated + " % and, sampled, " + sampled);
+    assertThat(sampled).isBetween(simulated, 1.5 * simulated);
   }
 
   @Test
