@@ -91,13 +91,13 @@ public final class SimCommand implements Callable<Integer> {
         "Simulate DHT lookups of peers, values and providers, with and without faults.",
         "With four or more values of --peers, extrapolate the lookup time to a billion peers.",
         "healthy: no faults.",
-        "dead: 30 % of the peers refuse connections, or accept them and never respond.",
+        "dead: 30 %% of the peers refuse connections, or accept them and never respond.",
         "sybils: 60 sybils next to each key hide its records.",
-        "hostile: 10 to 50 % of the peers return only each other; lookups use 1 or 3 disjoint"
+        "hostile: 10 to 50 %% of the peers return only each other; lookups use 1 or 3 disjoint"
             + " paths.",
-        "churn: 10 % of the peers are replaced within an hour.",
+        "churn: 10 %% of the peers are replaced within an hour.",
         "The churn scenario is limited to 10,000 peers, which take a few minutes.",
-        "steady-churn: 10 or 100 % are replaced each hour, with sampled routing tables, at any"
+        "steady-churn: 10 or 100 %% are replaced each hour, with sampled routing tables, at any"
             + " size."
       })
   int dht(
