@@ -1,16 +1,13 @@
 package io.kaiku.lab.sim.gossip;
 
-import io.kaiku.gossipsub.core.GossipsubEvent;
-import io.kaiku.gossipsub.core.GossipsubTimer;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.RpcCodec;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.lab.sim.gossip.ScenarioCounters.Counter;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Frame;
 import io.kaiku.lab.sim.gossip.ScenarioEvent.Signal;
-import io.kaiku.simkit.PartitionEventQueue;
 import io.kaiku.simkit.PartitionEventQueue.Envelope;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
@@ -21,6 +18,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.DoubleConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -36,8 +34,7 @@ final class GossipSimulation {
   private final @Nullable SimCluster cluster;
   private final int processes;
   private final int process;
-  private final List<PartitionEventQueue<ScenarioEvent>> shards = new ArrayList<>();
-  private final List<ScenarioCounters> shardCounters = new ArrayList<>();
+  private final List<Shard> shards = new ArrayList<>();
 
   /** The peers of this process. Peers are assigned to processes in round-robin order. */
   private final ScenarioPeer[] nodes;
@@ -48,6 +45,9 @@ final class GossipSimulation {
    */
   private final Map<GossipMessage, GossipMessage> messages = new HashMap<>();
 
+  /** Interns the RPCs of one window. Most are sent to many peers, and are decoded only once. */
+  private final Map<Bytes, Rpc> rpcs = new HashMap<>();
+
   /** Creates this process's peers, which are all peers if there is no cluster. */
   GossipSimulation(Scenario scenario, int threads, @Nullable SimCluster cluster) {
     this.scenario = scenario;
@@ -56,19 +56,26 @@ final class GossipSimulation {
     this.process = cluster == null ? 0 : cluster.index();
     this.nodes = new ScenarioPeer[Math.ceilDiv(scenario.peers() - process, processes)];
     for (int thread = 0; thread < threads; thread++) {
-      var shard = new PartitionEventQueue<ScenarioEvent>(scenario.windowMicros());
-      var counters = new ScenarioCounters();
-      var outbox = new Outbox<Rpc, GossipsubTimer, GossipsubEvent>();
+      var shard = new Shard(scenario);
+      shard.counters.add(Counter.LAST_DELIVERY, scenario.messages - 1, 0); // sizes the row
       for (int i = thread; i < nodes.length; i += threads) {
-        nodes[i] = new ScenarioPeer(scenario, i * processes + process, shard, counters, outbox);
+        nodes[i] = new ScenarioPeer(scenario, i * processes + process, shard);
       }
       shards.add(shard);
-      shardCounters.add(counters);
     }
   }
 
   /** Runs the scenario to its end, and returns the counters summed over all processes. */
   ScenarioCounters run() {
+    return run(share -> {});
+  }
+
+  /**
+   * Runs the scenario like {@link #run()}.
+   *
+   * @param progress receives the share of the virtual time that has passed, after each window
+   */
+  ScenarioCounters run(DoubleConsumer progress) {
     byte[] fingerprint = ByteBuffer.allocate(Integer.BYTES).putInt(scenario.fingerprint()).array();
     Scenario.require(
         broadcast(fingerprint).stream().allMatch(theirs -> Arrays.equals(theirs, fingerprint)),
@@ -76,16 +83,20 @@ final class GossipSimulation {
     for (long micros = 0; micros < 1_000 * scenario.endMs(); micros += scenario.windowMicros()) {
       var sent =
           shards.parallelStream()
-              .map(shard -> shard.advance(letter -> nodes[letter.to() / processes].onEvent(letter)))
+              .map(
+                  shard ->
+                      shard.queue.advance(letter -> nodes[letter.to() / processes].onEvent(letter)))
               .toList();
       try {
         deliver(sent);
       } catch (IOException | MalformedException e) {
         throw new IllegalStateException("cannot decode an event from another process", e);
       }
+      progress.accept(Math.min(1, (micros + scenario.windowMicros()) / 1_000.0 / scenario.endMs()));
     }
+    Arrays.stream(nodes).forEach(ScenarioPeer::finish);
     ScenarioCounters all = new ScenarioCounters();
-    shardCounters.forEach(counters -> all.addEncoded(counters.encoded()));
+    shards.forEach(shard -> all.addEncoded(shard.counters.encoded()));
     broadcast(all.encoded()).forEach(all::addEncoded);
     return all;
   }
@@ -97,17 +108,19 @@ final class GossipSimulation {
   private void deliver(List<List<Envelope<ScenarioEvent>>> sent)
       throws IOException, MalformedException {
     var batches = Stream.generate(ByteArrayOutputStream::new).limit(processes).toList();
+    var outputs = batches.stream().map(DataOutputStream::new).toList();
     for (var letters : sent) {
       for (var letter : letters) {
         int destination = letter.to() % processes;
         if (destination == process) {
           receive(letter);
         } else {
-          write(letter, new DataOutputStream(batches.get(destination)));
+          write(letter, outputs.get(destination));
         }
       }
     }
     if (cluster != null) {
+      rpcs.clear();
       for (byte[] batch : cluster.exchange(destination -> batches.get(destination).toByteArray())) {
         for (var in = ByteBuffer.wrap(batch); in.hasRemaining(); ) {
           receive(new Envelope<>(in.getLong(), in.getInt(), in.getLong(), in.getInt(), read(in)));
@@ -117,7 +130,7 @@ final class GossipSimulation {
   }
 
   private void receive(Envelope<ScenarioEvent> letter) {
-    shards.get(letter.to() / processes % shards.size()).receive(letter);
+    shards.get(letter.to() / processes % shards.size()).queue.receive(letter);
   }
 
   /**
@@ -147,16 +160,24 @@ final class GossipSimulation {
     }
     byte[] body = new byte[in.getInt()];
     in.get(body);
-    Rpc rpc = CODEC.decode(Bytes.wrap(body));
-    GossipMessage message = rpc.singleMessage();
-    if (message != null) {
-      rpc =
-          Rpc.ofMessage(
-              messages.computeIfAbsent(message, GossipMessage::detached),
-              Bytes.EMPTY,
-              rpc.priority(),
-              rpc.served());
+    Bytes encoded = Bytes.wrap(body);
+    Rpc rpc = rpcs.get(encoded);
+    if (rpc == null) {
+      rpc = decode(encoded);
+      rpcs.put(encoded, rpc);
     }
     return new Frame(rpc, hops);
+  }
+
+  private Rpc decode(Bytes encoded) throws MalformedException {
+    Rpc rpc = CODEC.decode(encoded);
+    GossipMessage message = rpc.singleMessage();
+    return message == null
+        ? rpc
+        : Rpc.ofMessage(
+            messages.computeIfAbsent(message, GossipMessage::detached),
+            Bytes.EMPTY,
+            rpc.priority(),
+            rpc.served());
   }
 }
