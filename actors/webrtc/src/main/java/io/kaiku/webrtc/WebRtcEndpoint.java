@@ -194,24 +194,22 @@ final class WebRtcEndpoint extends ChannelInboundHandlerAdapter implements Liste
             System.nanoTime(),
             reply -> WebRtcConnection.write(channel(), reply, sender));
     if (hello != null
-        && makeRoom(sender)
+        && hasRoom(sender)
         && (inbound == null || !new Route(inbound, sender).start(hello.request()))) {
       WebRtcConnection.write(channel(), hello.refusal(), sender);
     }
   }
 
-  /** Returns whether another handshake may start. If not, the dialer repeats its ClientHello. */
-  private boolean makeRoom(InetSocketAddress sender) {
+  /**
+   * Returns whether another handshake may start, if necessary in place of a slow one. If not, the
+   * dialer repeats its ClientHello.
+   */
+  private boolean hasRoom(InetSocketAddress sender) {
     if (handshakes.size() < MAX_HANDSHAKES) {
       return true;
     }
     report("listener.busy", sender, MAX_HANDSHAKES + " WebRTC handshakes are in progress");
-    Route oldest = handshakes.getFirst();
-    if (System.nanoTime() - oldest.startNanos < SLOW_HANDSHAKE_NANOS) {
-      return false;
-    }
-    oldest.connection.abort("the handshake was aborted in favour of a newer one");
-    return true;
+    return System.nanoTime() - handshakes.getFirst().startNanos >= SLOW_HANDSHAKE_NANOS;
   }
 
   private void stopAccepting() {
@@ -284,6 +282,12 @@ final class WebRtcEndpoint extends ChannelInboundHandlerAdapter implements Liste
       }
       if (permit == null) {
         return false;
+      }
+      if (handshakes.size() >= MAX_HANDSHAKES) {
+        handshakes
+            .getFirst()
+            .connection
+            .abort("the handshake was aborted in favour of a newer one");
       }
       byAddress.put(address, this);
       handshakes.add(this);

@@ -91,6 +91,27 @@ class WebRtcHostileTest extends WebRtcFixture {
   }
 
   @Test
+  @Tag("long")
+  void aRefusedDialerDisplacesNoHandshake() throws IOException {
+    CountingGate full = new CountingGate(WebRtcEndpoint.MAX_HANDSHAKES);
+    Listener refusing = server.listen(anyAddress(), full, connection -> {});
+    List<RawClient> stalled = new ArrayList<>();
+    try {
+      while (stalled.size() < WebRtcEndpoint.MAX_HANDSHAKES) {
+        stalled.add(new RawClient(refusing));
+        stalled.getLast().startHandshake();
+      }
+
+      Wait.failure(dialer.dial(Dial.to(refusing.addresses().getFirst())).connection());
+
+      assertThat(full.refused()).isPositive();
+      assertThat(full.inUse()).isEqualTo(WebRtcEndpoint.MAX_HANDSHAKES);
+    } finally {
+      stalled.forEach(RawClient::close);
+    }
+  }
+
+  @Test
   void anUnfinishedHandshakeTimesOut() throws IOException {
     NettyTransports impatient = start(NettyConfigs.with(new TimeoutConfig(1, 50, 1, 1, 15_000)));
     try (TransportHost host =
