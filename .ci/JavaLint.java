@@ -65,6 +65,10 @@ final class JavaLint {
   }
 
   private static void addChecks(Path module, List<Callable<Boolean>> checks) throws IOException {
+    if (module.endsWith("actors/webrtc") && Runtime.version().feature() < 25) {
+      System.out.println("lint: java: actors/webrtc is skipped, because it needs JDK 25 or newer");
+      return;
+    }
     if (Files.isDirectory(module.resolve("src/main/java"))) {
       checks.add(() -> check(module, "src/main/java", ERROR_PRONE + NULL_AWAY));
     }
