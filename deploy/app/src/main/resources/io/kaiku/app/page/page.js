@@ -19,6 +19,7 @@ const SERIOUS = new Set(['lost', 'disconnected', 'missed']); // Notes that are r
 const overlay = new Overlay();
 let connection = CONNECTING;
 let needsToken = false;
+let refusal = ''; // Why the node sends no overlay. The other views work without one.
 let asTable = false;
 let refreshing = 0;
 
@@ -54,6 +55,12 @@ async function follow() {
     }
     if (response.ok) {
       await readEvents(response.body, show);
+    } else if (response.status === 503) {
+      refusal = (await response.json()).error;
+      connection = 'Live';
+      refresh();
+      setTimeout(follow, RETRY_MS);
+      return;
     }
   } catch (failure) {
     console.warn(failure);
@@ -80,6 +87,7 @@ async function readEvents(body, onData) {
 
 function show(data) {
   connection = 'Live';
+  refusal = '';
   const before = overlay.document?.atMs;
   overlay.update(JSON.parse(data));
   refresh();
@@ -101,7 +109,7 @@ function refresh() {
 
 function draw() {
   refreshing = 0;
-  render(overlay.document && !needsToken ? page(route()) : opening(), document.body);
+  render((overlay.document || refusal) && !needsToken ? page(route()) : opening(), document.body);
 }
 
 /** What the address asks for: at most one of a `topic`, a `peer`, an `event` and a `durable` topic. */
@@ -134,11 +142,11 @@ const signInForm = () =>
   </form>`;
 
 function page({ topic, peer, event, durable, telemetry }) {
-  const { self, atMs } = overlay.document;
+  const { self, atMs } = refusal ? {} : overlay.document;
   const live = connection === 'Live';
   const isDurable = durable !== undefined;
   const isTelemetry = !isDurable && telemetry !== undefined;
-  document.title = `${overlay.nameOf(peer ?? self)} · Kaiku`;
+  document.title = self ? `${overlay.nameOf(peer ?? self)} · Kaiku` : 'Kaiku';
   return html`
     <header>
       <h1>
@@ -149,17 +157,18 @@ function page({ topic, peer, event, durable, telemetry }) {
         <a href="#durable" aria-current=${isDurable}>Durable topics</a>
         <a href="#telemetry" aria-current=${isTelemetry}>Telemetry</a>
       </nav>
-      <p>
-        Seen from <a href=${link('peer', self)}><bdi>${overlay.nameOf(self)}</bdi></a>
-      </p>
+      <p>${self ? seenFrom(self) : ''}</p>
       <p class=${live ? 'live' : 'lost'}>
-        <span role="status">${connection}</span> <time>${time(atMs)}</time>
+        <span role="status">${connection}</span> ${atMs ? html`<time>${time(atMs)}</time>` : ''}
       </p>
     </header>
     ${isDurable ? durableMain(durable) : ''} ${isTelemetry ? telemetryMain() : ''}
     ${isDurable || isTelemetry ? '' : overlayMain({ topic, peer, event }, live)}
   `;
 }
+
+const seenFrom = (self) =>
+  html`Seen from <a href=${link('peer', self)}><bdi>${overlay.nameOf(self)}</bdi></a>`;
 
 const durableMain = (topic) =>
   html`<main class="durable">
@@ -169,6 +178,9 @@ const durableMain = (topic) =>
 const telemetryMain = () => html`<main class="telemetry"><telemetry-view></telemetry-view></main>`;
 
 function overlayMain({ topic, peer, event }, live) {
+  if (refusal) {
+    return html`<main class="opening"><p>The overlay is not available: ${refusal}</p></main>`;
+  }
   const { notes } = overlay.document;
   return html`
     <main class=${live ? '' : 'stale'}>

@@ -58,7 +58,8 @@ class TelemetryConsoleTest {
 
       try (var browser = Browser.start()) {
         browser.open(URI.create(admin.url().orElseThrow()));
-        browser.await("document.querySelector('nav')");
+        browser.await("document.body.innerText.includes('overlay monitoring is disabled')");
+        assertThat(browser.accessibilityViolations()).isEmpty();
         browser.evaluate("document.querySelector('[href=\"#telemetry\"]').click()");
         browser.await("document.activeElement.id === 'telemetry'");
         browser.await("document.body.innerText.includes('Withheld: fewer than 100 valid reports')");
@@ -118,7 +119,10 @@ class TelemetryConsoleTest {
   }
 
   private PeerBuilder aggregator(String name) {
-    return Peer.builder().listen(CommandPeer.LOOPBACK).dataFolder(directory.resolve(name));
+    return Peer.builder()
+        .listen(CommandPeer.LOOPBACK)
+        .dataFolder(directory.resolve(name))
+        .config("streams.overlay = off");
   }
 
   private AggregatorDescriptor describe(String name, Peer peer) {
