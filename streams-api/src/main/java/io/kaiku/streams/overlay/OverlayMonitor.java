@@ -50,6 +50,11 @@ public final class OverlayMonitor {
     }
   }
 
+  /** Returns whether this peer takes part, which {@code kaiku.streams.overlay} decides. */
+  public boolean isEnabled() {
+    return enabled;
+  }
+
   /**
    * Passes a snapshot of the network to the watcher now and then every second, until the
    * registration is closed. Other members appear within about two seconds.

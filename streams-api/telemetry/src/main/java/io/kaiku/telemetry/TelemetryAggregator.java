@@ -15,12 +15,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs a peer as the leader or the helper of tasks, whichever each task names it as. It runs until
  * it is closed or its peer stops. Only the leader has results. Thread-safe.
  */
 public final class TelemetryAggregator implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(TelemetryAggregator.class);
+
   private final List<TelemetryTask> tasks;
   private final Map<Bytes, LeaderState> led = new ConcurrentHashMap<>();
   private final List<RunningRole> roles = new ArrayList<>();
@@ -30,7 +34,8 @@ public final class TelemetryAggregator implements AutoCloseable {
   }
 
   /**
-   * Starts to aggregate up to 16 tasks, and blocks until their state is loaded.
+   * Starts to aggregate up to 16 tasks, and blocks until their state is loaded. Start a leader's
+   * peer with {@code kaiku.streams.overlay = off}, or other peers can watch the reporters connect.
    *
    * @throws KaikuException.Misconfigured if the peer has no data directory, or a task does not name
    *     its key
@@ -50,6 +55,12 @@ public final class TelemetryAggregator implements AutoCloseable {
     } catch (RuntimeException e) {
       aggregator.close();
       throw e;
+    }
+    boolean leads = tasks.stream().anyMatch(task -> task.leader().peer().equals(peer.id()));
+    if (leads && peer.overlay().isEnabled()) {
+      LOG.warn(
+          "Overlay monitoring shows the connections of this telemetry leader's reporters to every"
+              + " peer; set kaiku.streams.overlay = off");
     }
     return aggregator;
   }

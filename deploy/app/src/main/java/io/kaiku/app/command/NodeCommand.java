@@ -94,8 +94,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
     boolean newKey = options.createKeyIfMissing();
     admin.prepare();
     try (admin;
-        var live =
-            CommandPeer.start(keeper.configure(withUplinks(withRecords(peer(options))), options))) {
+        var live = CommandPeer.start(builder())) {
       if (echo) {
         var unused =
             live.peer()
@@ -127,6 +126,10 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
 
   PeerBuilder peer(PeerOptions peerOptions) {
     return peerOptions.builderWithoutDefaults();
+  }
+
+  private PeerBuilder builder() {
+    return telemetry.configure(keeper.configure(withUplinks(withRecords(peer(options))), options));
   }
 
   private PeerBuilder withRecords(PeerBuilder builder) {

@@ -64,6 +64,8 @@ class TelemetryCommandsTest {
     String url = aggregator("leader").await("admin").path("url").asText();
     JsonNode task = run("telemetry results --periods 400 --json --admin " + url).event("results");
     assertThat(task.path("id").asText()).isEqualTo(id);
+    assertThat(run("top --json --admin " + url).event("error").path("message").asText())
+        .contains("overlay monitoring is disabled");
     assertThat(task.path("results")).contains(result);
     assertThat(String.join("\n", run("telemetry results --periods 400 --admin " + url).lines()))
         .contains("2 reports, 0 rejected; each count is within 12", "  symmetric");
