@@ -8,7 +8,7 @@ import { webSockets } from '@libp2p/websockets'
 import { webTransport } from '@libp2p/webtransport'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
-import { call } from './calls.js'
+import { call, CallError, describe } from './calls.js'
 
 /** @import { Connection } from '@libp2p/interface' */
 /** @import { Message, SignedMessage } from '@libp2p/gossipsub' */
@@ -22,6 +22,8 @@ const TRANSPORTS = [
 const TIMEOUT_MS = 30_000
 const MIN_RETRY_MS = 500
 const MAX_RETRY_MS = 15_000
+
+const NOT_CONNECTED = 'there is no connection to the bus'
 
 /**
  * Starts a peer that stays connected to one of the seeds.
@@ -41,38 +43,58 @@ export async function joinBus (seedsUrl, onStatus) {
   })
   const { pubsub } = peer.services
 
-  /** @type {Connection | undefined} */
+  /** @type {Connection | undefined} The connection to the seed, once it is ready for events. */
   let connection
+
+  const isConnected = () => connection?.status === 'open'
 
   async function connect () {
     // WebTransport addresses expire with their certificates, so each attempt fetches the current ones.
-    const response = await fetch(seedsUrl, { cache: 'no-store', signal: AbortSignal.timeout(TIMEOUT_MS) })
-    if (!response.ok) {
-      throw new Error(`${seedsUrl} returned HTTP ${response.status}`)
-    }
-    /** @type {string[]} */
-    const seeds = await response.json()
+    const seeds = await fetchSeeds(seedsUrl)
     let error = new Error(`${seedsUrl} lists no WebTransport or WebSocket address`)
     for (const { name, pattern } of TRANSPORTS) {
       for (const seed of seeds.filter((seed) => pattern.test(seed))) {
         try {
-          connection = await peer.dial(multiaddr(seed))
+          connection = await awaitGossip(await peer.dial(multiaddr(seed)))
           return name
         } catch (cause) {
-          error = new Error(`cannot connect to ${seed}`, { cause })
+          error = new Error(`cannot connect to ${seed.replace(/\/(certhash|p2p)\/.*/, '')}: ${describe(cause)}`, { cause })
         }
       }
     }
     throw error
   }
 
+  /**
+   * Waits until gossipsub can send on a connection, because it drops events until then.
+   *
+   * @param {Connection} dialed
+   */
+  async function awaitGossip (dialed) {
+    const { streamsOutbound } = /** @type {any} */ (pubsub) // Its interface omits this field.
+    await waitFor(() => dialed.status !== 'open' || streamsOutbound.has(dialed.remotePeer.toString()))
+    const stream = dialed.streams.find(({ direction, protocol }) => direction === 'outbound' && protocol.startsWith('/meshsub/'))
+    if (dialed.status !== 'open' || stream === undefined) {
+      const error = new Error('the seed has not accepted this page')
+      dialed.abort(error)
+      throw error
+    }
+    // Gossipsub does not reopen this substream, and js-libp2p notices the end of a WebTransport session only at its next ping.
+    stream.addEventListener('close', () => { dialed.abort(new Error('the substream of gossipsub has closed')) })
+    return dialed
+  }
+
   /** @param {number} retryMs the longest pause after a failure */
   async function keepConnected (retryMs) {
     try {
       onStatus({ transport: await connect() })
-      retryMs = MIN_RETRY_MS
-      if (connection?.status === 'open') {
+      const startMs = performance.now()
+      if (isConnected()) {
         await new Promise((resolve) => { connection?.addEventListener('close', resolve) })
+      }
+      // The pauses keep growing while a seed accepts the page and then drops it, as at its connection limit.
+      if (performance.now() - startMs > MAX_RETRY_MS) {
+        retryMs = MIN_RETRY_MS
       }
       onStatus({ error: new Error('the connection was lost') })
     } catch (error) {
@@ -89,8 +111,8 @@ export async function joinBus (seedsUrl, onStatus) {
     id: peer.peerId.toString(),
 
     /**
-     * Passes the events of a topic to a handler, with the PeerId of their publisher. Events are missed while there is no
-     * connection.
+     * Passes the events of a topic to a handler, with the PeerId of their publisher. The page's own events are not passed,
+     * and others are missed while there is no connection.
      *
      * @param {string} topic
      * @param {(event: any, from: string) => void} handler
@@ -105,43 +127,68 @@ export async function joinBus (seedsUrl, onStatus) {
     },
 
     /**
-     * Sends an event, without an acknowledgement. Waits until the seed subscribes to the topic.
+     * Sends an event, without an acknowledgement. Waits up to 30 s for a seed that subscribes to the topic.
      *
      * @param {string} topic
      * @param {unknown} event
      */
     async publish (topic, event) {
-      // Gossipsub drops a message if it has not yet opened its own substream to the subscriber.
-      const canSend = () => connection?.streams.some(({ direction, protocol }) => direction === 'outbound' && protocol.startsWith('/meshsub/'))
-      await waitFor(() => canSend() && pubsub.getSubscribers(topic).length > 0, `no connected peer subscribes to ${topic}`)
-      await pubsub.publish(topic, new TextEncoder().encode(JSON.stringify(event)))
+      const data = new TextEncoder().encode(JSON.stringify(event))
+      if (!await waitFor(() => isConnected() && pubsub.getSubscribers(topic).length > 0)) {
+        throw new Error(isConnected() ? `the seed does not subscribe to ${topic}` : NOT_CONNECTED)
+      }
+      await pubsub.publish(topic, data)
     },
 
     /**
-     * Sends a request to a responder of the seed, and returns its response.
+     * Sends a request to a responder of the seed, and returns its response. Fails with a {@link CallError}.
      *
      * @param {string} subject
      * @param {unknown} request
      */
     async request (subject, request) {
-      await waitFor(() => connection?.status === 'open', 'there is no connection to the bus')
+      if (!await waitFor(isConnected)) {
+        throw new CallError('UNAVAILABLE', NOT_CONNECTED)
+      }
       return call(/** @type {Connection} */ (connection), subject, request, TIMEOUT_MS)
     }
   }
 }
 
 /**
- * @param {() => unknown} condition
- * @param {string} failure the message of the error that is thrown after the timeout
+ * @param {string} url
+ * @returns {Promise<string[]>}
  */
-async function waitFor (condition, failure) {
+async function fetchSeeds (url) {
+  try {
+    const response = await fetch(url, { cache: 'no-store', signal: AbortSignal.timeout(TIMEOUT_MS) })
+    if (!response.ok) {
+      throw new Error(`HTTP ${response.status}`)
+    }
+    const seeds = await response.json()
+    if (!Array.isArray(seeds)) {
+      throw new Error('it is not a JSON array')
+    }
+    return seeds
+  } catch (cause) {
+    throw new Error(`cannot load ${url}: ${describe(cause)}`, { cause })
+  }
+}
+
+/**
+ * Returns whether a condition holds before the timeout.
+ *
+ * @param {() => boolean} condition
+ */
+async function waitFor (condition) {
   const timeout = AbortSignal.timeout(TIMEOUT_MS)
   while (!condition()) {
     if (timeout.aborted) {
-      throw new Error(failure)
+      return false
     }
     await new Promise((resolve) => { setTimeout(resolve, 50) })
   }
+  return true
 }
 
 /**

@@ -10,6 +10,8 @@ const bus = await joinBus('seeds.json', ({ transport, error }) => {
   element('status').classList.toggle('connected', transport !== undefined)
 })
 
+Object.assign(globalThis, { bus }) // To try it in the browser's console.
+
 onSubmit('price', async (form) => {
   const price = await bus.request('prices', { article: form.get('article') })
   return euros.format(price.cents / 100)
@@ -36,15 +38,16 @@ bus.subscribe('shipments', ({ article, count, customer }) => {
 function onSubmit (id, action) {
   const form = /** @type {HTMLFormElement} */ (element(id))
   const output = element(`${id}-result`)
+  let submissions = 0
   form.addEventListener('submit', async (event) => {
     event.preventDefault()
-    output.textContent = '…'
-    output.className = ''
-    try {
-      output.textContent = await action(new FormData(form))
-    } catch (error) {
-      output.textContent = /** @type {Error} */ (error).message
-      output.className = 'error'
+    const number = ++submissions
+    Object.assign(output, { textContent: '…', className: '' })
+    const outcome = await action(new FormData(form)).then(
+      (result) => ({ textContent: result }),
+      (error) => ({ textContent: error.message, className: 'error' }))
+    if (number === submissions) { // A late response must not replace a newer one.
+      Object.assign(output, outcome)
     }
   })
   form.inert = false

@@ -9,6 +9,7 @@ import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.topic.TopicRules;
 import java.io.IOException;
+import java.net.BindException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -37,10 +38,15 @@ public final class WebShop {
 
   /** Takes the directory of the page and the HTTP port, and runs until the process is stopped. */
   public static void main(String[] arguments) throws IOException {
+    int port = Integer.parseInt(arguments[1]);
     EventBus bus = start();
-    HttpServer http =
-        serve(Path.of(arguments[0]), Integer.parseInt(arguments[1]), bus.peer()::addresses);
-    System.out.println("Open http://localhost:" + http.getAddress().getPort());
+    try {
+      HttpServer http = serve(Path.of(arguments[0]), port, bus.peer()::addresses);
+      System.out.println("Open http://localhost:" + http.getAddress().getPort());
+    } catch (BindException e) {
+      System.err.println("Cannot use port " + port + ": " + e.getMessage() + ". Pass another one.");
+      System.exit(1);
+    }
   }
 
   /** Starts a bus that responds with prices, and publishes a shipment for each valid order. */

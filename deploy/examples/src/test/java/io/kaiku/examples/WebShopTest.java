@@ -2,17 +2,23 @@ package io.kaiku.examples;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.sun.net.httpserver.HttpServer;
 import io.kaiku.app.console.Browser;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.topic.TopicRules;
 import java.io.IOException;
+import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -25,7 +31,7 @@ class WebShopTest {
 
   private EventBus backend;
   private HttpServer http;
-  private Browser browser;
+  @AutoClose private Browser browser;
   private volatile List<Multiaddr> seeds;
 
   @BeforeAll
@@ -49,7 +55,6 @@ class WebShopTest {
 
   @AfterEach
   void stop() {
-    browser.close();
     http.stop(0);
     backend.close();
   }
@@ -63,6 +68,18 @@ class WebShopTest {
     submit("price", "gold");
     awaitText("price-result", "NOT_FOUND: no such article");
 
+    assertThat(outcomesOf(100, "bus.request('prices', { article: 'tea' })")).containsExactly("ok");
+    assertThat(outcomesOf(1, "bus.request('stock', {})")).containsExactly("UNIMPLEMENTED");
+    assertThat(outcomesOf(1, "bus.request('prices', 'x'.repeat(2 ** 21))"))
+        .containsExactly("RESOURCE_EXHAUSTED");
+
+    TopicRules rules = TopicRules.signed().withPublishers(Set.of(backend.peer().id()));
+    var unused =
+        backend
+            .topic("shipments", Codec.json(WebShop.Shipment.class), rules)
+            .publish(new WebShop.Shipment("<b>tea</b>", 1, "<i>me"));
+    awaitText("shipments", "1 × <b>tea</b> to customer …<i>me");
+
     assertThat(browser.accessibilityViolations()).isEmpty();
     assertThat(browser.errors).isEmpty();
   }
@@ -75,10 +92,15 @@ class WebShopTest {
 
     backend.close();
     awaitText("status", "Reconnecting");
+    submit("order", "cocoa");
     startBackend();
 
     awaitText("status", "Connected by WebTransport");
+    awaitText("shipments", "2 × cocoa to you");
     shop("coffee", "€6.20");
+    assertThat(browser.evaluate("document.querySelectorAll('#shipments li').length").asInt())
+        .as("each order was shipped once")
+        .isEqualTo(3);
   }
 
   @Test
@@ -86,8 +108,9 @@ class WebShopTest {
   void thePageFallsBackToWebSocketIfUdpIsBlocked() throws IOException {
     try (var silent = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
       String silentPort = "/udp/" + silent.getLocalPort();
+      silent.setSoTimeout(60_000);
       seeds =
-          seeds.stream()
+          backend.peer().addresses().stream()
               .map(seed -> Multiaddr.of(seed.toString().replaceFirst("/udp/\\d+", silentPort)))
               .toList();
 
@@ -95,12 +118,17 @@ class WebShopTest {
 
       awaitText("status", "Connected by WebSocket");
       shop("cocoa", "€3.80");
+      silent.receive(new DatagramPacket(new byte[1], 1)); // The page has tried WebTransport first.
     }
   }
 
+  /** Offers only WebTransport, because on a busy machine the page would fall back. */
   private void startBackend() {
     backend = WebShop.start();
-    seeds = backend.peer().addresses();
+    seeds =
+        backend.peer().addresses().stream()
+            .filter(seed -> seed.toString().contains("/webtransport/"))
+            .toList();
   }
 
   private void open() {
@@ -114,6 +142,17 @@ class WebShopTest {
     awaitText("price-result", price);
     submit("order", article);
     awaitText("shipments", "2 × " + article + " to you");
+  }
+
+  /** Starts calls at once, and returns their distinct outcomes: "ok" or the code of an error. */
+  private List<String> outcomesOf(int calls, String call) {
+    String outcome = call + ".then(() => 'ok', (error) => error.code)";
+    return browser
+        .evaluate("Promise.all(Array.from({ length: " + calls + " }, () => " + outcome + "))")
+        .valueStream()
+        .map(JsonNode::asText)
+        .distinct()
+        .toList();
   }
 
   private void submit(String form, String article) {
