@@ -20,7 +20,11 @@ const CODES = [
 /** The default of `kaiku.services.max-message-bytes`. */
 const MAX_MESSAGE_BYTES = 1024 * 1024
 
-/** Further calls wait for their turn, because a seed limits the open calls of each peer. */
+/**
+ * Further calls wait for their turn, because a seed limits the open calls of each peer.
+ *
+ * @type {Queue<Awaited<ReturnType<typeof exchange>>>}
+ */
 const openCalls = new Queue({ concurrency: 64 })
 
 /** A failed call. The code is that of the responder's `CallException`, or describes why there is no response. */
