@@ -182,4 +182,22 @@ class RetentionSimTest {
         .extracting(Event::number)
         .isEqualTo(publisher.stored);
   }
+
+  @Test
+  void aSizeLimitBelowTheSegmentSizeKeepsMostOfItsEvents() {
+    var world = worldWith(3, DurableWorld.WEEK.maxAgeMs(), 8_000, true);
+    SimPublisher publisher = world.addPublisher();
+    world.publishFor(5_000).settle();
+
+    for (int i = 0; i < 8; i++) {
+      world.publishFor(500).settle();
+      assertThat(world.keepers)
+          .allSatisfy(keeper -> assertThat(keeper.status().bytes()).isBetween(5_000L, 8_000L));
+    }
+    assertThat(world.replay(SubscriptionChange.BEGINNING))
+        .hasSizeLessThan((int) publisher.stored)
+        .last()
+        .extracting(Event::number)
+        .isEqualTo(publisher.stored);
+  }
 }

@@ -20,6 +20,9 @@ final class Expiry {
    */
   private static final long PROPOSAL_MS = 2_000;
 
+  /** At its size limit, a topic that discards loses about one part in so many at a time. */
+  private static final int DISCARD_UNITS = 8;
+
   private final KeeperContext context;
   private final StreamIndex streams;
   private final Map<PeerId, Proposal> proposals = new HashMap<>();
@@ -47,6 +50,9 @@ final class Expiry {
   }
 
   void run() {
+    Manifest.Retention retention = context.manifest.retention();
+    context.store.limitDeletionUnit(
+        retention.discardsOldest() ? retention.maxBytes() / DISCARD_UNITS : Long.MAX_VALUE);
     proposals.put(context.self, new Proposal(proposalMs(), context.nowMs));
     context.manifest.keepers().keySet().stream()
         .map(proposals::get)

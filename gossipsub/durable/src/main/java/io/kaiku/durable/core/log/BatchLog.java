@@ -23,6 +23,7 @@ final class BatchLog {
   private final TreeSet<StreamId> damaged = new TreeSet<>();
   private long lastNumber;
   private long bytes;
+  private long maxSegmentBytes = Long.MAX_VALUE;
 
   /** The timestamp of the oldest batch that was appended to the last segment. */
   private long oldestActiveMs = Long.MAX_VALUE;
@@ -66,10 +67,15 @@ final class BatchLog {
     return bytes;
   }
 
+  /** Seals segments at this size, if the store's is larger. */
+  void limitSegments(long maxBytes) {
+    maxSegmentBytes = maxBytes;
+  }
+
   void append(StoredBatch batch) throws IOException {
     volume.reserve.restore();
     Segment segment = segments.get(lastNumber);
-    if (segment == null || !segment.accepts(batch.body().size())) {
+    if (segment == null || !segment.accepts(batch.body().size(), maxSegmentBytes)) {
       segment = roll();
     }
     long before = segment.bytes();

@@ -59,10 +59,10 @@ final class Segment {
   }
 
   /** Returns whether the segment is active and has room for a body. */
-  boolean accepts(int bodyBytes) {
+  boolean accepts(int bodyBytes, long maxBytes) {
     return active != null
         && active.batches() < Index.MAX_BATCHES
-        && (bytes == 0 || bytes + bodyBytes <= volume.options.segmentBytes());
+        && (bytes == 0 || bytes + bodyBytes <= Math.min(maxBytes, volume.options.segmentBytes()));
   }
 
   void append(StoredBatch batch) throws IOException {

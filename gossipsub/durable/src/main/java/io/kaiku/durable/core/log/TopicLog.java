@@ -94,6 +94,11 @@ final class TopicLog implements TopicStore {
   }
 
   @Override
+  public void limitDeletionUnit(long bytes) {
+    batches.limitSegments(bytes);
+  }
+
+  @Override
   public long bytes() {
     return volume.call(batches::bytes);
   }

@@ -94,6 +94,12 @@ public interface TopicStore {
    */
   long nextHorizonMs();
 
+  /**
+   * Limits the units in which {@link #dropBefore} deletes later batches to about this size, until
+   * the store is closed. A store that deletes single batches ignores it.
+   */
+  default void limitDeletionUnit(long bytes) {}
+
   /** Returns about how much space the batches take, without I/O. */
   long bytes();
 
