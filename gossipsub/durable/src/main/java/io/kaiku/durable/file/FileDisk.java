@@ -11,24 +11,30 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 
 /**
  * A locked directory of a POSIX file system. It keeps at most {@value #MAX_OPEN_FILES} files open,
- * with up to two descriptors each. Interrupting a thread does not affect it.
+ * with up to two descriptors each. Interrupting a thread does not affect it. If the process has no
+ * descriptor left, a method waits for one.
  */
 public final class FileDisk implements Disk {
   static final int MAX_OPEN_FILES = 128;
 
+  private static final Duration DESCRIPTOR_TIMEOUT = Duration.ofMinutes(1);
+
   private final Path root;
   private final DirectoryLock lock;
   private final LinkedHashMap<String, OpenFile> files = new LinkedHashMap<>(16, 0.75f, true);
+  private final DescriptorShortage shortage;
   private boolean closed;
 
   private FileDisk(Path root, DirectoryLock lock) {
     this.root = root;
     this.lock = lock;
+    this.shortage = new DescriptorShortage(root, DESCRIPTOR_TIMEOUT, this::evictAll);
   }
 
   /**
@@ -37,6 +43,7 @@ public final class FileDisk implements Disk {
    * @throws StoreException.Failed if it is in use, or cannot be created or locked
    */
   public static FileDisk open(Path directory) {
+    NoSpace.initialize();
     try {
       createDurably(directory.toAbsolutePath());
       Path root = directory.toRealPath();
@@ -65,13 +72,13 @@ public final class FileDisk implements Disk {
     }
     // An existing directory may be just as new, if a process was killed or a script created it.
     if (Files.isReadable(parent) && Files.isWritable(parent)) {
-      force(parent);
+      force(openDirectory(parent));
     }
   }
 
   @Override
   public List<String> list(String directory) throws IOException {
-    try (var entries = Files.list(resolve(directory))) {
+    try (var entries = shortage.retry(() -> Files.list(resolve(directory)))) {
       return entries
           .map(entry -> entry.getFileName().toString())
           .filter(name -> !(directory.isEmpty() && name.equals(DirectoryLock.FILE)))
@@ -91,11 +98,15 @@ public final class FileDisk implements Disk {
 
   @Override
   public void create(String file) throws IOException {
-    try {
-      Files.createFile(resolve(file));
-    } catch (IOException e) {
-      throw NoSpace.translate(e);
-    }
+    // The translation is inside: a retry may sync other files, and that failure is never Full.
+    shortage.retry(
+        () -> {
+          try {
+            return Files.createFile(resolve(file));
+          } catch (IOException e) {
+            throw NoSpace.translate(e);
+          }
+        });
   }
 
   @Override
@@ -109,13 +120,13 @@ public final class FileDisk implements Disk {
 
   @Override
   public Bytes read(String file, long position, int length) throws IOException {
-    return file(file).read(position, length);
+    return file(file, false).read(position, length);
   }
 
   @Override
   public void write(String file, long position, Bytes data) throws IOException {
     // Outside the try block: this may sync another file, and that failure is never Full.
-    OpenFile target = file(file);
+    OpenFile target = file(file, true);
     try {
       target.write(position, data);
     } catch (IOException e) {
@@ -125,17 +136,17 @@ public final class FileDisk implements Disk {
 
   @Override
   public void truncate(String file, long size) throws IOException {
-    file(file).truncate(size);
+    file(file, true).truncate(size);
   }
 
   @Override
   public void sync(String file) throws IOException {
-    file(file).sync();
+    file(file, true).sync();
   }
 
   @Override
   public void syncDirectory(String directory) throws IOException {
-    force(resolve(directory));
+    force(shortage.retry(() -> openDirectory(resolve(directory))));
   }
 
   @Override
@@ -177,16 +188,30 @@ public final class FileDisk implements Disk {
     return files.size();
   }
 
-  private OpenFile file(String name) throws IOException {
-    OpenFile file = files.get(name);
-    if (file == null) {
-      if (files.size() == MAX_OPEN_FILES) {
-        evict(files.firstEntry().getKey());
-      }
-      file = new OpenFile(resolve(name));
-      files.put(name, file);
+  /** Returns a file with all the descriptors that reading, or also changing it, needs. */
+  private OpenFile file(String name, boolean changes) throws IOException {
+    // Not within the retry, because a failed sync must not be repeated.
+    if (files.size() == MAX_OPEN_FILES && !files.containsKey(name)) {
+      evict(files.firstEntry().getKey());
     }
-    return file;
+    return shortage.retry(
+        () -> {
+          OpenFile file = files.get(name);
+          if (file == null) {
+            file = new OpenFile(resolve(name));
+            files.put(name, file);
+          }
+          if (changes) {
+            file.openForChanges();
+          }
+          return file;
+        });
+  }
+
+  private void evictAll() throws IOException {
+    while (!files.isEmpty()) {
+      evict(files.firstEntry().getKey());
+    }
   }
 
   /** Closes a file. It syncs first, because Linux may forget the write error of a closed file. */
@@ -210,9 +235,14 @@ public final class FileDisk implements Disk {
     return root.resolve(path);
   }
 
-  private static void force(Path directory) throws IOException {
-    try (var channel = AsynchronousFileChannel.open(directory, StandardOpenOption.READ)) {
-      channel.force(true);
+  private static AsynchronousFileChannel openDirectory(Path directory) throws IOException {
+    return AsynchronousFileChannel.open(directory, StandardOpenOption.READ);
+  }
+
+  /** Syncs a directory, and closes it. */
+  private static void force(AsynchronousFileChannel directory) throws IOException {
+    try (directory) {
+      directory.force(true);
     }
   }
 }

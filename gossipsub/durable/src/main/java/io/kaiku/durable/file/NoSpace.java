@@ -19,6 +19,9 @@ final class NoSpace {
 
   private NoSpace() {}
 
+  /** Learns the text now. At the first failure, that could lack a file descriptor. */
+  static void initialize() {}
+
   /** Returns a {@link Disk.Full} if the failure is a lack of space, and otherwise the failure. */
   static IOException translate(IOException failure) {
     String reason = reason(failure);
@@ -26,7 +29,7 @@ final class NoSpace {
   }
 
   /** Returns the message without the path, which could contain any text. */
-  private static String reason(IOException failure) {
+  static String reason(IOException failure) {
     return String.valueOf(
         failure instanceof FileSystemException named ? named.getReason() : failure.getMessage());
   }

@@ -84,12 +84,18 @@ final class OpenFile {
     }
   }
 
-  private AsynchronousFileChannel beginChange() throws IOException {
+  /** Opens the second descriptor, unless it is open. */
+  AsynchronousFileChannel openForChanges() throws IOException {
     if (syncChannel == null) {
       syncChannel = AsynchronousFileChannel.open(path, StandardOpenOption.WRITE);
     }
-    dirty = true;
     return syncChannel;
+  }
+
+  private AsynchronousFileChannel beginChange() throws IOException {
+    AsynchronousFileChannel channel = openForChanges();
+    dirty = true;
+    return channel;
   }
 
   private void checkExists() throws IOException {

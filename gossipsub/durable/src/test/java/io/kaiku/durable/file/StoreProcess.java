@@ -12,10 +12,12 @@ import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
+import java.io.FileInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.util.ArrayList;
 import java.util.List;
 
 /** The child process of {@link StoreProcessTest}. Its arguments are a scenario and a directory. */
@@ -36,6 +38,7 @@ final class StoreProcess {
     switch (arguments[0]) {
       case "write" -> write(directory);
       case "fill" -> fill(directory);
+      case "exhaust" -> exhaustDescriptors(directory);
       default -> open(directory).close();
     }
   }
@@ -82,6 +85,46 @@ final class StoreProcess {
     assertThatThrownBy(() -> open(directory))
         .isInstanceOf(StoreException.Failed.class)
         .hasMessageContaining("writable directory");
+  }
+
+  /**
+   * Rolls segments, compacts the state, reads and deletes while all other descriptors are taken.
+   */
+  private static void exhaustDescriptors(Path directory) throws IOException {
+    List<FileInputStream> taken = new ArrayList<>();
+    try (LogStore store = open(directory)) {
+      TopicStore topic = store.topic(TOPIC);
+      useEverything(topic); // Loads the classes, which needs descriptors too.
+      assertThatThrownBy(
+              () -> {
+                for (int i = 0; i < 10_000; i++) {
+                  taken.add(new FileInputStream("/dev/null"));
+                }
+              })
+          .isInstanceOf(IOException.class);
+      long first = topic.held(STREAM).highest() + 1;
+      useEverything(topic);
+      for (FileInputStream file : taken) {
+        file.close();
+      }
+      assertThat(topic.held(STREAM).runEnd(first)).isEqualTo(2 * (first - 1));
+    }
+    try (LogStore store = open(directory)) {
+      assertThat(readAll(store.topic(TOPIC)))
+          .hasSizeGreaterThanOrEqualTo(200)
+          .allMatch(batch -> batch.equals(event(STREAM, batch.first())));
+    }
+  }
+
+  private static void useEverything(TopicStore topic) {
+    long last = topic.held(STREAM).highest();
+    for (long number = last + 1; number <= last + 200; number++) {
+      topic.append(event(STREAM, number));
+      topic.put(KEY, noise((int) number, 100));
+    }
+    topic.sync();
+    assertThat(readAll(topic)).hasSizeGreaterThanOrEqualTo(200);
+    topic.dropBefore(10 * last);
   }
 
   private static void appendUntilFull(TopicStore topic) {

@@ -64,6 +64,15 @@ class StoreProcessTest {
     assertThat(run(child, 0)).contains("has no space left");
   }
 
+  @Test
+  void aStoreGoesOnWithoutFreeDescriptorsInAnyLanguage(@TempDir Path directory) throws Exception {
+    ProcessBuilder child = java("exhaust", directory);
+    child.command().addAll(0, List.of("sh", "-c", "ulimit -n 1024 && exec \"$@\"", "sh"));
+    child.environment().put("LC_ALL", "C.UTF-8");
+    child.environment().put("LANGUAGE", "de");
+    assertThat(run(child, 0)).doesNotContain("Exception");
+  }
+
   private static ProcessBuilder java(String scenario, Path directory) {
     return new ProcessBuilder(
             new ArrayList<>(
