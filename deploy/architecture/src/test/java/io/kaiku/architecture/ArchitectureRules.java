@@ -277,6 +277,7 @@ final class ArchitectureRules {
             "io.kaiku.webrtc..",
             "io.kaiku.node..",
             "io.kaiku.leaf.core..",
+            "io.kaiku.lab.bench.soak..", // reads the allocator's metrics
             NETTY_BASELINE)
         .should()
         .dependOnClassesThat()

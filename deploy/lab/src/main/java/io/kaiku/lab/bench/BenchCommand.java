@@ -27,6 +27,7 @@ import picocli.CommandLine.Spec;
       BusBenchmark.class,
       DurableBenchmark.class,
       RpcBenchmark.class,
+      SoakBenchmark.class,
       BenchmarkWorkloads.Resume.class
     })
 public final class BenchCommand implements Runnable {

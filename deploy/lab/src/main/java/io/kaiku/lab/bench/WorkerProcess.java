@@ -33,13 +33,13 @@ final class WorkerProcess implements AutoCloseable {
   private final Thread hook;
   private final JsonNode ready;
 
-  private WorkerProcess(Process process) {
+  private WorkerProcess(Process process, long readyTimeoutS) {
     this.process = process;
     this.output = process.inputReader(StandardCharsets.UTF_8);
     this.input = process.outputWriter(StandardCharsets.UTF_8);
     this.hook = new Thread(process::destroyForcibly, "kaiku-bench-end");
     Runtime.getRuntime().addShutdownHook(hook);
-    this.ready = next(READY_TIMEOUT_S);
+    this.ready = next(readyTimeoutS);
   }
 
   /**
@@ -47,12 +47,22 @@ final class WorkerProcess implements AutoCloseable {
    * is ready.
    */
   static WorkerProcess start(List<String> prefix, List<String> program) throws IOException {
+    return start(prefix, program, READY_TIMEOUT_S);
+  }
+
+  /** Starts a process on a machine that may be so busy that this takes minutes. */
+  static WorkerProcess startSlowly(List<String> prefix, List<String> program) throws IOException {
+    return start(prefix, program, RESPONSE_TIMEOUT_S);
+  }
+
+  private static WorkerProcess start(List<String> prefix, List<String> program, long readyTimeoutS)
+      throws IOException {
     var command = new ArrayList<>(prefix);
     command.addAll(program);
     var process =
         new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
     try {
-      return new WorkerProcess(process);
+      return new WorkerProcess(process, readyTimeoutS);
     } catch (CommandException e) {
       process.destroyForcibly();
       throw e;

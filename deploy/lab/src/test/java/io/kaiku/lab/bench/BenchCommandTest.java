@@ -33,6 +33,9 @@ class BenchCommandTest {
         "durable --copies 2        | --copies accepts 1, 3, not 2",
         "durable --only replay     | --only accepts throughput, latency, catch-up, restart",
         "durable --directory none  | --directory must be a writable directory, not none",
+        "soak --seconds 0          | --seconds must be from 1 to 86400, not 0",
+        "soak --warm-up 3600       | --warm-up must be from 0 to 3599, not 3600",
+        "soak --set ordered        | --set must be KEY=VALUE in HOCON, not ordered",
         "request --transport udp        | --transport must be noise, tls or quic, not udp",
         "''                        | specify a benchmark: noise, tls, quic, wan, many, handshake"
       })

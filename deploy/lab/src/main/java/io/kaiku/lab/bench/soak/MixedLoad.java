@@ -1,0 +1,65 @@
+package io.kaiku.lab.bench.soak;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+
+/** Sends a seeded mix of events and calls at a fixed rate, in a burst every tenth of a second. */
+final class MixedLoad {
+  private static final List<Traffic> MIX =
+      List.of(
+          Traffic.ORDERED,
+          Traffic.ORDERED,
+          Traffic.ORDERED,
+          Traffic.ORDERED,
+          Traffic.ORDERED,
+          Traffic.ORDERED,
+          Traffic.DURABLE,
+          Traffic.DURABLE,
+          Traffic.PLAIN,
+          Traffic.CALL);
+
+  private static final Duration PERIOD = Duration.ofMillis(100);
+
+  private final Participant sender;
+  private final SplittableRandom random;
+  private final double perBurst;
+
+  // Guarded by this.
+  private int round;
+  private double due;
+
+  /** Starts a load that is paused. After a stall it does not make up for the lost time. */
+  MixedLoad(Participant sender, double perSecond, long seed) {
+    this.sender = sender;
+    this.random = new SplittableRandom(seed);
+    this.perBurst = perSecond * (double) PERIOD.toMillis() / 1_000;
+    var unused =
+        Executors.newSingleThreadScheduledExecutor()
+            .scheduleWithFixedDelay(this::sendBurst, 0, PERIOD.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  synchronized void resume(int inRound) {
+    round = inRound;
+  }
+
+  /** Sends nothing after it has returned. */
+  synchronized void pause() {
+    round = 0;
+  }
+
+  private synchronized void sendBurst() {
+    if (round > 0) {
+      try {
+        for (due += perBurst; due >= 1; due--) {
+          var unused = sender.send(MIX.get(random.nextInt(MIX.size())), round);
+        }
+      } catch (RuntimeException e) {
+        // The executor would hide it, and end the load.
+        SoakWorker.abort(e);
+      }
+    }
+  }
+}

@@ -1,0 +1,22 @@
+package io.kaiku.lab.bench.soak;
+
+import java.util.Locale;
+
+/** What a worker process does. The name of each participant starts with its role and a hyphen. */
+public enum Role {
+  /** Keeps the durable topic, and is a seed. */
+  KEEPER,
+  /** Publishes to all topics, and makes calls. */
+  PUBLISHER,
+  /** Subscribes to the live topics, and consumes named subscriptions. */
+  SUBSCRIBER,
+  /** Responds to calls, and is a member of the queue group. */
+  SERVICE,
+  /** Starts and closes short-lived buses. */
+  VISITOR;
+
+  /** Returns the role of a participant. */
+  public static Role of(String participant) {
+    return valueOf(participant.substring(0, participant.indexOf('-')).toUpperCase(Locale.ROOT));
+  }
+}

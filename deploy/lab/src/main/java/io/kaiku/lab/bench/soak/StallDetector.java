@@ -1,0 +1,35 @@
+package io.kaiku.lab.bench.soak;
+
+import java.time.Duration;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Notices that a timer of this process is late, because the machine is busy or the JVM has paused.
+ * The timer does not depend on any thread of the bus, so a bus that hangs is not excused.
+ */
+final class StallDetector {
+  /** A sixth of the shortest timeout whose expiry may repeat events, that of a queue group. */
+  private static final Duration STALL = Duration.ofMillis(500);
+
+  private static final Duration PERIOD = Duration.ofMillis(100);
+
+  private final Runnable onStall;
+  private long lastNanos = System.nanoTime();
+
+  StallDetector(Runnable onStall) {
+    this.onStall = onStall;
+    var unused =
+        Executors.newSingleThreadScheduledExecutor()
+            .scheduleWithFixedDelay(this::check, 0, PERIOD.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  /** Reports any stall that has happened before this call. */
+  synchronized void check() {
+    long nowNanos = System.nanoTime();
+    if (nowNanos - lastNanos > PERIOD.plus(STALL).toNanos()) {
+      onStall.run();
+    }
+    lastNanos = nowNanos;
+  }
+}

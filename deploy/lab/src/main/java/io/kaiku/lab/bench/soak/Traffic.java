@@ -1,0 +1,22 @@
+package io.kaiku.lab.bench.soak;
+
+import java.util.Locale;
+
+/** A kind of traffic with guarantees of its own. */
+enum Traffic {
+  ORDERED,
+  PLAIN,
+  DURABLE,
+  CALL,
+  /** The queue group on the ordered topic. */
+  GROUP,
+  /** The named subscription whose consumers share the durable topic. */
+  BILLING,
+  /** The named subscription whose only consumer is restarted. */
+  AUDIT,
+  VISIT;
+
+  String label() {
+    return name().toLowerCase(Locale.ROOT);
+  }
+}

@@ -1,0 +1,82 @@
+package io.kaiku.lab.bench.soak;
+
+import io.kaiku.lab.bench.soak.HistoryEntry.Kind;
+import io.kaiku.streams.bus.EventBusBuilder;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Short-lived buses, each with a new key. Every visitor subscribes, publishes and calls. In turn,
+ * visitors also publish and replay a durable event, join the shared subscription, or serve calls
+ * and join the queue group.
+ */
+final class Visits {
+  private static final Logger LOG = LoggerFactory.getLogger(Visits.class);
+  private static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
+  private static final Duration STAY = Duration.ofSeconds(2);
+  private static final int ORDERED_EVENTS = 5;
+
+  private final Supplier<EventBusBuilder> builders;
+  private final Consumer<HistoryEntry> history;
+  private final SplittableRandom random;
+  private int visits;
+
+  Visits(Supplier<EventBusBuilder> builders, Consumer<HistoryEntry> history, long seed) {
+    this.builders = builders;
+    this.history = history;
+    this.random = new SplittableRandom(seed);
+  }
+
+  /** Runs a visit, which needs the publishers' traffic, and records whether it has failed. */
+  void visit(int round) throws InterruptedException {
+    String name = "visitor-" + ++visits;
+    var event = new SoakEvent(name, round, 1);
+    history.accept(new HistoryEntry(name, Kind.SENT, Traffic.VISIT, event, 0));
+    String dataCentre = DATA_CENTRES.get(random.nextInt(DATA_CENTRES.size()));
+    try (var visitor =
+        new Participant(name, builders.get().dataCentre(dataCentre).startBlocking(), history)) {
+      await(visitor.subscribe());
+      await(visitor.firstEvent());
+      await(visitor.readyToSend());
+      await(visitor.send(Traffic.CALL, round));
+      switch (visits % 8) {
+        case 4 -> {
+          // Only a few, because keepers remember each stream for hours.
+          Instant since = Instant.now().minusSeconds(1);
+          await(visitor.replay(since, await(visitor.send(Traffic.DURABLE, round))));
+        }
+        case 1, 5 -> stay(visitor.consume(Traffic.BILLING));
+        case 2, 6 -> stay(visitor.serve());
+        default -> await(visitor.send(Traffic.PLAIN, round));
+      }
+      for (int i = 0; i < ORDERED_EVENTS; i++) {
+        // Closing the bus must deliver these.
+        var unused = visitor.send(Traffic.ORDERED, round);
+      }
+    } catch (ExecutionException | TimeoutException e) {
+      LOG.warn("{} has failed", name, e);
+      history.accept(new HistoryEntry(name, Kind.FAILED, Traffic.VISIT, event, 0));
+    }
+  }
+
+  private void stay(CompletionStage<?> ready)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    await(ready);
+    Pause.of(Duration.ofMillis(random.nextLong(STAY.toMillis())));
+  }
+
+  private static <T> T await(CompletionStage<T> stage)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    return stage.toCompletableFuture().get(Participant.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+  }
+}
