@@ -14,7 +14,7 @@ import picocli.CommandLine.Option;
 final class SoakOptions {
   private static final int MAX_SECONDS = 86_400;
 
-  /** The caches that depend on time take two minutes to fill, and those of peers a few more. */
+  /** The time in which the store and the tables of peers fill up. */
   private static final int MIN_DEFAULT_WARM_UP_S = 600;
 
   @Option(
@@ -41,16 +41,16 @@ final class SoakOptions {
   @Option(
       names = "--round",
       paramLabel = "SECONDS",
-      defaultValue = "30",
+      defaultValue = "60",
       description =
-          "Duration of a round, which has one restart and one sample, 2 to 600 (default:"
+          "Duration of a round, which has one restart and one sample, 2 to 120 (default:"
               + " ${DEFAULT-VALUE}).")
   int roundS;
 
   @Option(
       names = "--visitors",
       paramLabel = "N",
-      defaultValue = "6",
+      defaultValue = "10",
       description = "Short-lived peers in each round, 0 to 100 (default: ${DEFAULT-VALUE}).")
   int visitors;
 
@@ -60,6 +60,9 @@ final class SoakOptions {
       description =
           "The time before resources are judged (default: a quarter of the run, and at least 600).")
   private @Nullable Integer warmUpS;
+
+  @Option(names = "--no-restarts", description = "Restart no process.")
+  boolean noRestarts;
 
   @Option(names = "--quic", description = "Connect with QUIC instead of TCP.")
   boolean quic;
@@ -99,7 +102,7 @@ final class SoakOptions {
   void validate(CommandSpec spec) {
     OptionChecks.check(spec, "--seconds", seconds, 1, MAX_SECONDS);
     OptionChecks.check(spec, "--rate", rate, 20, 20_000);
-    OptionChecks.check(spec, "--round", roundS, 2, 600);
+    OptionChecks.check(spec, "--round", roundS, 2, 120);
     OptionChecks.check(spec, "--visitors", visitors, 0, 100);
     if (warmUpS != null) {
       OptionChecks.check(spec, "--warm-up", warmUpS, 0, seconds - 1);

@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 
 /**
@@ -30,6 +31,10 @@ import java.util.stream.Stream;
  */
 final class SoakRun {
   private static final int MAX_VIOLATIONS = 50;
+
+  /** The share of the warm-up's nominal traffic and visits that must have taken place. */
+  private static final double MIN_WARM_UP_SHARE = 0.75;
+
   private static final Duration POLL = Duration.ofMillis(100);
 
   /** Three minutes. Counting polls instead of time lets a busy machine take longer. */
@@ -83,12 +88,14 @@ final class SoakRun {
     long sentBefore = sent();
     int round = checker.startRound();
     Node.withRole(Role.PUBLISHER).forEach(node -> cluster.execute(node, "resume " + round));
+    var over = new AtomicBoolean();
     var visits =
         CompletableFuture.runAsync(
-            () -> runVisits(round, beginNanos), Thread.ofPlatform().daemon()::start);
-    String restart = restart(round);
+            () -> runVisits(round, beginNanos, over), Thread.ofPlatform().daemon()::start);
+    String restart = options.noRestarts ? "no restart" : restart(round);
     Pause.of(partOfRound(0.1));
     pauseUntil(beginNanos, 1);
+    over.set(true);
     try {
       visits.join();
     } catch (CompletionException e) {
@@ -102,7 +109,7 @@ final class SoakRun {
     violations.addAll(found);
     rounds = round;
 
-    if (!isWarm && elapsedS() >= options.warmUpS()) {
+    if (!isWarm && hasWarmedUp()) {
       isWarm = true;
       writeHistograms("first");
     }
@@ -116,9 +123,8 @@ final class SoakRun {
   }
 
   /** Runs one visit after the other. On a busy machine, not all fit into the round. */
-  private void runVisits(int round, long beginNanos) {
-    long endNanos = beginNanos + partOfRound(1).toNanos();
-    for (int i = 0; i < options.visitors && (i == 0 || System.nanoTime() - endNanos < 0); i++) {
+  private void runVisits(int round, long beginNanos, AtomicBoolean over) {
+    for (int i = 0; i < options.visitors && !over.get(); i++) {
       pauseUntil(beginNanos, (double) i / options.visitors);
       cluster.execute(Node.VISITOR_HOST, "visit " + round);
     }
@@ -243,6 +249,15 @@ final class SoakRun {
                 totals.get(Resource.THREADS),
                 totals.get(Resource.DESCRIPTORS),
                 found.isEmpty() ? "" : "; " + String.join("; ", found)));
+  }
+
+  /** Tables fill with events and peers, so a busy machine needs longer than the nominal time. */
+  private boolean hasWarmedUp() {
+    double seconds = MIN_WARM_UP_SHARE * options.warmUpS();
+    return elapsedS() >= options.warmUpS()
+        && (double) sent() >= seconds * options.rate
+        && (double) checker.counts().getOrDefault("visits", 0L)
+            >= seconds * options.visitors / options.roundS;
   }
 
   private long sent() {

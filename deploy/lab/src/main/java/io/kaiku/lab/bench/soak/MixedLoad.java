@@ -6,7 +6,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
-/** Sends a seeded mix of events and calls at a fixed rate, in a burst every tenth of a second. */
+/** Sends a seeded mix of events and calls at a fixed rate, in four bursts a second. */
 final class MixedLoad {
   private static final List<Traffic> MIX =
       List.of(
@@ -21,7 +21,13 @@ final class MixedLoad {
           Traffic.PLAIN,
           Traffic.CALL);
 
-  private static final Duration PERIOD = Duration.ofMillis(100);
+  private static final Duration PERIOD = Duration.ofMillis(250);
+
+  /**
+   * A round can take any time on a busy machine. Its traffic ends before the keepers would discard
+   * events for a subscriber that is being restarted.
+   */
+  private static final long MAX_BURSTS_PER_ROUND = Duration.ofMinutes(4).dividedBy(PERIOD);
 
   private final Participant sender;
   private final SplittableRandom random;
@@ -29,6 +35,7 @@ final class MixedLoad {
 
   // Guarded by this.
   private int round;
+  private int bursts;
   private double due;
 
   /** Starts a load that is paused. After a stall it does not make up for the lost time. */
@@ -43,6 +50,7 @@ final class MixedLoad {
 
   synchronized void resume(int inRound) {
     round = inRound;
+    bursts = 0;
   }
 
   /** Sends nothing after it has returned. */
@@ -51,7 +59,7 @@ final class MixedLoad {
   }
 
   private synchronized void sendBurst() {
-    if (round > 0) {
+    if (round > 0 && bursts++ < MAX_BURSTS_PER_ROUND) {
       try {
         for (due += perBurst; due >= 1; due--) {
           var unused = sender.send(MIX.get(random.nextInt(MIX.size())), round);

@@ -67,8 +67,9 @@ public final class SoakWorker {
    */
   public static void main(String[] arguments) {
     try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
+      // Before any further class is loaded, so that the workers start in parallel.
+      System.out.println("{\"event\":\"ready\"}");
       var worker = new SoakWorker(List.of(arguments));
-      System.out.println(JsonFields.event("ready").json());
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
         JsonFields response = worker.execute(line.split(" "));
         worker.stalls.check();

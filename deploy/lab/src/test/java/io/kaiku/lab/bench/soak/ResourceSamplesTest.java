@@ -11,14 +11,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class ResourceSamplesTest {
-  /** The samples of the default run. */
+  /** The samples of an hour with rounds of 30 s. */
   private static final int ROUNDS = 90;
 
   private static final long MIB = 1 << 20;
 
   @ParameterizedTest
   @CsvSource({
-    // 2 KiB and 4 KiB for each visitor; one thread or descriptor for each kill of a keeper.
+    // The last two are one thread or descriptor for each kill of a keeper.
     "HEAP,        30000000, 12288",
     "DIRECT,       4000000, 24576",
     "THREADS,           30, 0.125",
