@@ -31,6 +31,7 @@ final class DialBackoff {
    * Records a failure and extends the back-off. Reaching the wrong peer gives the maximum at once.
    */
   void recordFailure(DialTarget target, Multiaddr address, boolean wrongPeer, long nowMs) {
+    expire(nowMs);
     TargetState state = targets.remove(target);
     state = state == null ? new TargetState() : state;
     targets.put(target, state);
@@ -88,6 +89,19 @@ final class DialBackoff {
     int size = state.failures.size() + state.supplied.size();
     addresses += size - state.counted;
     state.counted = size;
+  }
+
+  /** Forgets the targets whose failures are too old to prolong another back-off. */
+  private void expire(long nowMs) {
+    long longestMs = config.longest().toMillis();
+    while (!targets.isEmpty()) {
+      var oldest = targets.entrySet().iterator().next();
+      if (oldest.getValue().failures.values().stream()
+          .anyMatch(failures -> nowMs - failures.untilMs <= longestMs)) {
+        return;
+      }
+      clear(oldest.getKey());
+    }
   }
 
   private void evict() {

@@ -57,6 +57,16 @@ class DialBackoffTest {
   }
 
   @Test
+  void departedPeersAreForgottenOnceTheirFailuresHaveNoEffect() {
+    DialBackoff backoff = new DialBackoff(DialConfig.defaults().backOff());
+    for (int minute = 0; minute < 100; minute++) {
+      backoff.recordFailure(new DialTarget.Peer(peer(minute)), ONE, false, minute * 60_000L);
+    }
+
+    assertThat(backoff.size()).as("the failures of the last five minutes").isEqualTo(6);
+  }
+
+  @Test
   void trackedAddressesAreBounded() {
     DialConfig.BackOff small =
         new DialConfig.BackOff(
