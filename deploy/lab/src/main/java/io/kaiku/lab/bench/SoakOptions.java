@@ -27,7 +27,7 @@ final class SoakOptions {
   @Option(
       names = "--rate",
       paramLabel = "N",
-      defaultValue = "100",
+      defaultValue = "50",
       description = "Events and calls per second, 20 to 20000 (default: ${DEFAULT-VALUE}).")
   int rate;
 

@@ -76,20 +76,26 @@ final class SoakRun {
   void run() throws IOException {
     cluster.start(List.of(Node.values()));
     startNanos = System.nanoTime();
-    while (elapsedS() < options.seconds && violations.size() < MAX_VIOLATIONS) {
+    while (!isOver() && violations.size() < MAX_VIOLATIONS) {
       runRound();
     }
     writeHistograms("last");
+  }
+
+  /** The negative control goes on until it has the samples that it needs to find its leaks. */
+  private boolean isOver() {
+    return elapsedS() >= options.seconds && (samples.areJudged() || !options.plantsDefects);
   }
 
   private void runRound() throws IOException {
     long beginNanos = System.nanoTime();
     double cpuBefore = cluster.cpuSeconds();
     long sentBefore = sent();
+    long visitsBefore = visits();
     int round = checker.startRound();
     Node.withRole(Role.PUBLISHER).forEach(node -> cluster.execute(node, "resume " + round));
     var over = new AtomicBoolean();
-    var visits =
+    var visiting =
         CompletableFuture.runAsync(
             () -> runVisits(round, beginNanos, over), Thread.ofPlatform().daemon()::start);
     String restart = options.noRestarts ? "no restart" : restart(round);
@@ -97,7 +103,7 @@ final class SoakRun {
     pauseUntil(beginNanos, 1);
     over.set(true);
     try {
-      visits.join();
+      visiting.join();
     } catch (CompletionException e) {
       throw e.getCause() instanceof RuntimeException cause ? cause : e;
     }
@@ -117,7 +123,7 @@ final class SoakRun {
     double seconds = (double) (System.nanoTime() - beginNanos) / 1e9;
     double load = (double) (sent() - sentBefore) / seconds;
     if (isWarm) {
-      samples.add(load, sample);
+      samples.add(load, visits() - visitsBefore, sample);
     }
     printProgress(restart, load, (cluster.cpuSeconds() - cpuBefore) / seconds, sample, found);
   }
@@ -256,8 +262,11 @@ final class SoakRun {
     double seconds = MIN_WARM_UP_SHARE * options.warmUpS();
     return elapsedS() >= options.warmUpS()
         && (double) sent() >= seconds * options.rate
-        && (double) checker.counts().getOrDefault("visits", 0L)
-            >= seconds * options.visitors / options.roundS;
+        && (double) visits() >= seconds * options.visitors / options.roundS;
+  }
+
+  private long visits() {
+    return checker.counts().getOrDefault("visits", 0L);
   }
 
   private long sent() {

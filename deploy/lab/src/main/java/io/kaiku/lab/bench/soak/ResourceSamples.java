@@ -10,8 +10,15 @@ import java.util.Map;
 
 /** The samples from after the warm-up, one for each round, and the verdicts on them. */
 public final class ResourceSamples {
+  /**
+   * The heap that a departed peer may leave in the tables whose bounds no setting lowers: the
+   * outcomes of dials, the high-water marks against replays, and the streams of a durable topic.
+   */
+  private static final int BYTES_PER_VISITOR = 1 << 10;
+
   private final Map<String, Map<Resource, List<Double>>> series = new LinkedHashMap<>();
   private final List<Double> loads = new ArrayList<>();
+  private long visitors;
 
   private record Row(String process, Resource resource, Trend trend, String verdict) {}
 
@@ -20,8 +27,9 @@ public final class ResourceSamples {
    *
    * @param load the events and calls per second that the round has achieved
    */
-  public void add(double load, Map<String, Map<Resource, Long>> byProcess) {
+  public void add(double load, long newVisitors, Map<String, Map<Resource, Long>> byProcess) {
     loads.add(load);
+    visitors += newVisitors;
     byProcess.forEach(
         (process, sample) ->
             sample.forEach(
@@ -113,7 +121,8 @@ public final class ResourceSamples {
     }
     boolean grows =
         resource == Resource.HEAP
-            ? trend.grows(resource.tolerance, Trend.of(loads))
+            ? trend.grows(
+                resource.tolerance + (double) visitors * BYTES_PER_VISITOR / 3, Trend.of(loads))
             : trend.grows(resource.tolerance);
     return grows ? "grows" : "flat";
   }

@@ -16,6 +16,8 @@ class ResourceSamplesTest {
 
   private static final long MIB = 1 << 20;
 
+  private int visitors;
+
   @ParameterizedTest
   @CsvSource({
     // The last two are one thread or descriptor for each kill of a keeper.
@@ -70,6 +72,14 @@ class ResourceSamplesTest {
   }
 
   @Test
+  void aDepartedPeerMayLeaveAKibibyteAndNoMore() {
+    visitors = 100;
+
+    assertThat(heap(round -> 30 * MIB + round * 100L * 1_024).leaks()).isEmpty();
+    assertThat(heap(round -> 30 * MIB + round * 100L * 1_200).leaks()).hasSize(1);
+  }
+
+  @Test
   void aShortRunHasNoVerdictAndSaysSo() {
     ResourceSamples samples = samples(Resource.HEAP, Trend.MIN_SAMPLES - 1, round -> round * MIB);
 
@@ -77,20 +87,22 @@ class ResourceSamplesTest {
     assertThat(samples.lines().getLast()).startsWith("resources are not judged");
   }
 
-  private static ResourceSamples heap(IntToLongFunction level) {
+  private ResourceSamples heap(IntToLongFunction level) {
     return samples(Resource.HEAP, ROUNDS, level);
   }
 
-  private static ResourceSamples samples(Resource resource, int rounds, IntToLongFunction level) {
+  private ResourceSamples samples(Resource resource, int rounds, IntToLongFunction level) {
     return samples(resource, rounds, level, round -> 100);
   }
 
-  private static ResourceSamples samples(
+  private ResourceSamples samples(
       Resource resource, int rounds, IntToLongFunction level, IntToDoubleFunction load) {
     var samples = new ResourceSamples();
     for (int round = 0; round < rounds; round++) {
       samples.add(
-          load.applyAsDouble(round), Map.of("keeper", Map.of(resource, level.applyAsLong(round))));
+          load.applyAsDouble(round),
+          visitors,
+          Map.of("keeper", Map.of(resource, level.applyAsLong(round))));
     }
     return samples;
   }
