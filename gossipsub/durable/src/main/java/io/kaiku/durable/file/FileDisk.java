@@ -78,7 +78,11 @@ public final class FileDisk implements Disk {
 
   @Override
   public List<String> list(String directory) throws IOException {
-    try (var entries = shortage.retry(() -> Files.list(resolve(directory)))) {
+    return shortage.retry(() -> namesIn(directory));
+  }
+
+  private List<String> namesIn(String directory) throws IOException {
+    try (var entries = Files.list(resolve(directory))) {
       return entries
           .map(entry -> entry.getFileName().toString())
           .filter(name -> !(directory.isEmpty() && name.equals(DirectoryLock.FILE)))

@@ -120,7 +120,7 @@ final class StoreProcess {
     long last = topic.held(STREAM).highest();
     for (long number = last + 1; number <= last + 200; number++) {
       topic.append(event(STREAM, number));
-      topic.put(KEY, noise((int) number, 100));
+      topic.put(KEY, noise(number, 100));
     }
     topic.sync();
     assertThat(readAll(topic)).hasSizeGreaterThanOrEqualTo(200);
