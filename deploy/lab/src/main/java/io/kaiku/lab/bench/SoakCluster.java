@@ -7,8 +7,8 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.lab.bench.bus.BusSystem;
 import io.kaiku.lab.bench.bus.FileTrees;
 import io.kaiku.lab.bench.durable.FreePorts;
-import io.kaiku.lab.bench.soak.Role;
 import io.kaiku.lab.bench.soak.SoakWorker;
+import io.kaiku.lab.bench.soak.WorkerRole;
 import io.kaiku.streams.Keys;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -72,7 +72,7 @@ final class SoakCluster implements AutoCloseable {
       this.isResident = isResident;
     }
 
-    static List<Node> withRole(Role role) {
+    static List<Node> withRole(WorkerRole role) {
       return Stream.of(values()).filter(node -> node.role() == role).toList();
     }
 
@@ -80,8 +80,8 @@ final class SoakCluster implements AutoCloseable {
       return Stream.of(values()).filter(node -> node.isResident).toList();
     }
 
-    Role role() {
-      return Role.of(label());
+    WorkerRole role() {
+      return WorkerRole.of(label());
     }
 
     String label() {
@@ -102,7 +102,7 @@ final class SoakCluster implements AutoCloseable {
   SoakCluster(SoakOptions options, Path directory) throws IOException {
     this.options = options;
     this.directory = directory;
-    for (Node keeper : Node.withRole(Role.KEEPER)) {
+    for (Node keeper : Node.withRole(WorkerRole.KEEPER)) {
       ports.put(keeper, FreePorts.next());
       Path key = Files.createDirectories(dataOf(keeper)).resolve("key");
       keepers.put(keeper, addressOf(keeper) + "/p2p/" + Keys.plain(key).loadOrCreate().peerId());

@@ -7,8 +7,8 @@ import io.kaiku.lab.bench.SoakCluster.Node;
 import io.kaiku.lab.bench.soak.Pause;
 import io.kaiku.lab.bench.soak.Resource;
 import io.kaiku.lab.bench.soak.ResourceSamples;
-import io.kaiku.lab.bench.soak.Role;
 import io.kaiku.lab.bench.soak.SoakChecker;
+import io.kaiku.lab.bench.soak.WorkerRole;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -54,7 +54,7 @@ final class SoakRun {
   private int kills;
   private boolean isWarm;
 
-  private record Restart(Role role, boolean kills) {}
+  private record Restart(WorkerRole role, boolean kills) {}
 
   SoakRun(SoakOptions options, SoakCluster cluster, SoakChecker checker, Output output) {
     this.options = options;
@@ -93,7 +93,7 @@ final class SoakRun {
     long sentBefore = sent();
     long visitsBefore = visits();
     int round = checker.startRound();
-    Node.withRole(Role.PUBLISHER).forEach(node -> cluster.execute(node, "resume " + round));
+    Node.withRole(WorkerRole.PUBLISHER).forEach(node -> cluster.execute(node, "resume " + round));
     var over = new AtomicBoolean();
     var visiting =
         CompletableFuture.runAsync(
@@ -142,7 +142,7 @@ final class SoakRun {
     List<Node> candidates =
         Node.withRole(restart.role).stream().filter(node -> !node.isResident).toList();
     Node node = candidates.get(random.nextInt(candidates.size()));
-    boolean changesKey = restart.role != Role.KEEPER && random.nextBoolean();
+    boolean changesKey = restart.role != WorkerRole.KEEPER && random.nextBoolean();
 
     Pause.of(partOfRound(random.nextDouble(0.1, 0.3)));
     if (restart.kills) {
@@ -155,7 +155,7 @@ final class SoakRun {
     }
     Pause.of(partOfRound(random.nextDouble(0.3)));
     cluster.start(List.of(node));
-    if (restart.role == Role.PUBLISHER) {
+    if (restart.role == WorkerRole.PUBLISHER) {
       cluster.execute(node, "resume " + round);
     }
     return (restart.kills ? "killed " : "closed ") + node.label() + (changesKey ? ", new key" : "");
@@ -164,7 +164,9 @@ final class SoakRun {
   /** Each eight rounds close and kill each role once, in a random order. */
   private Restart nextRestart() {
     if (plannedRestarts.isEmpty()) {
-      for (Role role : List.of(Role.KEEPER, Role.PUBLISHER, Role.SUBSCRIBER, Role.SERVICE)) {
+      for (WorkerRole role :
+          List.of(
+              WorkerRole.KEEPER, WorkerRole.PUBLISHER, WorkerRole.SUBSCRIBER, WorkerRole.SERVICE)) {
         plannedRestarts.add(new Restart(role, false));
         plannedRestarts.add(new Restart(role, true));
       }
@@ -181,7 +183,7 @@ final class SoakRun {
     List<String> problems = new ArrayList<>();
     for (int poll = 0; poll < MAX_POLLS; poll++) {
       problems.clear();
-      for (Node publisher : Node.withRole(Role.PUBLISHER)) {
+      for (Node publisher : Node.withRole(WorkerRole.PUBLISHER)) {
         long open = cluster.execute(publisher, "pause").path("open").asLong();
         if (open > 0) {
           problems.add(publisher.label() + ": " + open + " events or calls without a result");

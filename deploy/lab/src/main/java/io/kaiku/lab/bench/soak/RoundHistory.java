@@ -32,7 +32,7 @@ final class RoundHistory {
   private final Map<Traffic, Long> failed = new EnumMap<>(Traffic.class);
   private final Map<Traffic, Long> missed = new EnumMap<>(Traffic.class);
   private final Set<String> closed = new HashSet<>();
-  private final Set<Role> killed = EnumSet.noneOf(Role.class);
+  private final Set<WorkerRole> killed = EnumSet.noneOf(WorkerRole.class);
   private boolean stalled;
 
   /** Starts a round in which these subscribers are due all events. */
@@ -72,7 +72,7 @@ final class RoundHistory {
       case KILLED -> {
         topics.forEach(topic -> topic.departed(participant));
         topics.forEach(topic -> topic.cutOff(participant));
-        killed.add(Role.of(participant));
+        killed.add(WorkerRole.of(participant));
       }
       case STALLED -> stalled = true;
     }
@@ -181,17 +181,17 @@ final class RoundHistory {
   private boolean mayRepeat(Traffic traffic) {
     return switch (traffic) {
       case CALL -> false;
-      case GROUP -> stalled || killed.contains(Role.SERVICE);
-      default -> stalled || killed.contains(Role.SUBSCRIBER);
+      case GROUP -> stalled || killed.contains(WorkerRole.SERVICE);
+      default -> stalled || killed.contains(WorkerRole.SUBSCRIBER);
     };
   }
 
   private boolean mayFail(Traffic traffic) {
-    return stalled || (traffic == Traffic.CALL && killed.contains(Role.SERVICE));
+    return stalled || (traffic == Traffic.CALL && killed.contains(WorkerRole.SERVICE));
   }
 
   private boolean mayMiss(Traffic traffic) {
-    return !SUBSCRIPTIONS.contains(traffic) && (stalled || killed.contains(Role.PUBLISHER));
+    return !SUBSCRIPTIONS.contains(traffic) && (stalled || killed.contains(WorkerRole.PUBLISHER));
   }
 
   /** Returns the checkers that are due what a sender of this traffic sends. */

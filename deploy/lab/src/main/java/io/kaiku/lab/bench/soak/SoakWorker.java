@@ -125,7 +125,7 @@ public final class SoakWorker {
   }
 
   private void start(String dataCentre, String address) {
-    if (Role.of(name) == Role.VISITOR) {
+    if (WorkerRole.of(name) == WorkerRole.VISITOR) {
       visits = new Visits(() -> builder(address), history, seed);
     } else {
       EventBus bus = builder(address).dataCentre(dataCentre).dataFolder(data).startBlocking();

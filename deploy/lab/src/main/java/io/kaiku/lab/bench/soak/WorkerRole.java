@@ -3,7 +3,7 @@ package io.kaiku.lab.bench.soak;
 import java.util.Locale;
 
 /** What a worker process does. The name of each participant starts with its role and a hyphen. */
-public enum Role {
+public enum WorkerRole {
   /** Keeps the durable topic, and is a seed. */
   KEEPER,
   /** Publishes to all topics, and makes calls. */
@@ -16,7 +16,7 @@ public enum Role {
   VISITOR;
 
   /** Returns the role of a participant. */
-  public static Role of(String participant) {
+  public static WorkerRole of(String participant) {
     return valueOf(participant.substring(0, participant.indexOf('-')).toUpperCase(Locale.ROOT));
   }
 }
