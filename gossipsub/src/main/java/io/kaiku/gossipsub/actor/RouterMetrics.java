@@ -6,7 +6,9 @@ import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.GossipsubTimer;
 import io.kaiku.gossipsub.core.Score;
 import io.kaiku.gossipsub.core.ScoreParams;
+import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.Rpc;
+import io.kaiku.gossipsub.core.rpc.StreamControl;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Observer;
@@ -24,6 +26,7 @@ import java.util.Map;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -102,11 +105,45 @@ final class RouterMetrics
     for (var effect : effects) {
       if (effect instanceof Out.Send(var to, Rpc rpc)) {
         count(rpcsOut, rpc);
+        countControl(rpc);
         if (rpc.priority() == Rpc.Priority.CONTROL) {
           rpc.control().graft().forEach(grafts::count);
           rpc.control().prune().forEach(prune -> prunes.count(prune.topic()));
         }
       }
+    }
+  }
+
+  /** Counts a sent RPC and its size by purpose, unless it carries the application's messages. */
+  private void countControl(Rpc rpc) {
+    Purpose purpose = Metrics.isEnabled() ? Purpose.of(rpc) : null;
+    if (purpose != null) {
+      tools.counters().count(purpose.messages);
+      tools.counters().count(purpose.bytes, rpc.size());
+    }
+  }
+
+  private enum Purpose {
+    /** Subscriptions and mesh changes. */
+    MESH,
+    /** Hints about single messages, and the requests for them. */
+    GOSSIP,
+    HEADS,
+    OVERLAY;
+
+    final String messages = name().toLowerCase(Locale.ROOT) + ".sent";
+    final String bytes = messages + "_bytes";
+
+    static @Nullable Purpose of(Rpc rpc) {
+      if (!rpc.messages().isEmpty()) {
+        return rpc.messages().getFirst().topic().equals(PubSub.OVERLAY_TOPIC) ? OVERLAY : null;
+      }
+      return switch (rpc.extensions().isEmpty() ? null : rpc.extensions().getFirst()) {
+        case StreamControl.Heads heads -> HEADS;
+        case StreamControl.Repair repair -> null;
+        case Extension.Partial part -> null;
+        case null, default -> rpc.priority() == Rpc.Priority.CONTROL ? MESH : GOSSIP;
+      };
     }
   }
 

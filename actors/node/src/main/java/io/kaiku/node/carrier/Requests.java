@@ -352,6 +352,11 @@ public final class Requests<M> implements Carrier<M> {
     var unused = substream.closed().thenAccept(end -> pending.remove(requestId));
   }
 
+  private void countSent(List<Bytes> frames) {
+    tools().counters().count("requests.sent");
+    tools().counters().count("requests.sent_bytes", frames.stream().mapToLong(Bytes::size).sum());
+  }
+
   private void recordFailure(PeerId peer, Throwable cause) {
     String detail = "cannot read a request: " + cause.getMessage();
     tools().counters().count("requests.failed");
@@ -359,7 +364,8 @@ public final class Requests<M> implements Carrier<M> {
   }
 
   /** Writes frames with their length prefixes, and then closes the substream for writing. */
-  private static void write(Substream substream, List<Bytes> frames) {
+  private void write(Substream substream, List<Bytes> frames) {
+    countSent(frames);
     Iterator<Bytes> remaining = frames.iterator();
     FrameWriter writer =
         new FrameWriter(
@@ -466,6 +472,7 @@ public final class Requests<M> implements Carrier<M> {
      */
     private void respond(M request, M response, int requestBytes) {
       List<Bytes> frames = protocol.encode(response);
+      countSent(frames);
       frames.forEach(frame -> responses.add(Varint.delimited(frame)));
       if (frames.isEmpty() && protocol.answer(request).maxFrames() > 0) {
         writer.finish();

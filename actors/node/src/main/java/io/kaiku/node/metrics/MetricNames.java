@@ -18,6 +18,7 @@ import io.kaiku.kernel.error.ErrorCode;
  * <tr><td>{@code link.inbound_replaced}</td><td>a peer's new substream replaced its previous one</td></tr>
  * <tr><td>{@code link.duplicate_key}</td><td>two processes were seen using the same PeerId</td></tr>
  * <tr><td>{@code link.inbound_budget}</td><td>a substream was reset because the protocol's inbound buffers were full</td></tr>
+ * <tr><td>{@code requests.sent}, {@code requests.sent_bytes}</td><td>the requests and responses that a protocol has sent, and their size</td></tr>
  * <tr><td>{@code requests.refused}</td><td>an inbound request was reset because the quota was reached</td></tr>
  * <tr><td>{@code requests.failed}</td><td>an inbound request was incomplete or malformed</td></tr>
  * <tr><td>{@code identify.unanswered}</td><td>an outbound identify request failed or was rejected</td></tr>
