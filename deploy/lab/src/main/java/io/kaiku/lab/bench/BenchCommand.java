@@ -27,6 +27,7 @@ import picocli.CommandLine.Spec;
       BusBenchmark.class,
       DurableBenchmark.class,
       RpcBenchmark.class,
+      ClusterBenchmark.class,
       BenchmarkWorkloads.Resume.class
     })
 public final class BenchCommand implements Runnable {

@@ -33,6 +33,9 @@ class BenchCommandTest {
         "durable --copies 2        | --copies accepts 1, 3, not 2",
         "durable --only replay     | --only accepts throughput, latency, catch-up, restart",
         "durable --directory none  | --directory must be a writable directory, not none",
+        "cluster --peers 20,2      | --peers must be from 3 to 1000, not 2",
+        "cluster --jvms 11         | --jvms must be from 1 to 10, not 11",
+        "cluster --rate 0          | --rate must be from 1 to 10000, not 0",
         "request --transport udp        | --transport must be noise, tls or quic, not udp",
         "''                        | specify a benchmark: noise, tls, quic, wan, many, handshake"
       })
