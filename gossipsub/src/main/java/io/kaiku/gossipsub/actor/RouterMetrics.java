@@ -140,6 +140,8 @@ final class RouterMetrics
       }
       return switch (rpc.extensions().isEmpty() ? null : rpc.extensions().getFirst()) {
         case StreamControl.Heads heads -> HEADS;
+        case StreamControl.Digests digests -> HEADS;
+        case StreamControl.Mismatch mismatch -> HEADS;
         case StreamControl.Repair repair -> null;
         case Extension.Partial part -> null;
         case null, default -> rpc.priority() == Rpc.Priority.CONTROL ? MESH : GOSSIP;

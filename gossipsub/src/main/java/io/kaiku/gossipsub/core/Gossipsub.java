@@ -263,6 +263,7 @@ public final class Gossipsub
       if (extension instanceof Extension.Hello hello) {
         // A link that was resumed may lead to a process of another release.
         from.streams = hello.streams() && hello.dataCentre() != null;
+        from.digests = hello.digests();
         if (from.hello == null) {
           handleHello(from, hello);
         }

@@ -54,6 +54,9 @@ final class NeighbourTable {
     /** Whether the peer supports ordered streams. */
     boolean streams;
 
+    /** Whether the peer supports digests in place of heads. */
+    boolean digests;
+
     /** The peer's data centre label, or empty. */
     String dataCentre = "";
 

@@ -30,13 +30,18 @@ final class OrderingAdapter implements RouterView {
   /** An upper bound for the encoding of one head. */
   private static final int HEAD_BYTES = 90;
 
+  private static final int SLOT_BYTES = 2 * Long.BYTES;
+
   private final RouterContext context;
-  private final Map<PeerId, List<StreamControl.Heads>> heads = new LinkedHashMap<>();
+  private final Map<PeerId, List<Announcement>> heads = new LinkedHashMap<>();
 
   /** The repairs of the current step, which are not in the send queues yet. */
   private long unqueuedRepairBytes;
 
   private boolean tickScheduled;
+
+  /** A message about heads, and an upper bound for the size of its entries. */
+  private record Announcement(StreamControl message, int entryBytes) {}
 
   OrderingAdapter(RouterContext context) {
     this.context = context;
@@ -55,12 +60,13 @@ final class OrderingAdapter implements RouterView {
     }
   }
 
-  private void flush(PeerId to, List<StreamControl.Heads> messages) {
+  private void flush(PeerId to, List<Announcement> announcements) {
     int maxBytes = Math.min(MAX_HEADS_RPC_BYTES, context.config.topicDefaults().maxDataBytes());
     List<Extension> part = new ArrayList<>();
     int bytes = 0;
-    for (StreamControl.Heads message : messages) {
-      int size = 3 * message.topic().length() + (1 + message.heads().size()) * HEAD_BYTES;
+    for (Announcement announcement : announcements) {
+      StreamControl message = announcement.message;
+      int size = 3 * message.topic().length() + HEAD_BYTES + announcement.entryBytes;
       if (!part.isEmpty() && bytes + size > maxBytes) {
         context.out.send(to, Rpc.ofExtensions(Priority.GOSSIP, part));
         part = new ArrayList<>();
@@ -76,7 +82,11 @@ final class OrderingAdapter implements RouterView {
   public void send(PeerId to, StreamControl message) {
     switch (message) {
       case StreamControl.Heads positions ->
-          heads.computeIfAbsent(to, unused -> new ArrayList<>()).add(positions);
+          enqueue(to, positions, positions.heads().size() * HEAD_BYTES);
+      case StreamControl.Digests digests ->
+          enqueue(to, digests, digests.slots().size() * SLOT_BYTES);
+      case StreamControl.Mismatch mismatch ->
+          enqueue(to, mismatch, mismatch.slots().size() * SLOT_BYTES);
       case StreamControl.Repair repair -> {
         Rpc rpc = Rpc.ofRepair(repair);
         unqueuedRepairBytes += context.network.queueCost(rpc.size());
@@ -87,6 +97,12 @@ final class OrderingAdapter implements RouterView {
       case StreamControl.PlainSubscriber notice ->
           context.out.send(to, Rpc.ofExtensions(Priority.CONTROL, List.of(notice)));
     }
+  }
+
+  private void enqueue(PeerId to, StreamControl message, int entryBytes) {
+    heads
+        .computeIfAbsent(to, unused -> new ArrayList<>())
+        .add(new Announcement(message, entryBytes));
   }
 
   @Override
@@ -112,6 +128,12 @@ final class OrderingAdapter implements RouterView {
     List<Neighbour> plain =
         context.peers.select(context.subscribersOf(topic), peer -> !peer.streams);
     return plain.isEmpty() ? null : plain.getFirst().id;
+  }
+
+  @Override
+  public boolean readsDigests(PeerId peer) {
+    Neighbour neighbour = context.peers.get(peer);
+    return neighbour != null && neighbour.digests;
   }
 
   @Override

@@ -39,6 +39,9 @@ final class StreamNetwork {
   /** Whether a peer may connect to a publisher in order to repair its stream. */
   boolean dialing = true;
 
+  /** The largest difference between the clocks of the peers that are added from now on. */
+  long clockSpreadMs = 3_600_000;
+
   /** The events that have crossed into another data centre, in batches and in repairs. */
   long crossings;
 
@@ -234,7 +237,10 @@ final class StreamNetwork {
         repair.batches().forEach(encoded -> batches.add(decode(encoded)));
       }
     }
-    if (receiver.kind != Kind.CURRENT) {
+    if (receiver.kind == Kind.NO_DIGESTS) {
+      assertThat(rpc.extensions()).noneMatch(StreamControl.Digests.class::isInstance);
+    }
+    if (!receiver.kind.hasStreams()) {
       assertThat(batches).as("batches for a peer without streams").isEmpty();
     } else if (!Objects.requireNonNull(processes.get(from))
         .dataCentre

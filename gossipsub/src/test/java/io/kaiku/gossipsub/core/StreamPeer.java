@@ -41,9 +41,15 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
   /** What a peer announces to its neighbours. */
   enum Kind {
     CURRENT,
+    /** A Kaiku release with ordered streams, but without digests of their heads. */
+    NO_DIGESTS,
     /** A Kaiku release without ordered streams. */
     OLD,
-    FOREIGN
+    FOREIGN;
+
+    boolean hasStreams() {
+      return this == CURRENT || this == NO_DIGESTS;
+    }
   }
 
   final PeerId id;
@@ -103,7 +109,7 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
     this.kind = kind;
     this.random = random;
     this.config = world.config.withDataCentre(dataCentre);
-    this.clockOffsetMs = 1_800_000_000_000L + random.nextLong(3_600_000);
+    this.clockOffsetMs = 1_800_000_000_000L + random.nextLong(world.clockSpreadMs);
     this.router = new Gossipsub(id, config, network, random);
     long firstSeqno = (1L << 60) + world.nowMs() * 1_000_000;
     this.author =
@@ -131,14 +137,14 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
     for (int i = 0; i < events; i++) {
       Bytes payload = Bytes.utf8(name + " " + (publisher.count() + 1) + " " + "x".repeat(100));
       publisher.published(payload.hashCode());
-      if (kind == Kind.CURRENT) {
+      if (kind.hasStreams()) {
         writer.add(new Batch.Entry(Bytes.EMPTY, payload));
       } else {
         messages.add(
             author.create(StreamNetwork.TOPIC, payload, SignaturePolicy.STRICT_SIGN, false));
       }
     }
-    if (kind == Kind.CURRENT) {
+    if (kind.hasStreams()) {
       messages.add(writer.seal(SignaturePolicy.STRICT_SIGN, false, nowMs()));
     }
     return commandFor(messages);
@@ -179,7 +185,8 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
     while (!frozen && !inputs.isEmpty()) {
       In<GossipsubCommand, Rpc, GossipsubTimer> next = inputs.remove();
       if (next instanceof In.PeerUp(var peer, var link) && kind != Kind.FOREIGN) {
-        var hello = new Extension.Hello(true, false, dataCentre, kind == Kind.CURRENT);
+        var hello =
+            new Extension.Hello(true, false, dataCentre, kind.hasStreams(), kind == Kind.CURRENT);
         out.send(peer, Rpc.ofExtensions(Rpc.Priority.CONTROL, List.of(hello)));
       }
       if (next instanceof In.PeerUp(var peer, var link) && world.sendsHello(peer)) {
@@ -194,9 +201,21 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
         }
         world.onReceived(from, this, rpc);
       }
-      router.handle(next, nowMs(), effects);
+      router.handle(kind == Kind.NO_DIGESTS ? withoutDigests(next) : next, nowMs(), effects);
       effects.drain(effect -> perform(effect, out));
     }
+  }
+
+  /** Hides a neighbour's support for digests, which an earlier release does not notice. */
+  private static In<GossipsubCommand, Rpc, GossipsubTimer> withoutDigests(
+      In<GossipsubCommand, Rpc, GossipsubTimer> in) {
+    if (in instanceof In.Received(var from, Rpc rpc)
+        && !rpc.extensions().isEmpty()
+        && rpc.extensions().getFirst() instanceof Extension.Hello hello) {
+      var older = new Extension.Hello(true, false, hello.dataCentre(), hello.streams(), false);
+      return new In.Received<>(from, Rpc.ofExtensions(Rpc.Priority.CONTROL, List.of(older)));
+    }
+    return in;
   }
 
   private void perform(
@@ -205,7 +224,7 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
     switch (effect) {
       case Out.Send(var to, Rpc rpc) -> {
         boolean isControl = rpc.extensions().stream().anyMatch(StreamControl.class::isInstance);
-        Rpc sent = isControl && kind != Kind.CURRENT ? null : tamper.apply(rpc);
+        Rpc sent = isControl && !kind.hasStreams() ? null : tamper.apply(rpc);
         if (sent != null) {
           out.send(to, sent);
         }

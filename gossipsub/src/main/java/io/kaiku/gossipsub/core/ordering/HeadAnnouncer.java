@@ -1,17 +1,26 @@
 package io.kaiku.gossipsub.core.ordering;
 
+import io.kaiku.gossipsub.core.ordering.TimeSlots.Slot;
+import io.kaiku.gossipsub.core.rpc.StreamControl.Digests;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Head;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Heads;
+import io.kaiku.gossipsub.core.rpc.StreamControl.Mismatch;
+import io.kaiku.gossipsub.core.rpc.StreamControl.SlotDigest;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Announces this peer's positions to its neighbours, so that they notice a lost last batch and know
@@ -21,8 +30,15 @@ import java.util.stream.Stream;
  * heartbeats, because an announcement can be lost too. A publisher announces its own streams to all
  * subscribers. Other streams go to the mesh and to a few random subscribers. A new subscriber is
  * sent all positions.
+ *
+ * <p>If many positions are due, the digests of their {@link TimeSlots} are sent instead, and the
+ * positions only to a neighbour whose digests differ. The traffic then depends on the losses, not
+ * on the number of publishers.
  */
 final class HeadAnnouncer {
+
+  /** Up to this many heads are sent as they are, which reveals a loss sooner than digests do. */
+  static final int MAX_LISTED = 8;
 
   /** The number of subscribers outside the mesh that are sent heads at each heartbeat. */
   private static final int RANDOM_TARGETS = 3;
@@ -34,6 +50,16 @@ final class HeadAnnouncer {
   private final RouterView router;
   private final Map<String, Set<PeerId>> newSubscribers = new LinkedHashMap<>();
   private final Set<OrderedStream> repaired = new LinkedHashSet<>();
+
+  /**
+   * The mismatches since the last heartbeat. Each costs a scan of a topic, so repeats are dropped.
+   */
+  private final Set<Request> answered = new HashSet<>();
+
+  private record Request(String topic, PeerId peer, boolean repeated) {}
+
+  /** Digests, together with this peer's own heads and those that no digest covers. */
+  private record Summary(List<Head> heads, List<Digests> digests) {}
 
   HeadAnnouncer(OrderingContext context) {
     this.context = context;
@@ -79,30 +105,117 @@ final class HeadAnnouncer {
     repaired.clear();
   }
 
+  /** Requests the heads of the slots in which a neighbour has other batches than this peer. */
+  void onDigests(PeerId from, Digests digests) {
+    String topic = digests.topic();
+    if (context.isJoined(topic) && router.isMember(topic, from)) {
+      List<SlotDigest> different =
+          digests.slots().stream().filter(slot -> !context.slots.matches(topic, slot)).toList();
+      if (!different.isEmpty()) {
+        router.send(from, new Mismatch(topic, different, digests.repeated()));
+      }
+    }
+  }
+
+  /**
+   * Sends the heads that some digests stood for. A busy stream has left its slot by the time that
+   * the slot is first announced, so the response then includes the heads of all later slots.
+   */
+  void onMismatch(PeerId from, Mismatch mismatch) {
+    String topic = mismatch.topic();
+    if (mismatch.slots().isEmpty()
+        || !context.streams.topics().contains(topic)
+        || !router.subscribers(topic).contains(from)
+        || !answered.add(new Request(topic, from, mismatch.repeated()))) {
+      return;
+    }
+    var slots = new TreeSet<Long>();
+    mismatch.slots().forEach(digest -> slots.add(digest.slot()));
+    Predicate<Slot> isWanted =
+        slot -> mismatch.repeated() ? slots.contains(slot.number) : slot.number >= slots.first();
+    send(
+        from,
+        topic,
+        heads(
+            context.streams.streamsOf(topic).stream()
+                .filter(stream -> stream.slot != null && isWanted.test(stream.slot))));
+  }
+
   void heartbeat() {
+    long nowMs = context.nowMs();
+    answered.clear();
     for (String topic : context.streams.topics()) {
       List<OrderedStream> due = new ArrayList<>();
       for (OrderedStream stream : context.streams.streamsOf(topic)) {
         if (Integer.bitCount(stream.quietHeartbeats++) <= 1) {
           due.add(stream);
         }
+        if (stream.batches.isEmpty()) {
+          stream.slot = null;
+        } else if (stream.slot != null) {
+          stream.slot.retain(nowMs);
+        }
       }
+      List<Slot> settled = context.slots.takeSettled(topic, nowMs);
       if (!due.isEmpty()) {
-        announce(topic, due);
+        announce(topic, due, summarise(topic, due, settled));
       }
     }
+    context.slots.expire(nowMs);
   }
 
-  private void announce(String topic, List<OrderedStream> streams) {
-    List<Head> all = heads(streams.stream());
-    List<Head> own = heads(streams.stream().filter(this::isOwn));
+  private void announce(String topic, List<OrderedStream> due, @Nullable Summary summary) {
+    List<Head> all = null;
+    List<Head> own = heads(due.stream().filter(this::isOwn));
     List<PeerId> subscribers = router.subscribers(topic);
     for (PeerId peer : subscribers) {
       boolean chosen =
           router.isInMesh(topic, peer)
               || router.random().nextInt(subscribers.size()) < RANDOM_TARGETS;
-      send(peer, topic, chosen ? all : own);
+      if (!chosen) {
+        send(peer, topic, own);
+      } else if (summary != null && router.readsDigests(peer)) {
+        send(peer, topic, summary.heads);
+        summary.digests.forEach(digests -> router.send(peer, digests));
+      } else {
+        all = all == null ? heads(due.stream()) : all;
+        send(peer, topic, all);
+      }
     }
+  }
+
+  /**
+   * Returns the digests that stand for the due heads, or null if they would save too little. A head
+   * in a slot that is still changing follows when that slot has settled.
+   *
+   * @param settled the slots that have not been announced in their current state
+   */
+  private @Nullable Summary summarise(String topic, List<OrderedStream> due, List<Slot> settled) {
+    if (due.size() <= MAX_LISTED || settled.size() > Digests.MAX_SLOTS) {
+      return null;
+    }
+    List<OrderedStream> listed = new ArrayList<>();
+    Set<Slot> repeated = new LinkedHashSet<>();
+    for (OrderedStream stream : due) {
+      Slot slot = stream.slot;
+      if (isOwn(stream) || slot == null || stream.slotHead != headOf(stream).last()) {
+        listed.add(stream);
+      } else if (!slot.isPending()) {
+        repeated.add(slot);
+      }
+    }
+    settled.forEach(repeated::remove);
+    return repeated.size() > Digests.MAX_SLOTS
+        ? null
+        : new Summary(
+            heads(listed.stream()),
+            Stream.of(digests(topic, settled, false), digests(topic, repeated, true))
+                .filter(digests -> !digests.slots().isEmpty())
+                .toList());
+  }
+
+  private static Digests digests(String topic, Collection<Slot> slots, boolean repeated) {
+    return new Digests(topic, slots.stream().map(Slot::digest).toList(), repeated);
   }
 
   /**

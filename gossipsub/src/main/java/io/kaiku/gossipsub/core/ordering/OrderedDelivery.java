@@ -47,12 +47,14 @@ public final class OrderedDelivery {
   /** The positions and the cache, which a router passes to its successor after a crash. */
   public static final class State {
     private final StreamTable streams;
+    private final TimeSlots slots;
     private final CopyFilter.State copies = new CopyFilter.State();
     private final Map<String, Long> joinedMs = new LinkedHashMap<>();
     private StreamTable.ForgetListener onForget = (stream, withSource) -> {};
 
     /** Creates the state of a peer without streams. */
     public State(PeerId self, OrderingConfig config) {
+      this.slots = new TimeSlots(config.maxStreams());
       this.streams =
           new StreamTable(
               config, self, (stream, withSource) -> onForget.onForget(stream, withSource));
@@ -70,7 +72,8 @@ public final class OrderedDelivery {
 
   /** Creates the stage of one router, which continues from a state. */
   public OrderedDelivery(PeerId self, OrderingConfig config, State state, RouterView router) {
-    this.context = new OrderingContext(self, config, state.streams, state.joinedMs, router);
+    this.context =
+        new OrderingContext(self, config, state.streams, state.slots, state.joinedMs, router);
     this.copies = new CopyFilter(context, state.copies);
     this.demand = new CopyDemand(context);
     this.sequencer = new Sequencer(context, copies);
@@ -150,6 +153,8 @@ public final class OrderedDelivery {
   public void onControl(PeerId from, StreamControl message) {
     switch (message) {
       case Heads heads -> onHeads(from, heads);
+      case StreamControl.Digests digests -> announcer.onDigests(from, digests);
+      case StreamControl.Mismatch mismatch -> announcer.onMismatch(from, mismatch);
       case Fetch request -> {
         if (server.serve(from, request) && closing != null) {
           closing.onRepair();

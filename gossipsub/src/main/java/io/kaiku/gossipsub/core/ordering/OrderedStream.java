@@ -51,6 +51,11 @@ final class OrderedStream {
   /** The number of heartbeats since the position last changed. */
   int quietHeartbeats;
 
+  /** The time slot of the last batch that was added to one, and that batch's last number. */
+  TimeSlots.@Nullable Slot slot;
+
+  long slotHead;
+
   /** The number of the last event of a local stream for which a plain copy was requested. */
   long copied;
 

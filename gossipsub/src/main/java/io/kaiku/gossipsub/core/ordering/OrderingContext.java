@@ -10,6 +10,7 @@ final class OrderingContext {
   final PeerId self;
   final OrderingConfig config;
   final StreamTable streams;
+  final TimeSlots slots;
   final RouterView router;
 
   /**
@@ -22,11 +23,13 @@ final class OrderingContext {
       PeerId self,
       OrderingConfig config,
       StreamTable streams,
+      TimeSlots slots,
       Map<String, Long> joinedMs,
       RouterView router) {
     this.self = self;
     this.config = config;
     this.streams = streams;
+    this.slots = slots;
     this.joinedMs = joinedMs;
     this.router = router;
   }

@@ -22,6 +22,9 @@ public interface RouterView {
   /** Returns a connected subscriber of a topic that does not support streams, or null. */
   @Nullable PeerId plainSubscriber(String topic);
 
+  /** Returns whether a connected peer supports {@link StreamControl.Digests}. */
+  boolean readsDigests(PeerId peer);
+
   boolean isInMesh(String topic, PeerId peer);
 
   /** Returns whether a peer is connected, supports streams, and may know that a topic is joined. */

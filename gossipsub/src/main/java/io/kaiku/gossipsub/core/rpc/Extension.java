@@ -24,9 +24,21 @@ public sealed interface Extension
    *
    * @param dataCentre null if the sender lacks the Kaiku extension; empty if it has no label
    * @param streams whether the sender supports ordered streams
+   * @param digests whether it also supports {@link StreamControl.Digests}
    */
-  record Hello(boolean partialMessages, boolean test, @Nullable String dataCentre, boolean streams)
+  record Hello(
+      boolean partialMessages,
+      boolean test,
+      @Nullable String dataCentre,
+      boolean streams,
+      boolean digests)
       implements Extension {
+
+    /** Creates the announcement of a peer that supports all of ordered streams, or nothing. */
+    public Hello(
+        boolean partialMessages, boolean test, @Nullable String dataCentre, boolean streams) {
+      this(partialMessages, test, dataCentre, streams, streams);
+    }
 
     /** Creates the announcement of a peer without ordered streams. */
     public Hello(boolean partialMessages, boolean test, @Nullable String dataCentre) {

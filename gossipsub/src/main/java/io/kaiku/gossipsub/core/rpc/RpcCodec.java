@@ -51,6 +51,9 @@ public final class RpcCodec {
 
   private static final int BATCH = KAIKU + 4;
 
+  /** Announces the digests of ordered streams in ControlExtensions. */
+  private static final int DIGESTS = KAIKU + 5;
+
   private static final ProtoLimits SUBSCRIPTION =
       ProtoLimits.message("SubOpts")
           .scalar(1)
@@ -260,7 +263,8 @@ public final class RpcCodec {
               FieldReader.varint(item, PARTIAL) != 0,
               FieldReader.varint(item, TEST) != 0,
               labels.isEmpty() ? null : label(labels.getFirst()),
-              FieldReader.varint(item, STREAMS) != 0));
+              FieldReader.varint(item, STREAMS) != 0,
+              FieldReader.varint(item, DIGESTS) != 0));
     }
     return control;
   }
@@ -311,6 +315,7 @@ public final class RpcCodec {
                           body.text(KAIKU, hello.dataCentre());
                         }
                         body.flag(STREAMS, hello.streams());
+                        body.flag(DIGESTS, hello.digests());
                       }));
       case StreamControl control ->
           writer.message(STREAMS, body -> StreamControlCodec.write(body, control));

@@ -30,6 +30,28 @@ public sealed interface StreamControl extends Extension {
   }
 
   /**
+   * The digest of the batches that a peer has put in order, among those of one time slot.
+   *
+   * @param slot the signed time of the batches, in units of 500 ms
+   * @param sum the sum of their hashes
+   */
+  record SlotDigest(long slot, long sum) {}
+
+  /**
+   * Announces the positions of many streams at once. It is sent only to peers that support it.
+   *
+   * @param repeated whether the slots were announced before, and have not changed since
+   */
+  record Digests(String topic, List<SlotDigest> slots, boolean repeated) implements StreamControl {
+    /** The most slots in one message, which then fits into the smallest RPC. */
+    public static final int MAX_SLOTS = 128;
+  }
+
+  /** Returns those of the {@link Digests} that differ from the sender's, to request their heads. */
+  record Mismatch(String topic, List<SlotDigest> slots, boolean repeated)
+      implements StreamControl {}
+
+  /**
    * Requests the cached batches that have events in a range, oldest first.
    *
    * @param sinceMs excludes the batches that were sealed earlier, by the publisher's clock

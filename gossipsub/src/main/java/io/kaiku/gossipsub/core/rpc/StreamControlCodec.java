@@ -1,15 +1,19 @@
 package io.kaiku.gossipsub.core.rpc;
 
+import io.kaiku.gossipsub.core.rpc.StreamControl.Digests;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Fetch;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Head;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Heads;
+import io.kaiku.gossipsub.core.rpc.StreamControl.Mismatch;
 import io.kaiku.gossipsub.core.rpc.StreamControl.PlainSubscriber;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Repair;
+import io.kaiku.gossipsub.core.rpc.StreamControl.SlotDigest;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoLimits;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -25,6 +29,8 @@ final class StreamControlCodec {
   private static final int FETCH = 2;
   private static final int REPAIR = 3;
   private static final int PLAIN_SUBSCRIBER = 4;
+  private static final int DIGESTS = 5;
+  private static final int MISMATCH = 6;
 
   // The field numbers. A head uses PEER, EPOCH, HEAD and AGE.
   private static final int KIND = 1;
@@ -41,8 +47,10 @@ final class StreamControlCodec {
   private static final int FLAG = 12;
   private static final int HEAD_ENTRY = 13;
   private static final int BATCH = 14;
+  private static final int SLOTS = 15;
 
   private static final int MAX_PEER_BYTES = 64;
+  private static final int SLOT_BYTES = 2 * Long.BYTES;
 
   private StreamControlCodec() {}
 
@@ -61,6 +69,7 @@ final class StreamControlCodec {
             .bytes(PEER, MAX_PEER_BYTES)
             .bytes(EPOCH, StreamId.EPOCH_BYTES)
             .repeated(HEAD_ENTRY, Heads.MAX_HEADS, head)
+            .bytes(SLOTS, Digests.MAX_SLOTS * SLOT_BYTES)
             .repeatedBytes(BATCH, Repair.MAX_BATCHES, maxBytes);
     for (int field : List.of(KIND, FROM, TO, SINCE, MAX_BYTES, HEAD, AGE, TTL, FLAG)) {
       control = control.scalar(field);
@@ -76,6 +85,8 @@ final class StreamControlCodec {
         writer.flag(FLAG, heads.wantsReply());
         heads.heads().forEach(head -> writer.message(HEAD_ENTRY, body -> write(body, head)));
       }
+      case Digests digests -> write(writer, DIGESTS, digests.slots(), digests.repeated());
+      case Mismatch mismatch -> write(writer, MISMATCH, mismatch.slots(), mismatch.repeated());
       case Fetch fetch -> {
         writer.varint(KIND, FETCH);
         write(writer, fetch.stream());
@@ -99,6 +110,15 @@ final class StreamControlCodec {
         writer.varint(AGE, notice.ageMs());
       }
     }
+  }
+
+  private static void write(
+      FieldWriter writer, int kind, List<SlotDigest> slots, boolean repeated) {
+    var packed = ByteBuffer.allocate(slots.size() * SLOT_BYTES);
+    slots.forEach(digest -> packed.putLong(digest.slot()).putLong(digest.sum()));
+    writer.varint(KIND, kind);
+    writer.flag(FLAG, repeated);
+    writer.bytes(SLOTS, Bytes.wrap(packed.array()));
   }
 
   private static void write(FieldWriter writer, Head head) {
@@ -126,6 +146,8 @@ final class StreamControlCodec {
         }
         yield new Heads(topic, heads, flag);
       }
+      case DIGESTS -> new Digests(topic, fields.slots(), flag);
+      case MISMATCH -> new Mismatch(topic, fields.slots(), flag);
       case FETCH ->
           new Fetch(
               fields.stream(topic),
@@ -148,8 +170,8 @@ final class StreamControlCodec {
 
   /** The singular fields of one message, by number. */
   private static final class Fields {
-    final @Nullable Bytes[] values = new @Nullable Bytes[FLAG + 1];
-    final long[] numbers = new long[FLAG + 1];
+    final @Nullable Bytes[] values = new @Nullable Bytes[SLOTS + 1];
+    final long[] numbers = new long[SLOTS + 1];
 
     Fields(Bytes message) throws IOException {
       FieldReader.readAll(message, values, numbers);
@@ -164,6 +186,18 @@ final class StreamControlCodec {
       return numbers[field] < 0
           ? 2 * Batch.MAX_NUMBER
           : Math.min(numbers[field], 2 * Batch.MAX_NUMBER);
+    }
+
+    List<SlotDigest> slots() throws MalformedException {
+      Bytes packed = bytes(SLOTS);
+      if (packed.size() % SLOT_BYTES != 0) {
+        throw new MalformedException("the digest of a time slot must have 16 bytes");
+      }
+      List<SlotDigest> slots = new ArrayList<>();
+      for (int at = 0; at < packed.size(); at += SLOT_BYTES) {
+        slots.add(new SlotDigest(packed.beLong(at), packed.beLong(at + Long.BYTES)));
+      }
+      return slots;
     }
 
     PeerId peer() throws MalformedException {

@@ -207,6 +207,13 @@ class BatchFuzzTest {
     StreamId stream = batch.batch().stream();
     List<Extension> messages =
         List.of(
+            new StreamControl.Digests(
+                "t",
+                List.of(
+                    new StreamControl.SlotDigest(3_600_000_000L, Long.MIN_VALUE),
+                    new StreamControl.SlotDigest(0, -1)),
+                true),
+            new StreamControl.Mismatch("t", List.of(new StreamControl.SlotDigest(1, 2)), false),
             new Heads(
                 "t",
                 List.of(new Head(stream, 7, 300), new Head(stream, Batch.MAX_NUMBER, 0)),
