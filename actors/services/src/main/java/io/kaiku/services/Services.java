@@ -122,7 +122,8 @@ public final class Services {
             peer,
             resumption,
             directory,
-            new ReplicaDialer(peer.peerstore(), dial),
+            new ReplicaDialer(
+                peer.peerstore(), dial, provider -> directory.suspect(peer, provider)),
             new ConcurrentHashMap<>(),
             new ByteBudget(settings.limits().maxBufferedBytes()),
             counters,

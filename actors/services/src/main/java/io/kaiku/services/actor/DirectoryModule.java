@@ -97,6 +97,11 @@ public final class DirectoryModule
     return done;
   }
 
+  /** Reports that a provider could not be dialed. Its offer then expires unless it is renewed. */
+  public void suspect(PeerHandle peer, PeerId provider) {
+    peer.protocol(this).tell(new ServiceDirectory.Suspect(provider));
+  }
+
   private static <K> CompletableFuture<Boolean> await(
       Map<K, CompletableFuture<Boolean>> waits, K key) {
     CompletableFuture<Boolean> shared =
@@ -118,7 +123,7 @@ public final class DirectoryModule
   @Override
   protected ServiceDirectory machine(ProtocolContext context) {
     index.clear();
-    return new ServiceDirectory(context.self().identity(), dataCentre);
+    return new ServiceDirectory(context.self().identity(), dataCentre, context.tools().random());
   }
 
   @Override

@@ -14,6 +14,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +30,7 @@ public final class ReplicaDialer {
 
   private final Peerbook peerstore;
   private final Function<PeerId, CompletionStage<?>> dial;
+  private final Consumer<PeerId> onFailure;
   private final Map<PeerId, Attempt> attempts = new ConcurrentHashMap<>();
   private final AtomicReference<CompletableFuture<Void>> nextResult =
       new AtomicReference<>(new CompletableFuture<>());
@@ -40,10 +42,13 @@ public final class ReplicaDialer {
    * Creates a dialer.
    *
    * @param dial connects to a peer, and looks it up if its known addresses fail
+   * @param onFailure receives each peer that could not be dialed
    */
-  public ReplicaDialer(Peerbook peerstore, Function<PeerId, CompletionStage<?>> dial) {
+  public ReplicaDialer(
+      Peerbook peerstore, Function<PeerId, CompletionStage<?>> dial, Consumer<PeerId> onFailure) {
     this.peerstore = peerstore;
     this.dial = dial;
+    this.onFailure = onFailure;
   }
 
   /** Returns the state of a peer that is not connected. */
@@ -98,6 +103,9 @@ public final class ReplicaDialer {
                                   System.nanoTime(),
                                   true,
                                   String.valueOf(SwarmException.causeOf(failure).getMessage())));
+                  if (failure != null) {
+                    onFailure.accept(peer);
+                  }
                   nextResult.getAndSet(new CompletableFuture<>()).complete(null);
                 });
   }

@@ -6,18 +6,20 @@ import io.kaiku.kernel.proto.ProtoBytes;
 import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.services.proto.Wire;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A request or response of the {@link ServiceDirectory}.
  *
  * @param lookup the protocol ID whose offers the response should have; empty for none
+ * @param checksum the {@link OfferTable#checksum} of a responder. It is null in requests, and in
+ *     the responses of earlier releases
  */
-public record DirectoryMessage(List<AgedOffer> offers, String lookup) {
+public record DirectoryMessage(List<LeasedOffer> offers, String lookup, @Nullable Long checksum) {
   /** The size limit of a message. */
   public static final int MAX_BYTES = 256 << 10;
 
   static final int MAX_OFFERS = 512;
-  static final DirectoryMessage EMPTY = new DirectoryMessage(List.of(), "");
 
   private static final ProtoLimits LIMITS =
       ProtoLimits.message("Sync")
@@ -30,21 +32,27 @@ public record DirectoryMessage(List<AgedOffer> offers, String lookup) {
                   .maxBytes(Offer.MAX_BYTES + 16)
                   .bytes(1, Offer.MAX_BYTES)
                   .scalar(2)
+                  .scalar(3)
                   .build())
           .bytes(2, Offer.MAX_PROTOCOL_BYTES)
+          .scalar(3)
           .build();
 
-  /** A signed offer, and how long ago it was signed. */
-  public record AgedOffer(Bytes envelope, long ageMs) {}
+  /** A signed offer, and the time until it expires. */
+  public record LeasedOffer(Bytes envelope, long remainingMs) {}
 
   /** Returns the protobuf encoding. */
   public Bytes encode() {
     var message = Wire.Sync.newBuilder().setLookup(lookup);
-    for (AgedOffer offer : offers) {
+    if (checksum != null) {
+      message.setChecksum(checksum);
+    }
+    for (LeasedOffer offer : offers) {
       message.addOffers(
           Wire.AgedOffer.newBuilder()
               .setEnvelope(ProtoBytes.toByteString(offer.envelope))
-              .setAgeMs((int) offer.ageMs));
+              .setAgeMs((int) Math.max(0, Leases.SHORT_MS - offer.remainingMs))
+              .setExtensionMs((int) Math.max(0, offer.remainingMs - Leases.SHORT_MS)));
     }
     return ProtoBytes.encode(message.build());
   }
@@ -56,10 +64,16 @@ public record DirectoryMessage(List<AgedOffer> offers, String lookup) {
         message.getOffersList().stream()
             .map(
                 offer ->
-                    new AgedOffer(
-                        ProtoBytes.fromByteString(offer.getEnvelope()),
-                        Integer.toUnsignedLong(offer.getAgeMs())))
+                    new LeasedOffer(
+                        ProtoBytes.fromByteString(offer.getEnvelope()), remainingMs(offer)))
             .toList(),
-        message.getLookup());
+        message.getLookup(),
+        message.hasChecksum() ? message.getChecksum() : null);
+  }
+
+  private static long remainingMs(Wire.AgedOffer offer) {
+    long ageMs = Integer.toUnsignedLong(offer.getAgeMs());
+    long extensionMs = Integer.toUnsignedLong(offer.getExtensionMs());
+    return Math.clamp(Leases.SHORT_MS - ageMs + extensionMs, 0, Leases.MAX_MS);
   }
 }

@@ -1,7 +1,6 @@
 package io.kaiku.services.core;
 
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
@@ -9,11 +8,11 @@ import io.kaiku.kernel.limit.TokenBucket;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.services.core.DirectoryMessage.AgedOffer;
+import io.kaiku.services.core.DirectoryMessage.LeasedOffer;
+import io.kaiku.services.core.OfferTable.Entry;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -21,15 +20,20 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SequencedSet;
-import java.util.Set;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The state machine that distributes the service offers of all peers to every peer.
  *
  * <p>Each change of an {@link Offer} is flooded, and a new neighbour is sent all offers. An offer
- * expires unless its peer renews it. No clocks are compared, because an offer travels with its age.
- * A network without services exchanges no messages.
+ * expires unless its peer renews it. No clocks are compared, because an offer travels with its
+ * remaining lifetime. A network without services exchanges no messages.
+ *
+ * <p>In a large network, offers have long {@link Leases}, so expiry no longer reveals a crash in
+ * time. A peer that has reason to doubt an offer therefore shortens its lease and floods it again.
+ * A living provider then renews it, as a suspected member of SWIM refutes the suspicion. Neighbours
+ * also compare checksums, because the next renewal would repair a lost offer too late.
  *
  * <p>A lookup asks the neighbours, so that a call does not fail while an offer is still on its way.
  */
@@ -42,13 +46,17 @@ public final class ServiceDirectory
   /** The protocol ID. */
   public static final String PROTOCOL = "/kaiku/services/1.0.0";
 
-  static final long TTL_MS = 60_000;
-  static final int MAX_OFFERS = 4_096;
-
-  private static final long RENEW_MS = 20_000;
   private static final long TICK_MS = 1_000;
-  private static final long MAX_TABLE_BYTES = 8 << 20;
   private static final int LOOKUP_PEERS = 8;
+
+  /** The interval at which checksums are compared with each neighbour. */
+  private static final long COMPARE_MS = 20_000;
+
+  /** The delay of a second comparison, which shows whether a change was only in transit. */
+  private static final long CONFIRM_MS = 5_000;
+
+  /** The difference between two copies of a lease that their transit times can explain. */
+  private static final long TRANSIT_MS = 10_000;
 
   /**
    * The rate of signature checks that one neighbour can cause: twice that of a full table's
@@ -73,6 +81,9 @@ public final class ServiceDirectory
    */
   public record Lookup(String protocol) implements Command {}
 
+  /** Reports that a provider could not be dialed, so that its offer must be renewed or expire. */
+  public record Suspect(PeerId provider) implements Command {}
+
   /** An output for the local peer. */
   public sealed interface Event {}
 
@@ -96,10 +107,11 @@ public final class ServiceDirectory
     TICK
   }
 
-  private record Entry(Offer offer, long signedMs) {}
-
-  /** An unanswered request: a lookup, or a push that may include the local offer of a token. */
-  private record Request(Neighbour to, String lookup, long token) {}
+  /**
+   * An unanswered request: a lookup, a comparison of checksums, or a push that may include the
+   * local offer of a token.
+   */
+  private record Request(Neighbour to, String lookup, long token, boolean compares) {}
 
   private static final class Neighbour {
     final PeerId id;
@@ -113,38 +125,59 @@ public final class ServiceDirectory
     /** The latest token whose offer the neighbour has received, or has failed to. */
     long confirmed;
 
+    /** Whether it runs an earlier release, which keeps no offer for longer than a short lease. */
+    boolean needsShortLeases;
+
+    long compareAtMs;
+
+    /** Whether its checksum differed in the last comparison. */
+    boolean differed;
+
+    /** Whether a push has failed since the last comparison. */
+    boolean missedPush;
+
     Neighbour(PeerId id, long confirmed, long nowMs) {
       this.id = id;
       this.confirmed = confirmed;
-      this.checks = new TokenBucket(MAX_OFFERS, CHECKS_PER_SECOND, nowMs);
+      this.checks = new TokenBucket(OfferTable.MAX_OFFERS, CHECKS_PER_SECOND, nowMs);
+      this.compareAtMs = nowMs + COMPARE_MS;
     }
   }
 
   private final Identity identity;
   private final PeerId self;
   private final String dataCentre;
-  private final Map<PeerId, Entry> offers = new LinkedHashMap<>();
-  private final Set<Bytes> envelopes = new HashSet<>();
+  private final RandomGenerator random;
+  private final OfferTable offers = new OfferTable();
   private final Map<PeerId, Neighbour> neighbours = new LinkedHashMap<>();
   private final Map<Long, Request> requests = new HashMap<>();
 
   /** The number of unanswered requests of each lookup. */
   private final Map<String, OpenLookup> lookups = new HashMap<>();
 
+  /** The providers whose connection has closed within the last ticks, and when. */
+  private final Map<PeerId, Long> departedMs = new LinkedHashMap<>();
+
   private SetLocal local = new SetLocal(0, List.of(), Collections.emptyMap());
   private long announced;
   private long seq;
-  private long tableBytes;
+  private long signedMs;
+  private long lastPeerDownMs;
+
+  /** Whether an offer has found no room since the last tick. */
+  private boolean overflowed;
+
   private long lastRequest;
   private boolean ticking;
   private long nowMs;
   private Outbox<DirectoryMessage, Timer, Event> out = new Outbox<>();
 
   /** Creates the directory of a peer that has no services yet. */
-  public ServiceDirectory(Identity identity, String dataCentre) {
+  public ServiceDirectory(Identity identity, String dataCentre, RandomGenerator random) {
     this.identity = identity;
     this.self = identity.peerId();
     this.dataCentre = dataCentre;
+    this.random = random;
   }
 
   @Override
@@ -157,27 +190,28 @@ public final class ServiceDirectory
     switch (in) {
       case In.Do(SetLocal next) -> setLocal(next);
       case In.Do(Lookup(String protocol)) -> lookUp(protocol);
+      case In.Do(Suspect(PeerId provider)) -> suspect(provider);
       case In.PeerUp(var peer, var link) -> addNeighbour(peer);
-      case In.PeerDown(var peer) -> neighbours.remove(peer);
+      case In.PeerDown(var peer) -> removeNeighbour(peer);
       case In.Asked(var from, long id, var request) -> {
         merge(from, request);
-        out.reply(
-            id,
-            request.lookup().isEmpty() ? DirectoryMessage.EMPTY : providersOf(request.lookup()));
+        List<LeasedOffer> found =
+            request.lookup().isEmpty() ? List.of() : providersOf(request.lookup());
+        out.reply(id, new DirectoryMessage(found, "", offers.checksum()));
       }
-      case In.Answered(long id, var response) -> onResponse(id, response, true);
-      case In.Failed(long id, var reason) -> onResponse(id, DirectoryMessage.EMPTY, false);
+      case In.Answered(long id, var response) -> onResponse(id, response);
+      case In.Failed(long id, var reason) -> onResponse(id, null);
       case In.Fired(var timer) -> tick();
       default -> throw in.unexpected();
     }
     neighbours.values().forEach(this::push);
     if (announced < local.token
         && neighbours.values().stream()
-            .allMatch(peer -> peer.confirmed == local.token || !offers.containsKey(self))) {
+            .allMatch(peer -> peer.confirmed == local.token || offers.get(self) == null)) {
       announced = local.token;
       out.emit(new Announced(announced));
     }
-    if (!ticking && !offers.isEmpty()) {
+    if (!ticking && !offers.peers().isEmpty()) {
       ticking = true;
       out.after(TICK_MS, Timer.TICK);
     }
@@ -198,15 +232,30 @@ public final class ServiceDirectory
 
   private void signLocal() {
     seq = Math.max(seq + 1, nowMs);
-    store(
-        new Entry(Offer.sign(identity, seq, dataCentre, local.addresses, local.services), nowMs),
-        self);
+    signedMs = nowMs;
+    long lifetimeMs =
+        local.services.isEmpty()
+            ? Leases.SHORT_MS
+            : Leases.lifetimeMs(offers.peers().size(), random);
+    Offer offer = Offer.sign(identity, seq, dataCentre, local.addresses, local.services);
+    store(new Entry(offer, nowMs + lifetimeMs), self);
   }
 
   private void addNeighbour(PeerId peer) {
     var neighbour = new Neighbour(peer, announced, nowMs);
-    neighbour.unsent.addAll(offers.keySet());
+    neighbour.unsent.addAll(offers.peers());
     neighbours.put(peer, neighbour);
+  }
+
+  /**
+   * Suspects a provider only after a tick, so that a peer that stops does not suspect all others.
+   */
+  private void removeNeighbour(PeerId peer) {
+    neighbours.remove(peer);
+    lastPeerDownMs = nowMs;
+    if (offers.get(peer) != null) {
+      departedMs.put(peer, nowMs);
+    }
   }
 
   private static final class OpenLookup {
@@ -223,65 +272,87 @@ public final class ServiceDirectory
     if (asked.isEmpty()) {
       out.emit(new LookedUp(protocol));
     } else if (lookups.putIfAbsent(protocol, new OpenLookup(asked.size())) == null) {
-      asked.forEach(peer -> ask(new Request(peer, protocol, 0), List.of()));
+      asked.forEach(peer -> ask(new Request(peer, protocol, 0, false), List.of()));
     }
   }
 
-  private void ask(Request request, List<AgedOffer> pushed) {
+  private void ask(Request request, List<LeasedOffer> pushed) {
     requests.put(++lastRequest, request);
-    out.ask(request.to.id, lastRequest, new DirectoryMessage(pushed, request.lookup));
+    out.ask(request.to.id, lastRequest, new DirectoryMessage(pushed, request.lookup, null));
   }
 
-  private void onResponse(long id, DirectoryMessage response, boolean answered) {
+  /** Handles the response to a request, which is null if the request has failed. */
+  private void onResponse(long id, @Nullable DirectoryMessage response) {
     Request request = requests.remove(id);
     if (request == null) {
       return;
     }
-    merge(request.to.id, response);
-    if (request.lookup.isEmpty()) {
-      // What a failed push has lost follows with the next renewal.
-      request.to.pushing = false;
-      request.to.confirmed = Math.max(request.to.confirmed, request.token);
-      return;
+    Neighbour from = request.to;
+    if (response != null) {
+      merge(from.id, response);
+      from.needsShortLeases = response.checksum() == null;
     }
-    OpenLookup lookup = Objects.requireNonNull(lookups.get(request.lookup));
-    lookup.answered |= answered;
-    if (--lookup.requests == 0) {
-      lookups.remove(request.lookup);
-    }
-    if (!response.offers().isEmpty() || (lookup.requests == 0 && lookup.answered)) {
-      out.emit(new LookedUp(request.lookup));
+    if (request.compares) {
+      onChecksum(from, response == null ? null : response.checksum());
+    } else if (request.lookup.isEmpty()) {
+      from.pushing = false;
+      from.missedPush |= response == null;
+      from.confirmed = Math.max(from.confirmed, request.token);
+    } else {
+      onLookupResponse(request.lookup, response);
     }
   }
 
-  private DirectoryMessage providersOf(String protocol) {
+  private void onLookupResponse(String protocol, @Nullable DirectoryMessage response) {
+    OpenLookup lookup = Objects.requireNonNull(lookups.get(protocol));
+    lookup.answered |= response != null;
+    if (--lookup.requests == 0) {
+      lookups.remove(protocol);
+    }
+    if ((response != null && !response.offers().isEmpty())
+        || (lookup.requests == 0 && lookup.answered)) {
+      out.emit(new LookedUp(protocol));
+    }
+  }
+
+  /** Sends all offers to a neighbour whose checksum has differed twice in a row. */
+  private void onChecksum(Neighbour from, @Nullable Long checksum) {
+    boolean differs = checksum != null && checksum != offers.checksum();
+    if (differs && from.differed) {
+      from.unsent.addAll(offers.peers());
+    } else if (differs) {
+      from.compareAtMs = nowMs + CONFIRM_MS;
+    }
+    from.differed = differs && !from.differed;
+  }
+
+  private List<LeasedOffer> providersOf(String protocol) {
     SequencedSet<PeerId> providers = new LinkedHashSet<>();
-    offers.forEach(
-        (peer, entry) -> {
-          if (entry.offer.services().containsKey(protocol)) {
-            providers.add(peer);
-          }
-        });
-    return new DirectoryMessage(take(providers), "");
+    for (Entry entry : offers.entries()) {
+      if (entry.offer.services().containsKey(protocol)) {
+        providers.add(entry.offer.peer());
+      }
+    }
+    return take(providers);
   }
 
   private void push(Neighbour to) {
     if (!to.pushing && !to.unsent.isEmpty()) {
       to.pushing = true;
-      List<AgedOffer> pushed = take(to.unsent);
-      ask(new Request(to, "", to.unsent.contains(self) ? 0 : local.token), pushed);
+      List<LeasedOffer> pushed = take(to.unsent);
+      ask(new Request(to, "", to.unsent.contains(self) ? 0 : local.token, false), pushed);
     }
   }
 
   /** Removes as many peers as fit into a message, and returns their offers. */
-  private List<AgedOffer> take(SequencedSet<PeerId> peers) {
-    List<AgedOffer> taken = new ArrayList<>();
+  private List<LeasedOffer> take(SequencedSet<PeerId> peers) {
+    List<LeasedOffer> taken = new ArrayList<>();
     int bytes = 0;
     while (!peers.isEmpty()
         && taken.size() < DirectoryMessage.MAX_OFFERS
         && bytes < DirectoryMessage.MAX_BYTES - 2 * Offer.MAX_BYTES) {
       Entry entry = Objects.requireNonNull(offers.get(peers.removeFirst()));
-      taken.add(new AgedOffer(entry.offer.envelope(), nowMs - entry.signedMs));
+      taken.add(new LeasedOffer(entry.offer.envelope(), Math.max(0, entry.expiresMs - nowMs)));
       bytes += entry.offer.envelope().size();
     }
     return taken;
@@ -289,8 +360,16 @@ public final class ServiceDirectory
 
   private void merge(PeerId from, DirectoryMessage message) {
     Neighbour sender = neighbours.get(from);
-    for (AgedOffer aged : message.offers()) {
-      if (sender == null || aged.ageMs() >= TTL_MS || envelopes.contains(aged.envelope())) {
+    if (sender == null) {
+      return;
+    }
+    for (LeasedOffer leased : message.offers()) {
+      long expiresMs = nowMs + leased.remainingMs();
+      Entry known = offers.find(leased.envelope());
+      if (known != null && known.expiresMs - expiresMs > TRANSIT_MS) {
+        shorten(known);
+      }
+      if (known != null || leased.remainingMs() == 0) {
         continue;
       }
       if (!sender.checks.take(nowMs)) {
@@ -298,7 +377,7 @@ public final class ServiceDirectory
         return;
       }
       try {
-        accept(new Entry(Offer.open(aged.envelope()), nowMs - aged.ageMs()), from);
+        accept(new Entry(Offer.open(leased.envelope()), expiresMs), from);
       } catch (MalformedException e) {
         out.emit(new Ignored(from, "malformed"));
         return;
@@ -310,13 +389,15 @@ public final class ServiceDirectory
     Offer offer = entry.offer;
     Entry known = offers.get(offer.peer());
     if (offer.peer().equals(self)) {
-      // An earlier process with this key has signed it. Replacing it also withdraws its services.
-      if (offer.seq() > seq && (!offer.services().isEmpty() || !local.services.isEmpty())) {
-        seq = offer.seq();
+      // An earlier process with this key has signed it, or it has outlived its withdrawal.
+      // Replacing it also withdraws its services.
+      if ((offer.seq() > seq || known == null)
+          && (!offer.services().isEmpty() || !local.services.isEmpty())) {
+        seq = Math.max(seq, offer.seq());
         signLocal();
       }
     } else if (known == null || offer.seq() > known.offer.seq()) {
-      if (makeRoom(offer, known)) {
+      if (makeRoom(offer)) {
         store(entry, from);
         out.emit(new Updated(offer));
       } else {
@@ -326,14 +407,12 @@ public final class ServiceDirectory
   }
 
   /** Returns whether an offer fits. That of a neighbour displaces those of distant peers. */
-  private boolean makeRoom(Offer offer, @Nullable Entry replaced) {
-    int growth =
-        offer.envelope().size() - (replaced == null ? 0 : replaced.offer.envelope().size());
-    while ((replaced == null && offers.size() >= MAX_OFFERS)
-        || (growth > 0 && tableBytes + growth > MAX_TABLE_BYTES)) {
+  private boolean makeRoom(Offer offer) {
+    while (!offers.hasRoomFor(offer)) {
+      overflowed = true;
       Optional<PeerId> victim =
           neighbours.containsKey(offer.peer())
-              ? offers.keySet().stream()
+              ? offers.peers().stream()
                   .filter(peer -> !peer.equals(self) && !neighbours.containsKey(peer))
                   .findAny()
               : Optional.empty();
@@ -346,39 +425,90 @@ public final class ServiceDirectory
   }
 
   private void store(Entry entry, PeerId from) {
-    PeerId peer = entry.offer.peer();
-    release(offers.put(peer, entry));
-    envelopes.add(entry.offer.envelope());
-    tableBytes += entry.offer.envelope().size();
+    offers.put(entry);
+    flood(entry, from);
+  }
+
+  private void flood(Entry entry, PeerId except) {
     for (Neighbour neighbour : neighbours.values()) {
-      if (!neighbour.id.equals(from)) {
-        neighbour.unsent.add(peer);
+      if (!neighbour.id.equals(except)) {
+        neighbour.unsent.add(entry.offer.peer());
       }
     }
   }
 
   private void remove(PeerId peer) {
-    release(offers.remove(peer));
+    offers.remove(peer);
     neighbours.values().forEach(neighbour -> neighbour.unsent.remove(peer));
     out.emit(new Removed(peer));
   }
 
-  private void release(@Nullable Entry entry) {
-    if (entry != null) {
-      envelopes.remove(entry.offer.envelope());
-      tableBytes -= entry.offer.envelope().size();
+  private void suspect(PeerId provider) {
+    Entry entry = offers.get(provider);
+    if (entry != null && !neighbours.containsKey(provider)) {
+      shorten(entry);
     }
+  }
+
+  /** Makes the renewal of an offer due at all peers. It has an effect once per version. */
+  private void shorten(Entry entry) {
+    if (hasLongLease(entry)) {
+      entry.expiresMs = nowMs + Leases.GRACE_MS;
+      flood(entry, self);
+    }
+  }
+
+  private boolean hasLongLease(Entry entry) {
+    return entry.expiresMs - nowMs > Leases.SHORT_MS;
   }
 
   private void tick() {
     ticking = false;
     Entry own = offers.get(self);
-    if (own != null && !local.services.isEmpty() && nowMs - own.signedMs >= RENEW_MS) {
+    if (own != null
+        && !local.services.isEmpty()
+        && own.expiresMs - nowMs <= Leases.GRACE_MS
+        && nowMs - signedMs >= Leases.MIN_RENEWAL_MS) {
       signLocal();
     }
-    offers.values().stream()
-        .filter(entry -> nowMs - entry.signedMs >= TTL_MS)
+    offers.entries().stream()
+        .filter(entry -> entry.expiresMs - nowMs <= 0)
         .toList()
         .forEach(entry -> remove(entry.offer.peer()));
+    for (PeerId peer : List.copyOf(departedMs.keySet())) {
+      if (nowMs - departedMs.getOrDefault(peer, nowMs) >= TICK_MS) {
+        departedMs.remove(peer);
+        suspect(peer);
+      }
+    }
+    if (needsShortLeases()) {
+      offers.entries().forEach(this::shorten);
+    }
+    overflowed = false;
+    if (offers.entries().stream().anyMatch(this::hasLongLease)) {
+      neighbours.values().forEach(this::compareIfDue);
+    }
+  }
+
+  /**
+   * Returns whether long leases do harm here: a neighbour would drop the offers too early, invented
+   * offers could keep the table full, or this peer is cut off and misses the withdrawals.
+   */
+  private boolean needsShortLeases() {
+    return overflowed
+        || neighbours.values().stream().anyMatch(neighbour -> neighbour.needsShortLeases)
+        || (neighbours.isEmpty() && nowMs - lastPeerDownMs >= Leases.MIN_RENEWAL_MS);
+  }
+
+  private void compareIfDue(Neighbour with) {
+    if (nowMs - with.compareAtMs >= 0) {
+      with.compareAtMs = nowMs + COMPARE_MS;
+      if (with.missedPush) {
+        with.missedPush = false;
+        with.unsent.addAll(offers.peers());
+      } else {
+        ask(new Request(with, "", 0, true), List.of());
+      }
+    }
   }
 }

@@ -23,6 +23,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SplittableRandom;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -39,7 +40,7 @@ class ServiceDirectorySimTest {
           1,
           (id, random) -> {
             views.put(id, new HashMap<>());
-            return new ServiceDirectory(Objects.requireNonNull(identities.get(id)), "eu");
+            return new ServiceDirectory(Objects.requireNonNull(identities.get(id)), "eu", random);
           });
   private long token;
 
@@ -85,7 +86,7 @@ class ServiceDirectorySimTest {
     assertThat(net.stats().sent()).isZero();
 
     offer(0, Map.of(PRICES, 1));
-    net.runForMs(2 * ServiceDirectory.TTL_MS);
+    net.runForMs(2 * Leases.SHORT_MS);
     assertThat(IntStream.range(1, 12)).allMatch(index -> providersKnownTo(index) == 1);
 
     offer(0, Map.of());
@@ -93,7 +94,7 @@ class ServiceDirectorySimTest {
     assertThat(events)
         .containsExactly(new ServiceDirectory.Announced(1), new ServiceDirectory.Announced(2));
     long sent = net.stats().sent();
-    net.runForMs(2 * ServiceDirectory.TTL_MS);
+    net.runForMs(2 * Leases.SHORT_MS);
     assertThat(net.stats().sent()).isEqualTo(sent);
     assertThat(views.values()).allMatch(Map::isEmpty);
   }
@@ -103,13 +104,13 @@ class ServiceDirectorySimTest {
     start(3, Topology.line());
     offer(0, Map.of(PRICES, 1));
     net.kill(net.peer(0));
-    net.runForMs(ServiceDirectory.TTL_MS / 2);
+    net.runForMs(Leases.SHORT_MS / 2);
     add();
     net.connect(net.peer(3), net.peer(2));
     net.runForMs(1_000);
     assertThat(providersKnownTo(3)).isOne();
 
-    net.runForMs(ServiceDirectory.TTL_MS / 2);
+    net.runForMs(Leases.SHORT_MS / 2);
     assertThat(providersKnownTo(3) + providersKnownTo(1)).isZero();
   }
 
@@ -143,7 +144,7 @@ class ServiceDirectorySimTest {
 
   @Test
   void forgedOffersAreIgnoredAndLargeOnesCannotDisplaceANeighbour() throws MalformedException {
-    var directory = new ServiceDirectory(identity(0), "");
+    var directory = new ServiceDirectory(identity(0), "", new SplittableRandom(1));
     var out = new Outbox<DirectoryMessage, Timer, Event>();
     Identity neighbour = identity(1);
     directory.handle(
@@ -174,7 +175,9 @@ class ServiceDirectorySimTest {
                         neighbour.peerId(),
                         1,
                         new DirectoryMessage(
-                            List.of(new DirectoryMessage.AgedOffer(envelope, 0)), "")),
+                            List.of(new DirectoryMessage.LeasedOffer(envelope, Leases.SHORT_MS)),
+                            "",
+                            null)),
                     0,
                     out));
     out.drain(

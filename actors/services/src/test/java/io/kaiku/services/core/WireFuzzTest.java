@@ -98,7 +98,12 @@ class WireFuzzTest {
             List.of(Multiaddr.parse("/ip4/10.0.0.1/tcp/1")),
             Map.of("/a", 2));
     var message =
-        new DirectoryMessage(List.of(new DirectoryMessage.AgedOffer(offer.envelope(), 5)), "/a");
+        new DirectoryMessage(
+            List.of(
+                new DirectoryMessage.LeasedOffer(offer.envelope(), 5),
+                new DirectoryMessage.LeasedOffer(Bytes.EMPTY, Leases.MAX_MS)),
+            "/a",
+            0L);
 
     assertThat(Offer.open(offer.envelope())).isEqualTo(offer);
     assertThat(DirectoryMessage.decode(message.encode())).isEqualTo(message);

@@ -1,0 +1,90 @@
+package io.kaiku.services.core;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.id.PeerId;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** The latest offer of each peer, with the time at which it expires. */
+final class OfferTable {
+  static final int MAX_OFFERS = 4_096;
+
+  private static final long MAX_BYTES = 8 << 20;
+
+  private final Map<PeerId, Entry> byPeer = new LinkedHashMap<>();
+  private final Map<Bytes, Entry> byEnvelope = new HashMap<>();
+  private long bytes;
+  private long checksum;
+
+  static final class Entry {
+    final Offer offer;
+    long expiresMs;
+
+    Entry(Offer offer, long expiresMs) {
+      this.offer = offer;
+      this.expiresMs = expiresMs;
+    }
+  }
+
+  @Nullable Entry get(PeerId peer) {
+    return byPeer.get(peer);
+  }
+
+  /** Returns the entry with exactly this encoding, which need not be verified again. */
+  @Nullable Entry find(Bytes envelope) {
+    return byEnvelope.get(envelope);
+  }
+
+  Set<PeerId> peers() {
+    return byPeer.keySet();
+  }
+
+  Collection<Entry> entries() {
+    return byPeer.values();
+  }
+
+  /** Returns a hash of which peer offers which service. A renewal does not change it. */
+  long checksum() {
+    return checksum;
+  }
+
+  /** Returns whether the table stays within its limits if an offer is put into it. */
+  boolean hasRoomFor(Offer offer) {
+    Entry replaced = byPeer.get(offer.peer());
+    int growth =
+        offer.envelope().size() - (replaced == null ? 0 : replaced.offer.envelope().size());
+    return (replaced != null || byPeer.size() < MAX_OFFERS)
+        && (growth <= 0 || bytes + growth <= MAX_BYTES);
+  }
+
+  void put(Entry entry) {
+    release(byPeer.put(entry.offer.peer(), entry));
+    byEnvelope.put(entry.offer.envelope(), entry);
+    bytes += entry.offer.envelope().size();
+    checksum += hash(entry.offer);
+  }
+
+  void remove(PeerId peer) {
+    release(byPeer.remove(peer));
+  }
+
+  private void release(@Nullable Entry entry) {
+    if (entry != null) {
+      byEnvelope.remove(entry.offer.envelope());
+      bytes -= entry.offer.envelope().size();
+      checksum -= hash(entry.offer);
+    }
+  }
+
+  private static long hash(Offer offer) {
+    return offer.services().keySet().stream()
+        .mapToLong(
+            protocol -> Sha256.of(offer.peer().bytes().concat(Bytes.utf8(protocol))).beLong(0))
+        .sum();
+  }
+}
