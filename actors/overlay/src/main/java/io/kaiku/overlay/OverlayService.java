@@ -9,15 +9,21 @@ import io.kaiku.node.concurrent.SerialExecutor;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.Registration;
+import io.kaiku.overlay.actor.ReportRouterModule;
 import io.kaiku.overlay.core.MemberStatus;
 import io.kaiku.overlay.core.MemberStatus.Member;
 import io.kaiku.overlay.core.MemberStatus.TraceEvent;
 import io.kaiku.overlay.core.OverlayAggregator;
 import io.kaiku.overlay.core.OverlayView;
+import io.kaiku.overlay.core.ReportRouter;
+import io.kaiku.overlay.core.SignedStatus;
 import io.kaiku.swarm.peers.PeerInfo;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArraySet;
+import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
@@ -26,13 +32,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs both roles of the overlay protocol for one peer: it publishes status reports while any peer
- * is watching, and aggregates reports while there is a local watcher. The owner subscribes to
- * {@link PubSub#OVERLAY_TOPIC} and passes its messages to {@link #onMessage}. Thread-safe.
+ * Runs both roles of the overlay protocol for one peer: it sends status reports while any peer is
+ * watching, and aggregates reports while there is a local watcher. The owner subscribes to {@link
+ * PubSub#OVERLAY_TOPIC} and passes its messages to {@link #onMessage}. Thread-safe.
  */
 public final class OverlayService {
   /** The maximum size of a message on the overlay topic. */
-  public static final int MAX_MESSAGE_BYTES = 60 * 1024;
+  public static final int MAX_MESSAGE_BYTES = SignedStatus.MAX_STATUS_BYTES;
 
   private static final Logger LOG = LoggerFactory.getLogger(OverlayService.class);
 
@@ -44,8 +50,8 @@ public final class OverlayService {
 
   private static final long ANNOUNCE_INTERVAL_MS = 10_000;
 
-  /** How long members keep reporting after the last announcement of a watcher. */
-  private static final long ANNOUNCEMENT_TTL_MS = 30_000;
+  /** The limit for the routed reports that await their verification. */
+  private static final int MAX_INBOX_BYTES = 4 << 20;
 
   private static final long VIEW_INTERVAL_MS = 1_000;
   private static final long MIN_REPORT_INTERVAL_MS = 2_000;
@@ -67,10 +73,15 @@ public final class OverlayService {
 
   private final PeerHandle peer;
   private final PubSub pubSub;
+  private final ReportRouterModule router;
   private final IntSupplier otherMembers;
   private final EventSampler sampler;
   private final LocalStatus localStatus;
   private final Set<Watcher> watchers = new CopyOnWriteArraySet<>();
+  private final Queue<SignedStatus> inbox = new ConcurrentLinkedQueue<>();
+  private final Semaphore inboxBytes = new Semaphore(MAX_INBOX_BYTES);
+  private final SerialExecutor inboxReader =
+      SerialExecutor.onVirtualThreads("kaiku-overlay", this::readInbox);
 
   /** The peerstore's entries for neighbours that do not report. */
   private volatile List<PeerInfo> silentNeighbours = List.of();
@@ -86,15 +97,22 @@ public final class OverlayService {
   /**
    * Creates an idle service.
    *
+   * @param router must be among the modules of the peer, unless this service stays idle
    * @param otherMembers estimates the number of other peers in the network
    */
   public OverlayService(
-      PeerHandle peer, PubSub pubSub, LocalLabels labels, IntSupplier otherMembers) {
+      PeerHandle peer,
+      PubSub pubSub,
+      ReportRouterModule router,
+      LocalLabels labels,
+      IntSupplier otherMembers) {
     this.peer = peer;
     this.pubSub = pubSub;
+    this.router = router;
     this.otherMembers = otherMembers;
     this.sampler = new EventSampler(peer.id(), peer.tools().clock()::nowMs, pubSub::setTracer);
     this.localStatus = new LocalStatus(peer, pubSub, sampler, labels);
+    router.setListener(this::onRouterEvent);
   }
 
   /** Passes a new view to the consumer every second, on a virtual thread. */
@@ -120,16 +138,54 @@ public final class OverlayService {
   public synchronized void onMessage(PeerId author, Bytes message) {
     long nowMs = nowMs();
     if (message.equals(WATCHING)) {
-      onWatched(nowMs);
-    } else if (aggregator != null && message.equals(LEAVING)) {
-      aggregator.onLeft(author.toString(), nowMs);
-    } else if (aggregator != null) {
+      onWatched(author, nowMs);
+    } else if (message.equals(LEAVING)) {
+      peer.protocol(router).tell(new ReportRouter.Left(author));
+      if (aggregator != null) {
+        aggregator.onLeft(author.toString(), nowMs);
+      }
+    } else {
+      onReport(author, message);
+    }
+  }
+
+  private synchronized void onReport(PeerId author, Bytes status) {
+    if (aggregator != null) {
       try {
-        Bytes json = StatusCodec.inflate(message);
-        aggregator.onReport(StatusCodec.parse(author, json), json.size(), nowMs);
+        Bytes json = StatusCodec.inflate(status);
+        aggregator.onReport(StatusCodec.parse(author, json), json.size(), nowMs());
       } catch (MalformedException e) {
         peer.tools().counters().count("overlay.malformed");
       }
+    }
+  }
+
+  /** Runs in the router's actor, which must neither wait for the lock nor verify reports. */
+  private void onRouterEvent(ReportRouter.Event event) {
+    switch (event) {
+      case ReportRouter.Publish(Bytes status) -> publish(status);
+      case ReportRouter.Arrived(SignedStatus status) when watchers.isEmpty() -> {}
+      case ReportRouter.Arrived(SignedStatus status) -> {
+        if (inboxBytes.tryAcquire(status.size())) {
+          inbox.add(status);
+          inboxReader.wake();
+        } else {
+          peer.tools().counters().count("overlay.dropped");
+        }
+      }
+      case ReportRouter.Dropped() -> peer.tools().counters().count("overlay.dropped");
+    }
+  }
+
+  private void readInbox() {
+    for (SignedStatus next = inbox.poll(); next != null; next = inbox.poll()) {
+      inboxBytes.release(next.size());
+      try {
+        onReport(next.verify(), next.status());
+      } catch (MalformedException e) {
+        peer.tools().counters().count("overlay.malformed");
+      }
+      inboxReader.afterCallback();
     }
   }
 
@@ -157,7 +213,7 @@ public final class OverlayService {
       if (nowMs - announcedMs >= ANNOUNCE_INTERVAL_MS) {
         announcedMs = nowMs;
         publish(WATCHING);
-        onWatched(nowMs);
+        onWatched(peer.id(), nowMs);
       }
       aggregator.onReport(createReport(), 0, nowMs);
       aggregator.setPeerstoreEntries(silentNeighbours);
@@ -192,8 +248,9 @@ public final class OverlayService {
   }
 
   /** Starts or extends reporting. A random first delay spreads the reports of all members. */
-  private void onWatched(long nowMs) {
-    watchedUntilMs = nowMs + ANNOUNCEMENT_TTL_MS;
+  private void onWatched(PeerId watcher, long nowMs) {
+    peer.protocol(router).tell(new ReportRouter.Watching(watcher));
+    watchedUntilMs = nowMs + ReportRouter.ANNOUNCEMENT_TTL_MS;
     if (!reporting && !stopped) {
       reporting = true;
       sampler.start(scaledIntervalMs());
@@ -209,7 +266,11 @@ public final class OverlayService {
     }
     sampler.start(scaledIntervalMs());
     if (!pubSub.state(PubSub.OVERLAY_TOPIC).peers().isEmpty()) {
-      publish(StatusCodec.encode(createReport()));
+      Bytes status = StatusCodec.encode(createReport());
+      if (status.size() <= MAX_MESSAGE_BYTES) {
+        var signed = SignedStatus.sign(peer.self().identity(), status);
+        peer.protocol(router).tell(new ReportRouter.Send(signed));
+      }
     }
     schedule(reportIntervalMs(), this::report);
   }

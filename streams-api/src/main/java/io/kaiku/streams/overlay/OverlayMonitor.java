@@ -19,8 +19,8 @@ import java.util.function.Consumer;
 
 /**
  * Shows the whole network from one peer: its members, their connections and topics, and how well
- * events are delivered. There is no central collector. While any peer is watching, members publish
- * status reports on the topic {@code kaiku.overlay}; otherwise that topic carries no traffic.
+ * events are delivered. There is no central collector. While any peer is watching, members send it
+ * status reports; otherwise monitoring causes no traffic.
  *
  * <pre>{@code
  * Registration watching =

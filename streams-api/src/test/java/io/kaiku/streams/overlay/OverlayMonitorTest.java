@@ -13,13 +13,17 @@ import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Received;
 import io.kaiku.streams.topic.Subscription;
+import io.kaiku.streams.topic.TopicMessage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterEach;
@@ -66,10 +70,7 @@ class OverlayMonitorTest {
 
   @Test
   void watcherSeesEveryMemberAndNothingIsSentBeforeIt() {
-    Queue<Received> sent = new ConcurrentLinkedQueue<>();
-    line.get(1)
-        .topic("kaiku.overlay")
-        .subscribe(Buffer.of(Overflow.DROP_OLDEST), new QueueingSubscriber<>(sent));
+    Queue<Received> sent = subscribeToOverlayTopic(line.get(1));
     subscribeAll();
     Poll.until("events reach the last peer", () -> publish() && !atLastPeer.isEmpty());
     assertThat(sent).isEmpty();
@@ -100,6 +101,53 @@ class OverlayMonitorTest {
     assertThat(link.rttMs()).isBetween(0.0, 1_000.0);
     assertThat(link.bytesIn()).isPositive();
     assertThat(link.bytesOut()).isPositive();
+  }
+
+  /** A slow machine may publish the first reports, until the routes exist. */
+  @Test
+  void reportsBypassTheTopic() {
+    Queue<Received> onTopic = subscribeToOverlayTopic(line.getFirst());
+    Set<Long> arrived = ConcurrentHashMap.newKeySet();
+    line.getFirst()
+        .overlay()
+        .watchWithReportTimes((overlay, times) -> arrived.add(times.getOrDefault(id(3), 0L)));
+
+    Poll.until(
+        "more reports have arrived than were published",
+        () -> arrived.size() > 2 + reporters(onTopic).filter(id(3)::equals).count());
+  }
+
+  @Test
+  void watcherOfAnEarlierReleaseFindsTheReportsOnTheTopic() {
+    Peer older = start("us-2", "kaiku.streams.overlay = off");
+    Poll.done(older.connect(line.getLast().addresses().getFirst()));
+    List<String> members = line.stream().map(peer -> peer.id().toString()).toList();
+    line.add(older);
+    Queue<Received> onTopic = subscribeToOverlayTopic(older);
+
+    Poll.until(
+        "all members publish reports",
+        () -> {
+          Poll.done(older.topic("kaiku.overlay").publish(Bytes.fromHex("00")));
+          return reporters(onTopic).toList().containsAll(members);
+        });
+  }
+
+  private static Queue<Received> subscribeToOverlayTopic(Peer peer) {
+    Queue<Received> received = new ConcurrentLinkedQueue<>();
+    peer.topic("kaiku.overlay")
+        .subscribe(Buffer.of(Overflow.DROP_OLDEST), new QueueingSubscriber<>(received));
+    return received;
+  }
+
+  /** Returns the author of each status report among the messages of the overlay topic. */
+  private static Stream<String> reporters(Queue<Received> onTopic) {
+    return onTopic.stream()
+        .flatMap(
+            received ->
+                received instanceof TopicMessage message && message.data().size() > 1
+                    ? message.author().map(Object::toString).stream()
+                    : Stream.empty());
   }
 
   @Test

@@ -1,5 +1,6 @@
 /**
- * The status reports of members, and their aggregation into a view of the network.
+ * The status reports of members, their routing to the watchers, and their aggregation into a view
+ * of the network.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

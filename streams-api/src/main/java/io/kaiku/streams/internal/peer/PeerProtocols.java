@@ -23,6 +23,7 @@ import io.kaiku.nat.NatTraversal;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.shaping.TrafficControl;
+import io.kaiku.overlay.actor.ReportRouterModule;
 import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.AddressParser;
@@ -46,6 +47,7 @@ import org.jspecify.annotations.Nullable;
  * The protocol modules of one peer.
  *
  * @param dhts the enabled DHTs by name; the default one has the empty name
+ * @param overlay empty if the peer takes no part in overlay monitoring
  * @param custom the modules that the application has added
  */
 public record PeerProtocols(
@@ -59,6 +61,7 @@ public record PeerProtocols(
     NatTraversal nat,
     DirectoryModule directory,
     DurableModule durable,
+    Optional<ReportRouterModule> overlay,
     UplinkSettings uplink,
     TrafficControl traffic,
     List<ProtocolModule<?>> custom) {
@@ -134,6 +137,7 @@ public record PeerProtocols(
             nat,
             directory,
             DurableRuntime.createModule(kaiku, node, self, directory),
+            streams.overlay() ? Optional.of(new ReportRouterModule()) : Optional.empty(),
             uplink,
             traffic,
             List.copyOf(custom));
@@ -174,6 +178,7 @@ public record PeerProtocols(
     if (!peerExchange.isEnabled()) {
       all.remove(peerExchange);
     }
+    overlay.ifPresent(all::add);
     all.addAll(dhts.values());
     mdns.ifPresent(all::add);
     rendezvous.ifPresent(all::add);

@@ -21,6 +21,7 @@ import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.resume.PeerResumption;
 import io.kaiku.node.resume.ResumeSettings;
 import io.kaiku.overlay.OverlayService;
+import io.kaiku.overlay.actor.ReportRouterModule;
 import io.kaiku.services.Services;
 import io.kaiku.services.ServicesSettings;
 import io.kaiku.services.call.Deadline;
@@ -185,7 +186,12 @@ public final class PeerRuntime {
             protocols.identify().agentVersion());
     this.overlay =
         new OverlayMonitor(
-            new OverlayService(handle, pubSub, labels, protocols.peerExchange().directory()::size),
+            new OverlayService(
+                handle,
+                pubSub,
+                protocols.overlay().orElseGet(ReportRouterModule::new),
+                labels,
+                protocols.peerExchange().directory()::size),
             topics,
             config);
     this.directPeers =
