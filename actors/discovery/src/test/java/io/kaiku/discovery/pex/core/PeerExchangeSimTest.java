@@ -125,6 +125,39 @@ class PeerExchangeSimTest {
   }
 
   @Test
+  void theCostOfAMemberIsBoundedAt60Peers() {
+    assertBoundedCost(60);
+  }
+
+  @Test
+  @Tag("long")
+  void theCostOfAMemberIsBoundedAt200Peers() {
+    assertBoundedCost(200);
+  }
+
+  /**
+   * A member dials about its target and is dialed as often, although all join through one seed.
+   * Early members are dialed more often, by a logarithmic factor.
+   */
+  private void assertBoundedCost(int size) {
+    var network = network(5, size);
+    List<SimPeer<SetSelf, PexMessage, Timer, Event>> members = network.peers().subList(1, size);
+    members.forEach(
+        peer -> network.after(50L * peer.index(), () -> network.connect(peer, network.peer(0))));
+    network.runForMs(50L * size + 15_000);
+    long before = network.stats().sent();
+    network.runForMs(30_000);
+
+    int target = PexTestPeer.CONFIG.targetDegree();
+    var degrees = members.stream().mapToInt(PeerExchangeSimTest::degree).summaryStatistics();
+    assertThat(degrees.getAverage()).isBetween((double) target, 2.0 * target);
+    assertThat((double) degrees.getMax()).isLessThan(target * Math.log(size));
+    assertThat((network.stats().sent() - before) / size)
+        .as("announcements and their acknowledgements per peer in 30 s")
+        .isBetween((long) target, 2 * (2L * target + 2));
+  }
+
+  @Test
   void isDeterministic() {
     assertThat(network(2).wire(Topology.star()).runForMs(20_000).traceHash())
         .isEqualTo(network(2).wire(Topology.star()).runForMs(20_000).traceHash());
