@@ -31,6 +31,9 @@ final class ClusterRun implements AutoCloseable {
   private final Options options;
   private final List<WorkerProcess> workers = new ArrayList<>();
 
+  /** The live heap of all workers before they have members. */
+  private long emptyHeapBytes;
+
   ClusterRun(int size, Options options) {
     this.size = size;
     this.options = options;
@@ -38,6 +41,8 @@ final class ClusterRun implements AutoCloseable {
 
   ClusterResult measure() throws IOException {
     startWorkers();
+    executeAll(worker -> "load-classes");
+    emptyHeapBytes = heapBytes();
     double joinSeconds = join();
     run(options.warmUpS, 0);
     ClusterPhase idle = measurePhase("idle", 0);
@@ -105,9 +110,7 @@ final class ClusterRun implements AutoCloseable {
     double seconds = (System.nanoTime() - startNanos) / 1e9;
     double cpuSeconds = cpuSeconds() - cpuBefore;
     List<JsonNode> after = sample();
-    long heapBytes =
-        heapBytes(executeAll(worker -> "heap"))
-            - heapBytes(workers.stream().map(WorkerProcess::ready).toList());
+    long heapBytes = heapBytes() - emptyHeapBytes;
     return new ClusterPhase(name, seconds, cpuSeconds, heapBytes, before, after);
   }
 
@@ -137,8 +140,10 @@ final class ClusterRun implements AutoCloseable {
     return workers.stream().mapToDouble(WorkerProcess::cpuSeconds).sum();
   }
 
-  private static long heapBytes(List<JsonNode> responses) {
-    return responses.stream().mapToLong(json -> json.required("heapBytes").asLong()).sum();
+  private long heapBytes() {
+    return executeAll(worker -> "heap").stream()
+        .mapToLong(json -> json.required("heapBytes").asLong())
+        .sum();
   }
 
   /** Lets all workers execute a command at the same time, and returns their responses. */

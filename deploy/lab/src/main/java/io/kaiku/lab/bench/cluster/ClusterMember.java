@@ -6,7 +6,7 @@ import io.kaiku.app.perf.PerfPeers;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.lab.bench.bus.DeliveryFaults;
 import io.kaiku.lab.bench.bus.SequenceChecker;
-import io.kaiku.streams.RemotePeer;
+import io.kaiku.streams.PeerChange;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
@@ -15,6 +15,7 @@ import io.kaiku.streams.rpc.RequestTopic;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -35,6 +36,7 @@ final class ClusterMember implements AutoCloseable {
   /** The events that have arrived, by the index of their publisher. */
   private final List<SequenceChecker> received;
 
+  private final AtomicInteger connectedPeers = new AtomicInteger();
   private long published;
   private volatile long reportingMembers;
 
@@ -52,6 +54,11 @@ final class ClusterMember implements AutoCloseable {
     this.bus = (seed.isEmpty() ? builder : builder.seeds(seed)).startBlocking();
     this.topic = bus.topic("cluster", Codec.bytes());
     this.service = bus.requests("echo", Codec.bytes(), Codec.bytes());
+    var unusedListener =
+        bus.peer()
+            .onPeers(
+                change ->
+                    connectedPeers.addAndGet(change instanceof PeerChange.Connected ? 1 : -1));
     var unusedResponder = service.respond(request -> request.value());
     var unusedSubscription = topic.subscribe(event -> onEvent(event.value()));
   }
@@ -112,12 +119,11 @@ final class ClusterMember implements AutoCloseable {
 
   /** Returns the number of connected peers, and the totals of what this member has sent. */
   JsonFields sample() {
-    List<RemotePeer> peers = bus.peer().peers().toCompletableFuture().join();
     var sample =
         JsonFields.document()
             .put("index", index)
             .put("published", published)
-            .put("connections", peers.stream().filter(RemotePeer::connected).count());
+            .put("connections", connectedPeers.get());
     for (Purpose purpose : Purpose.values()) {
       sample.put(
           purpose.key(),

@@ -40,6 +40,7 @@ public final class ClusterWorker {
   /** Runs a worker. The arguments are the numbers of members and of data centres in the cluster. */
   public static void main(String[] arguments) {
     Logging.initialize();
+    respond(JsonFields.event("ready"));
     int exitCode = ExitCode.OK;
     try {
       new ClusterWorker(Integer.parseInt(arguments[0]), Integer.parseInt(arguments[1])).serve();
@@ -51,9 +52,6 @@ public final class ClusterWorker {
   }
 
   private void serve() throws IOException {
-    // A first bus loads the classes, whose memory does not belong to any member.
-    new ClusterMember(system, 0, 1, "", "").close();
-    respond(JsonFields.event("ready").put("heapBytes", liveHeapBytes()));
     try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
       for (var line = lines.readLine(); line != null; line = lines.readLine()) {
         List<String> words = List.of(line.split(" "));
@@ -65,6 +63,7 @@ public final class ClusterWorker {
   private JsonFields execute(String command, List<String> words) {
     JsonFields response = JsonFields.event(command);
     switch (command) {
+      case "load-classes" -> new ClusterMember(system, 0, 1, "", "").close();
       case "seed" -> response.put("address", start(0, "").address());
       case "start" ->
           numbers(words.subList(1, words.size()))
