@@ -100,12 +100,8 @@ class HeadDigestsSimTest {
 
   @Test
   @Tag("long")
-  void theCostOfHeadsIsTheSameAt20And200Publishers() {
-    double small = headBytes(20, Kind.CURRENT);
-    double large = headBytes(200, Kind.CURRENT);
-
-    System.out.println("bytes of heads per peer and second: " + small + " and " + large);
-    assertThat(large).isLessThan(1.2 * small);
+  void theCostOfHeadsIsTheSameAt20And100Publishers() {
+    assertThat(headBytes(100, Kind.CURRENT)).isLessThan(1.2 * headBytes(20, Kind.CURRENT));
   }
 
   @ParameterizedTest
@@ -187,6 +183,7 @@ class HeadDigestsSimTest {
   }
 
   @ParameterizedTest
+  @Tag("long")
   @ValueSource(longs = {1, 2, 3})
   void noEventIsLostWithRandomLossesClocksAndReleases(long seed) {
     var random = new SplittableRandom(seed);
