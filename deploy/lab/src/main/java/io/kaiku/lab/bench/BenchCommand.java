@@ -28,6 +28,7 @@ import picocli.CommandLine.Spec;
       DurableBenchmark.class,
       RpcBenchmark.class,
       SoakBenchmark.class,
+      ClusterBenchmark.class,
       BenchmarkWorkloads.Resume.class
     })
 public final class BenchCommand implements Runnable {

@@ -36,6 +36,9 @@ class BenchCommandTest {
         "soak --seconds 0          | --seconds must be from 1 to 86400, not 0",
         "soak --warm-up 3600       | --warm-up must be from 0 to 3599, not 3600",
         "soak --set ordered        | --set must be KEY=VALUE in HOCON, not ordered",
+        "cluster --peers 20,2      | --peers must be from 3 to 1000, not 2",
+        "cluster --jvms 11         | --jvms must be from 1 to 10, not 11",
+        "cluster --rate 0          | --rate must be from 1 to 10000, not 0",
         "request --transport udp        | --transport must be noise, tls or quic, not udp",
         "''                        | specify a benchmark: noise, tls, quic, wan, many, handshake"
       })
