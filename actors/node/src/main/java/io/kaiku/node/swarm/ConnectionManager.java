@@ -157,6 +157,11 @@ public final class ConnectionManager {
     notifyFeeds();
   }
 
+  synchronized boolean announces(PeerId peer, String protocol) {
+    RemotePeer remote = remotes.get(peer);
+    return remote != null && remote.announced.contains(protocol);
+  }
+
   /**
    * Records a protocol that a connected peer has negotiated. Only protocols that the local peer
    * uses can be negotiated, so their number is bounded.

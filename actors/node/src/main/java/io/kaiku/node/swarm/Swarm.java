@@ -380,6 +380,14 @@ public final class Swarm {
   }
 
   /**
+   * Returns whether a connected peer has announced a protocol by identify. Unlike {@link
+   * PeerState#protocols}, this excludes the protocols that the peer has only used as a client.
+   */
+  public boolean announces(PeerId peer, String protocol) {
+    return connections.announces(peer, protocol);
+  }
+
+  /**
    * Stores the signed peer record of a peer for as long as it stays connected. An envelope of more
    * than 1 KiB is discarded.
    *

@@ -65,6 +65,7 @@ class ConnectionManagerTest {
     manager.add(StubConnection.from(ALICE), 0);
     manager.setAnnouncedProtocols(ALICE.peerId(), List.of("/a", "/b"));
     manager.addNegotiatedProtocol(ALICE.peerId(), "/c");
+    assertThat(manager.announces(ALICE.peerId(), "/c")).as("only negotiated").isFalse();
 
     assertThat(notifications).hasValue(1);
     List<PeerState> states = feed.drain();
