@@ -171,6 +171,7 @@ public final class AutoRelay
         peers.compute(
             state.peer, (key, previous) -> state.remoteAddresses.isEmpty() ? null : state);
         addIfRelay(state.peer);
+        removeIfRetired(state);
       }
       case In.Do<Command, RelayMessage, Timer>(CandidatesFound(var candidates)) ->
           dialSome(candidates);
@@ -230,6 +231,18 @@ public final class AutoRelay
         && state.protocols.contains(RelayMessage.HOP)
         && anyExternal(state.remoteAddresses)) {
       relays.computeIfAbsent(peer, Relay::new);
+    }
+  }
+
+  /** Forgets a discovered relay that has stopped its service, as a standby does. */
+  private void removeIfRetired(PeerChanged state) {
+    Relay relay = relays.get(state.peer);
+    if (relay != null
+        && !isStatic(relay)
+        && !state.remoteAddresses.isEmpty()
+        && !state.protocols.contains(RelayMessage.HOP)) {
+      release(relay);
+      relays.remove(state.peer);
     }
   }
 
@@ -315,12 +328,28 @@ public final class AutoRelay
   }
 
   private void onDisconnected(Relay relay) {
+    if (relay.isReserved) {
+      shortenBackoffs();
+    }
     release(relay);
     if (isStatic(relay)) {
       relay.isBackingOff = true;
       schedule(relay, RECONNECT_MS);
     } else {
       relays.remove(relay.peer);
+    }
+  }
+
+  /**
+   * Retries the connected relays that have refused. A standby refuses while another relay is alive,
+   * and accepts again when that one has died.
+   */
+  private void shortenBackoffs() {
+    for (Relay relay : relays.values()) {
+      if (relay.isBackingOff && connected.contains(relay.peer)) {
+        relay.backoffMs = INITIAL_BACKOFF_MS;
+        schedule(relay, INITIAL_BACKOFF_MS);
+      }
     }
   }
 

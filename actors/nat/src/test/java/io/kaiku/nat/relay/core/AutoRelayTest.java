@@ -20,7 +20,9 @@ import io.kaiku.nat.relay.core.AutoRelay.SetTarget;
 import io.kaiku.nat.relay.core.AutoRelay.Timer;
 import io.kaiku.simkit.SeedRunner;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -211,6 +213,50 @@ class AutoRelayTest {
                     && candidate.addresses().equals(addresses(PUBLIC)))
         .map(Candidate::peer)
         .toList();
+  }
+
+  @Test
+  void aRelayThatStopsAndResumesItsServiceIsUsedAgainAtOnce() {
+    client.command(new SetTarget(List.of(), 2));
+    connect(RELAY, HOP, PUBLIC);
+    respond(GRANTED);
+
+    announce(List.of());
+    assertThat(client.events(ReservationLost.class)).hasSize(1);
+    client.advance(3_600_000);
+    assertThat(client.sent).as("no request goes to a former relay").hasSize(1);
+
+    announce(HOP);
+    respond(GRANTED);
+    assertThat(client.events(ReservationHeld.class)).hasSize(2);
+  }
+
+  @Test
+  void aRelayThatHasRefusedIsRetriedSoonAfterAnotherOneDies() {
+    PeerId standby = StateMachineDriver.newPeer();
+    Set<PeerId> granting = new HashSet<>(Set.of(RELAY));
+    client.environment =
+        effect -> {
+          if (effect instanceof Out.Ask<RelayMessage, Timer, Event>(var to, long id, var request)) {
+            var refused = new RelayMessage.Refused(RelayMessage.Status.RESERVATION_REFUSED);
+            client.handle(new In.Answered<>(id, granting.contains(to) ? GRANTED : refused));
+          }
+        };
+    client.command(new SetTarget(List.of(), 2));
+    connect(RELAY, HOP, PUBLIC);
+    connect(standby, HOP, PUBLIC);
+    client.advance(100_000);
+
+    granting.add(standby);
+    client.handle(new In.PeerDown<>(RELAY));
+    client.advance(5_000);
+
+    assertThat(client.events(ReservationHeld.class).getLast().relay()).isEqualTo(standby);
+  }
+
+  private void announce(List<String> protocols) {
+    client.command(
+        new AutoRelay.PeerChanged(RELAY, protocols, addresses(PUBLIC), addresses(PUBLIC)));
   }
 
   private void connect(PeerId peer, List<String> protocols, String address) {
