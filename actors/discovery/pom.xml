@@ -11,7 +11,7 @@
   <artifactId>kaiku-discovery</artifactId>
 
   <name>Kaiku discovery</name>
-  <description>Peer exchange, mDNS and rendezvous.</description>
+  <description>Peer exchange, mDNS, rendezvous and self-healing.</description>
 
   <properties>
     <module.name>io.kaiku.discovery</module.name>

@@ -113,6 +113,7 @@ public final class Peer implements AutoCloseable {
     this.connector = new PeerConnector(runtime, finder.routing());
     this.remotePeers = new RemotePeerView(handle);
     this.reach = new Reach(runtime);
+    Standby.addGauges(runtime);
     runtime.startServices(
         connector::dial, () -> runtime.seeds().first().thenCompose(this::connect));
   }
@@ -140,6 +141,15 @@ public final class Peer implements AutoCloseable {
   /** Returns the state of NAT traversal: reachability, relays and hole punches. */
   public Reach reach() {
     return reach;
+  }
+
+  /**
+   * Returns the {@linkplain PeerBuilder#standby standbys} of the network, with one element for each
+   * of their roles. This peer's own roles come first. Of the other standbys, at most eight are
+   * listed for each role and state, and one that has died is listed for up to 15 minutes.
+   */
+  public List<Standby> standbys() {
+    return Standby.all(runtime);
   }
 
   /**

@@ -291,6 +291,17 @@ public final class PeerBuilder {
   }
 
   /**
+   * Sets whether the peer is a standby, which takes over as a relay, DHT server or seed while all
+   * servers of that role are dead, provided that other peers can dial it. It serves the DHT only if
+   * that is enabled, as with {@link #dhtClient}.
+   *
+   * @see Peer#standbys
+   */
+  public PeerBuilder standby(boolean enabled) {
+    return set("kaiku.standby.enabled", enabled);
+  }
+
+  /**
    * Makes the peer a device that sends each published message once, to a relay that passes it on to
    * the subscribers. A publish completes when a neighbour of the relay has the message. If the
    * relay fails, the unconfirmed messages go to the next one.

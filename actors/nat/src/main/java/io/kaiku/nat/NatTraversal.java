@@ -47,6 +47,7 @@ public final class NatTraversal {
    * Creates the modules from the settings below {@code kaiku}.
    *
    * @param listen the addresses on which the peer will listen
+   * @param standbyDrainTime present if the peer may take over as a relay
    * @param identify requests our observed address from the remote end of a connection
    * @throws IllegalArgumentException if a setting is invalid
    */
@@ -54,6 +55,7 @@ public final class NatTraversal {
       Config kaiku,
       List<Multiaddr> listen,
       TrafficControl traffic,
+      Optional<Duration> standbyDrainTime,
       BiFunction<Connection, Alarms, CompletionStage<Multiaddr>> identify) {
     settings = NatSettings.parse(kaiku);
     boolean allowPrivate = settings.allowPrivate();
@@ -77,7 +79,10 @@ public final class NatTraversal {
 
     RelaySettings relay = RelaySettings.parse(kaiku.getConfig("relay"));
     addIf(true, new RelayClientModule(relay, allowPrivate));
-    relayService = addIf(relay.serviceEnabled(), new RelayServiceModule(relay, traffic));
+    relayService =
+        standbyDrainTime.isPresent() && !relay.serviceEnabled()
+            ? addIf(true, RelayServiceModule.standby(relay, traffic, standbyDrainTime.get()))
+            : addIf(relay.serviceEnabled(), new RelayServiceModule(relay, traffic));
 
     AutonatSettings autonat = AutonatSettings.parse(kaiku.getConfig("autonat"));
     addIf(autonat.clientEnabled(), new AutonatClientModule(autonat));
@@ -114,6 +119,11 @@ public final class NatTraversal {
   /** Returns the external address and NAT type of each listening port. */
   public List<Port> ports() {
     return address.ports();
+  }
+
+  /** Returns the relay service, which runs only on a relay or a standby. */
+  public RelayServiceModule relayService() {
+    return relayService;
   }
 
   /** Returns the number of reservations and circuits of the relay service. */

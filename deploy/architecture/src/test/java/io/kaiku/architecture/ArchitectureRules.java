@@ -76,7 +76,7 @@ final class ArchitectureRules {
     for (String protocol : List.of("identify", "kademlia", "gossipsub", "discovery")) {
       allowed.put(protocol, List.of("node", "swarm", "kernel"));
     }
-    for (String protocol : List.of("pex", "mdns", "rendezvous")) {
+    for (String protocol : List.of("pex", "mdns", "rendezvous", "standby")) {
       allowed.put("discovery." + protocol, List.of("discovery.core", "node", "swarm", "kernel"));
     }
     // The package reach holds the released API types of the module nat.

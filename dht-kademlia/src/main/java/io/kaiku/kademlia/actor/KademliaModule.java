@@ -26,6 +26,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs one {@link Kademlia} DHT in a peer, with a child actor for each lookup. One instance serves
@@ -36,6 +38,9 @@ public final class KademliaModule
   private final KademliaSettings settings;
   private final ValidatorRegistry validators;
   private final LookupRunner lookups;
+  private final boolean isStandby;
+  private volatile @Nullable ActorRef<Kademlia.Command> actor;
+  private boolean isActing; // guarded by this
   private final DhtPersistence persistence = new DhtPersistence();
   private final Set<CompletableFuture<List<List<Contact>>>> bucketRequests =
       ConcurrentHashMap.newKeySet();
@@ -45,14 +50,17 @@ public final class KademliaModule
    * Creates the module.
    *
    * @param name distinguishes this DHT from the peer's others; empty for the primary one
+   * @param isStandby whether the peer may become a server through {@link #act}
    */
-  public KademliaModule(String name, KademliaSettings settings, ValidatorRegistry validators) {
+  public KademliaModule(
+      String name, KademliaSettings settings, ValidatorRegistry validators, boolean isStandby) {
     super(
         name.isEmpty() ? "kademlia" : "kademlia-" + name,
         Kademlia.Command.class,
         List.of(settings.protocol()));
     this.settings = settings;
     this.validators = validators;
+    this.isStandby = isStandby;
     this.lookups = new LookupRunner(settings, validators);
   }
 
@@ -99,14 +107,53 @@ public final class KademliaModule
     return lookups.register(listener, done);
   }
 
+  /** Returns the protocol ID. */
+  public String protocol() {
+    return settings.protocol();
+  }
+
+  /** Returns whether the mode makes the peer a server at present. */
+  public boolean isDedicated(LocalPeer self) {
+    return switch (settings.mode()) {
+      case SERVER -> true;
+      case AUTO -> self.isPublic() && self.verdicts().containsValue(true);
+      case CLIENT, OFF -> false;
+    };
+  }
+
+  /** Sets whether a standby serves regardless of the mode. */
+  public synchronized void act(LocalPeer self, boolean acting) {
+    isActing = acting;
+    updateService(self);
+  }
+
+  /** Sends {@link Kademlia.Command.HandOver} to the actor, if that has started. */
+  public void handOver(PeerId server) {
+    ActorRef<Kademlia.Command> current = actor;
+    if (current != null) {
+      current.tell(new Kademlia.Command.HandOver(server));
+    }
+  }
+
+  @Override
+  protected void began(Life<Kademlia.Command, Message> incarnation) {
+    actor = incarnation.self();
+  }
+
+  private synchronized void updateService(LocalPeer self) {
+    if (isServed()) {
+      self.withhold(settings.protocol(), !isActing && !isDedicated(self));
+    }
+  }
+
   @Override
   protected boolean isServed() {
-    return settings.mode() != KademliaSettings.Mode.CLIENT;
+    return isStandby || settings.mode() != KademliaSettings.Mode.CLIENT;
   }
 
   @Override
   public boolean isWithheldAtFirst() {
-    return settings.mode() == KademliaSettings.Mode.AUTO;
+    return settings.mode() != KademliaSettings.Mode.SERVER;
   }
 
   @Override
@@ -143,10 +190,7 @@ public final class KademliaModule
   @Override
   protected Kademlia.Command whenSelfChanges(ProtocolContext context) {
     LocalPeer self = context.self();
-    if (settings.mode() == KademliaSettings.Mode.AUTO) {
-      boolean isReachable = self.isPublic() && self.verdicts().containsValue(true);
-      self.withhold(settings.protocol(), !isReachable);
-    }
+    updateService(self);
     Contact contact = settings.contact(self.id(), self.advertisedAddresses());
     if (contact.addresses().isEmpty() || !storesPeerRecords()) {
       return new Kademlia.Command.SetSelf(contact, Bytes.EMPTY);

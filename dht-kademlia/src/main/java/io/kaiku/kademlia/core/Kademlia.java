@@ -54,6 +54,13 @@ public final class Kademlia
     /** Completes {@link Event.ResolveTarget} by sending the response with the target added. */
     record TargetResolved(long exchange, Message response, Contact target) implements Command {}
 
+    /**
+     * Reports a server that replaces lost ones. Once it has responded, the local peer publishes its
+     * provider records and values again, and the values that it stores for others. If the server is
+     * the local peer, it stores its own values.
+     */
+    record HandOver(PeerId server) implements Command {}
+
     /** Requests {@link Event.Buckets}. */
     record GetBuckets() implements Command {}
   }
@@ -111,7 +118,7 @@ public final class Kademlia
     REFRESH,
     /** Probes stale servers, expires records and republishes the provider records that are due. */
     PROBE,
-    /** Announces the next batch of the keys that were provided without an address. */
+    /** Publishes the next batch of the keys and values that must be published again. */
     ANNOUNCE
   }
 
@@ -125,11 +132,14 @@ public final class Kademlia
   /** How long a server may go without responding before it is probed. */
   static final long STALE_AFTER_MS = 30 * 60_000;
 
-  /**
-   * The maximum number of lookups per interval that announce keys which were provided while the
-   * local peer had no address.
-   */
+  /** The maximum number of lookups per interval that publish records again. */
   private static final int ANNOUNCE_BATCH = 8;
+
+  /**
+   * The maximum number of records in one such lookup. They are sent one after another, so longer
+   * lookups would overlap and exceed a server's limit on concurrent requests.
+   */
+  private static final int MAX_RECORDS_PER_LOOKUP = 16;
 
   private static final long ANNOUNCE_INTERVAL_MS = 1_000;
 
@@ -154,8 +164,16 @@ public final class Kademlia
   private final NetworkSizeEstimator networkSize;
   private final Map<Key, Provided> provided = new TreeMap<>();
 
-  /** The provided keys whose last announcement had no address, which most servers ignore. */
-  private final TreeMap<Key, Bytes> addressless = new TreeMap<>();
+  /**
+   * The provided keys that must be announced again: their servers were replaced, or their last
+   * announcement had no address, which most servers ignore.
+   */
+  private final TreeMap<Key, Bytes> unannounced = new TreeMap<>();
+
+  private final ValueRepublisher values;
+
+  /** The connected servers of {@link Command.HandOver} that have yet to enter the table. */
+  private final Set<PeerId> replacements = new LinkedHashSet<>();
 
   /** The connected servers, whether or not they are in the table. */
   private final Set<PeerId> connectedServers = new LinkedHashSet<>();
@@ -169,7 +187,14 @@ public final class Kademlia
    */
   private double sweepPosition;
 
+  /**
+   * Whether the latest replacement knows fewer than k servers, so that all keys form one region.
+   * The estimate of the network size lags behind such a loss.
+   */
+  private boolean isFewServersLeft;
+
   private long sweptMs;
+  private long nextPurgeMs = Long.MIN_VALUE;
   private long lastExchange;
   private long refreshDelayMs;
   private boolean timersStarted;
@@ -200,6 +225,7 @@ public final class Kademlia
     this.random = random;
     this.table = new RoutingTable(selfKey, bucketSize);
     this.records = new RecordStore(validators, maxKeys);
+    this.values = new ValueRepublisher(validators);
     this.self = new Command.SetSelf(new Contact(selfId, List.of()), Bytes.EMPTY);
     this.sweepPosition = ZERO.distance(selfKey);
     this.refreshDelayMs = knownServers.isEmpty() ? FIRST_REFRESH_MS : REFRESH_INTERVAL_MS;
@@ -238,7 +264,10 @@ public final class Kademlia
         probeIfAdmissible(peer, out);
       }
       // The peer stays in the table until a probe fails, since it can probably be dialed again.
-      case In.PeerDown<Command, Message, Timer>(var peer) -> connectedServers.remove(peer);
+      case In.PeerDown<Command, Message, Timer>(var peer) -> {
+        connectedServers.remove(peer);
+        replacements.remove(peer);
+      }
       case In.Asked<Command, Message, Timer>(var from, long exchange, var request) -> {
         var response = serve(from, request, nowMs, out);
         var target =
@@ -253,6 +282,9 @@ public final class Kademlia
         var contact = probes.remove(exchange);
         if (contact != null) {
           networkSize.addSample(contact, response.closerPeers());
+          if (replacements.contains(contact.peer())) {
+            isFewServersLeft = response.closerPeers().size() < bucketSize;
+          }
           if (table.addOrRefresh(contact, nowMs)) {
             out.emit(new Event.ResolveServer(contact.peer()));
           }
@@ -263,12 +295,13 @@ public final class Kademlia
         if (contact != null && table.contains(contact)) {
           table.remove(contact);
           out.emit(new Event.ServerRemoved(contact.peer()));
+          probeReplacements(out); // The dead server may have kept them out of the table.
         }
       }
       case In.Fired<Command, Message, Timer>(Timer timer) -> {
         switch (timer) {
           case REFRESH -> refresh(nowMs, out);
-          case ANNOUNCE -> announceAddressless(nowMs, out);
+          case ANNOUNCE -> republish(nowMs, out);
           case PROBE -> {
             table.notSeenFor(STALE_AFTER_MS, nowMs).forEach(contact -> probe(contact, out));
             records.expire(nowMs);
@@ -284,7 +317,7 @@ public final class Kademlia
       out.after(jitter(refreshDelayMs), Timer.REFRESH);
       out.after(jitter(FIRST_REFRESH_MS), Timer.PROBE);
     }
-    if (!isAnnounceScheduled && canAnnounce()) {
+    if (!isAnnounceScheduled && (canAnnounce() || canStoreValues())) {
       isAnnounceScheduled = true;
       out.after(ANNOUNCE_INTERVAL_MS, Timer.ANNOUNCE);
     }
@@ -293,12 +326,15 @@ public final class Kademlia
 
   private void onCommand(Command command, long nowMs, Outbox<Message, Timer, Event> out) {
     switch (command) {
-      case Command.Find(long requestId, var goal) ->
-          out.emit(lookup(requestId, goal, localResults(goal.request(), nowMs)));
+      case Command.Find(long requestId, var goal) -> {
+        goal.followUps().forEach(request -> values.remember(request, nowMs));
+        out.emit(lookup(requestId, goal, localResults(goal.request(), nowMs)));
+      }
+      case Command.HandOver(PeerId server) -> handOver(server, nowMs, out);
       case Command.Provide(long requestId, var key) -> provide(requestId, key, nowMs, out);
       case Command.StopProviding(var key) -> {
         provided.remove(Key.of(key));
-        addressless.remove(Key.of(key));
+        unannounced.remove(Key.of(key));
       }
       case Command.SetSelf changed -> {
         if (!changed.contact.equals(self.contact)) {
@@ -316,6 +352,9 @@ public final class Kademlia
               table.updateAddresses(contact)
                   ? new Event.ServerUpdated(contact)
                   : new Event.ServerRemoved(contact.peer()));
+          if (table.contains(contact) && replacements.remove(contact.peer())) {
+            republishAll(nowMs);
+          }
         }
       }
       case Command.TargetResolved(long exchange, var response, var target) ->
@@ -358,30 +397,79 @@ public final class Kademlia
       return Message.put(key, self.record);
     }
     if (self.contact.addresses().isEmpty()) {
-      addressless.put(Key.of(key), key);
+      unannounced.put(Key.of(key), key);
     } else {
-      addressless.remove(Key.of(key));
+      unannounced.remove(Key.of(key));
     }
     records.provide(key, self.contact, nowMs);
     return Message.provide(key, self.contact);
   }
 
   private boolean canAnnounce() {
-    return !addressless.isEmpty() && !self.contact.addresses().isEmpty() && table.size() > 0;
+    return !unannounced.isEmpty() && !self.contact.addresses().isEmpty() && table.size() > 0;
   }
 
-  /** Announces keys that were provided without an address, with one lookup for each region. */
-  private void announceAddressless(long nowMs, Outbox<Message, Timer, Event> out) {
+  private boolean canStoreValues() {
+    return values.hasQueued() && table.size() > 0;
+  }
+
+  private void handOver(PeerId server, long nowMs, Outbox<Message, Timer, Event> out) {
+    if (server.equals(selfId)) {
+      values.own(nowMs).forEach(request -> restore(request, nowMs));
+    } else if (isConnected.test(server)) {
+      replacements.add(server);
+      probeReplacements(out);
+    }
+    if (nowMs >= nextPurgeMs) {
+      // Dead servers would otherwise slow down every lookup until they are stale.
+      nextPurgeMs = nowMs + PROBE_INTERVAL_MS;
+      table.notSeenFor(0, nowMs).stream()
+          .filter(contact -> !connectedServers.contains(contact.peer()))
+          .forEach(contact -> probe(contact, out));
+    }
+  }
+
+  private void probeReplacements(Outbox<Message, Timer, Event> out) {
+    replacements.removeIf(server -> !isConnected.test(server));
+    for (PeerId server : replacements) {
+      if (probes.values().stream().noneMatch(probed -> probed.peer().equals(server))) {
+        probe(new Contact(server, List.of()), out);
+      }
+    }
+  }
+
+  private void republishAll(long nowMs) {
+    provided.forEach((key, item) -> unannounced.put(key, item.key));
+    if (isPeerRecordPending) {
+      isPeerRecordPending = false;
+      Bytes key = ValidatorRegistry.peerRecordKey(selfId);
+      unannounced.put(Key.of(key), key);
+    }
+    values.enqueue(records.values(nowMs), nowMs);
+  }
+
+  /** Publishes the next keys and values that are queued, with one lookup for each region. */
+  private void republish(long nowMs, Outbox<Message, Timer, Event> out) {
     isAnnounceScheduled = false;
-    int bits = regionBits();
-    for (int i = 0; i < ANNOUNCE_BATCH && canAnnounce(); i++) {
-      Key first = addressless.firstKey();
+    if (table.size() > 3 * bucketSize && nowMs < nextPurgeMs && !probes.isEmpty()) {
+      return; // A lookup might start from dead servers only.
+    }
+    int bits = isFewServersLeft && table.size() < bucketSize ? 0 : regionBits();
+    int lookups = 0;
+    for (; lookups < ANNOUNCE_BATCH && canAnnounce(); lookups++) {
+      Key first = unannounced.firstKey();
       var requests = new ArrayList<Message>();
-      while (!addressless.isEmpty() && first.commonPrefixLength(addressless.firstKey()) >= bits) {
-        requests.add(announcement(addressless.pollFirstEntry().getValue(), nowMs));
+      while (requests.size() < MAX_RECORDS_PER_LOOKUP
+          && !unannounced.isEmpty()
+          && first.commonPrefixLength(unannounced.firstKey()) >= bits) {
+        requests.add(announcement(unannounced.pollFirstEntry().getValue(), nowMs));
       }
       out.emit(backgroundLookup(Lookup.Goal.store(requests)));
     }
+    for (; lookups < ANNOUNCE_BATCH && canStoreValues(); lookups++) {
+      out.emit(backgroundLookup(Lookup.Goal.store(values.nextBatch(bits, MAX_RECORDS_PER_LOOKUP))));
+    }
+    isFewServersLeft &= !unannounced.isEmpty() || values.hasQueued();
   }
 
   /**

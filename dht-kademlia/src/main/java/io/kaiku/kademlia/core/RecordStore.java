@@ -126,6 +126,14 @@ final class RecordStore {
     return value == null || nowMs >= value.expiresMs ? null : value.bytes;
   }
 
+  /** Returns the unexpired values, each as its PUT_VALUE request. */
+  List<Message> values(long nowMs) {
+    return values.entrySet().stream()
+        .filter(entry -> nowMs < entry.getValue().expiresMs)
+        .map(entry -> Message.put(entry.getKey(), entry.getValue().bytes))
+        .toList();
+  }
+
   /** Stores a provider record. If the key has too many providers, the oldest one is evicted. */
   void provide(Bytes key, Contact provider, long nowMs) {
     var ofKey = providers.computeIfAbsent(key, absent -> new LinkedHashMap<>(2));

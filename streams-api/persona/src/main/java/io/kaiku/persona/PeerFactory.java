@@ -30,6 +30,7 @@ record PeerFactory(
         identify.share-addresses = off
         peers { enabled = off, data-centre = "" }
         mdns.enabled = off
+        standby.enabled = off
         rendezvous { points = [], serve.enabled = off }
         dht { mode = off, instances = null, more = null }
         relay { serve.enabled = off, auto-relays = 0 }

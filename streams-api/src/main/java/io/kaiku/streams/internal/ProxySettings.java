@@ -30,6 +30,7 @@ public final class ProxySettings {
           off("reach.hole-punching.enabled", "hole punching needs direct connections"),
           off("autonat.client.enabled", "AutoNAT needs direct connections"),
           off("autonat.serve.enabled", "AutoNAT needs direct connections"),
+          off("standby.enabled", "a standby must be reachable directly"),
           empty("reach.stun-servers", "STUN servers are contacted directly"),
           empty("netty.dns.servers", "the proxy resolves all names"),
           empty("swarm.gater.allow-networks", "the proxy hides the IP addresses of remote peers"),

@@ -157,6 +157,12 @@ public final class MetricNames {
    */
   public static final String REACH = "kaiku.reach";
 
+  /**
+   * Gauge that is 1 for the current state of a standby in a role, and otherwise 0; tags {@code
+   * peer}, {@code role} and {@code state}.
+   */
+  public static final String STANDBY = "kaiku.standby";
+
   /** Histogram of the duration of DHT lookups, including those that refresh the routing table. */
   public static final String DHT_LOOKUP = "kaiku.dht.lookup";
 

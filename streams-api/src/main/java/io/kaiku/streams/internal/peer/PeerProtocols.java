@@ -7,6 +7,10 @@ import io.kaiku.discovery.pex.actor.PeerExchangeModule;
 import io.kaiku.discovery.pex.actor.PeerExchangeSettings;
 import io.kaiku.discovery.rendezvous.actor.RendezvousModule;
 import io.kaiku.discovery.rendezvous.actor.RendezvousSettings;
+import io.kaiku.discovery.standby.actor.SelfHealingModule;
+import io.kaiku.discovery.standby.actor.StandbySettings;
+import io.kaiku.discovery.standby.core.Role;
+import io.kaiku.discovery.standby.core.StandbyConfig;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
@@ -30,6 +34,7 @@ import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.uplink.actor.UplinkClientModule;
 import io.kaiku.uplink.actor.UplinkRelayModule;
 import io.kaiku.uplink.actor.UplinkSettings;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -57,6 +62,7 @@ public record PeerProtocols(
     Optional<MdnsModule> mdns,
     Optional<RendezvousModule> rendezvous,
     NatTraversal nat,
+    SelfHealingModule selfHealing,
     DirectoryModule directory,
     DurableModule durable,
     UplinkSettings uplink,
@@ -91,6 +97,7 @@ public record PeerProtocols(
       TrafficControl traffic,
       Collection<ProtocolModule<?>> custom) {
     PeerExchangeSettings peerExchange = PeerExchangeSettings.parse(kaiku.getConfig("peers"));
+    StandbyConfig standby = StandbySettings.parse(kaiku.getConfig("standby"));
     SortedMap<String, KademliaModule> dhts = new TreeMap<>();
     KademliaSettings.parse(kaiku.getConfig("dht"))
         .forEach(
@@ -98,7 +105,10 @@ public record PeerProtocols(
                 dhts.put(
                     name,
                     new KademliaModule(
-                        name, dht, new ValidatorRegistry(namespaces, dht.openNamespaces()))));
+                        name,
+                        dht,
+                        new ValidatorRegistry(namespaces, dht.openNamespaces()),
+                        name.isEmpty() && standby.roles().contains(Role.DHT))));
     MdnsSettings mdns = MdnsSettings.parse(kaiku.getConfig("mdns"));
     RendezvousSettings rendezvous = RendezvousSettings.parse(kaiku.getConfig("rendezvous"));
     GossipsubSettings gossipsub =
@@ -113,12 +123,27 @@ public record PeerProtocols(
     IdentifyModule identify =
         new IdentifyModule(IdentifySettings.parse(kaiku.getConfig("identify")));
     NatTraversal nat =
-        new NatTraversal(kaiku, node.listen(), traffic, identify::requestObservedAddress);
-    identify.onObservedAddress(nat::onObservedAddress);
+        new NatTraversal(
+            kaiku,
+            node.listen(),
+            traffic,
+            Optional.of(Duration.ofMillis(standby.drainMs()))
+                .filter(time -> standby.roles().contains(Role.RELAY)),
+            identify::requestObservedAddress);
+    var selfHealing =
+        new SelfHealingModule(standby, StandbyServices.of(kaiku, nat.relayService(), dhts.get("")));
+    identify.onObservedAddress(
+        (connection, observed) -> {
+          nat.onObservedAddress(connection, observed);
+          selfHealing.onObservedAddress(connection, observed);
+        });
 
     var directory =
         new DirectoryModule(Objects.requireNonNullElse(dataCentre, peerExchange.dataCentre()));
     UplinkSettings uplink = UplinkSettings.parse(kaiku.getConfig("uplink"));
+    if (!standby.roles().isEmpty()) {
+      StandbyServices.requireUsable(peerExchange.enabled(), uplink.isDevice(), node.listen());
+    }
     PeerProtocols protocols =
         new PeerProtocols(
             identify,
@@ -132,6 +157,7 @@ public record PeerProtocols(
                 ? Optional.of(new RendezvousModule(rendezvous))
                 : Optional.empty(),
             nat,
+            selfHealing,
             directory,
             DurableRuntime.createModule(kaiku, node, self, directory),
             uplink,
@@ -173,6 +199,9 @@ public record PeerProtocols(
     }
     if (!peerExchange.isEnabled()) {
       all.remove(peerExchange);
+    }
+    if (all.contains(peerExchange)) {
+      all.add(selfHealing);
     }
     all.addAll(dhts.values());
     mdns.ifPresent(all::add);

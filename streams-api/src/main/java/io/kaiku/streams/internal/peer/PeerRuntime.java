@@ -165,7 +165,7 @@ public final class PeerRuntime {
     this.resumeSettings = options.resume;
     this.closeTimeoutMs = config.closeTimeoutMs();
     this.flushTimeoutMs = options.node.shutdown().flush().toMillis();
-    this.seeds = SeedDialer.start(handle, config, options.seeds);
+    this.seeds = SeedDialer.start(handle, config, options.seeds, protocols.selfHealing()::setSeeds);
     this.dataCentres =
         new DataCentreResolver(handle, protocols.peerExchange(), config.dataCentreTimeoutMs());
     PubSub pubSub = protocols.gossipsub().pubSub(handle);
@@ -190,7 +190,10 @@ public final class PeerRuntime {
             config);
     this.directPeers =
         SeedDialer.start(
-            handle, config, pubSub.settings().direct().stream().map(List::of).toList());
+            handle,
+            config,
+            pubSub.settings().direct().stream().map(List::of).toList(),
+            (hasPeers, identified) -> {});
 
     this.durable = new DurableRuntime(handle, protocols, pubSub, config);
     metricRemovers.add(topics::removeMetrics);

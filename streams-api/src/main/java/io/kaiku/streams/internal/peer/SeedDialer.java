@@ -24,6 +24,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -51,20 +52,35 @@ public final class SeedDialer {
 
   private final PeerHandle peer;
   private final StreamsConfig config;
+  private final Listener listener;
   private final List<Seed> seeds = new CopyOnWriteArrayList<>();
   private final CompletableFuture<PeerId> first = new CompletableFuture<>();
   private boolean stopped;
 
-  private SeedDialer(PeerHandle peer, StreamsConfig config) {
+  /** Receives the seeds whenever they may have changed. It must not block. */
+  interface Listener {
+    /**
+     * @param hasSeeds whether any other peer is configured as a seed
+     * @param identified the peers that were last found at the seeds' addresses
+     */
+    void seedsChanged(boolean hasSeeds, Set<PeerId> identified);
+  }
+
+  private SeedDialer(PeerHandle peer, StreamsConfig config, Listener listener) {
+    this.listener = listener;
     this.peer = peer;
     this.config = config;
   }
 
   /** Starts dialing the seeds, each given as its alternative addresses. */
   static SeedDialer start(
-      PeerHandle peer, StreamsConfig config, List<List<Multiaddr>> seedAddresses) {
-    SeedDialer dialer = new SeedDialer(peer, config);
+      PeerHandle peer,
+      StreamsConfig config,
+      List<List<Multiaddr>> seedAddresses,
+      Listener listener) {
+    SeedDialer dialer = new SeedDialer(peer, config, listener);
     seedAddresses.forEach(dialAddresses -> dialer.seeds.add(dialer.new Seed(dialAddresses)));
+    dialer.notifyListener();
     dialer.seeds.forEach(Seed::dial);
     if (dialer.seeds.stream().allMatch(Seed::isSelf)) {
       dialer.first.completeExceptionally(
@@ -99,6 +115,13 @@ public final class SeedDialer {
         added.dial();
       }
     }
+    notifyListener();
+  }
+
+  private synchronized void notifyListener() {
+    listener.seedsChanged(
+        seeds.stream().anyMatch(seed -> !seed.isSelf()),
+        seeds.stream().flatMap(seed -> Stream.ofNullable(seed.seedId)).collect(Collectors.toSet()));
   }
 
   synchronized void stop() {
@@ -268,6 +291,7 @@ public final class SeedDialer {
       boolean quic = connection.remoteAddress().has(Protocol.QUIC_V1);
       Multiaddr addressWithoutId = (quic ? dialAddresses.getLast() : address).withoutPeerId();
       protect(id, addressWithoutId);
+      notifyListener();
       failures = 0;
       first.complete(id);
       peer.peerstore()

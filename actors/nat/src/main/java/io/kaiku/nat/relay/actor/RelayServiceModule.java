@@ -9,7 +9,9 @@ import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.StateMachineAdapter;
 import io.kaiku.node.shaping.TrafficControl;
+import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.reach.relay.RelayService;
+import java.time.Duration;
 import java.util.List;
 import org.apache.pekko.actor.typed.Behavior;
 
@@ -17,17 +19,59 @@ import org.apache.pekko.actor.typed.Behavior;
 public final class RelayServiceModule implements ProtocolModule<Void> {
   private final RelaySettings settings;
   private final TrafficControl traffic;
+  private final CircuitRelay.Resources resources;
+  private final boolean isStandby;
+  private volatile boolean isDraining;
+  private volatile boolean isRunning;
   private volatile RelayService.Load load = new RelayService.Load(0, 0);
 
-  /** Creates the module. */
+  /** Creates the module of a dedicated relay. */
   public RelayServiceModule(RelaySettings settings, TrafficControl traffic) {
+    this(settings, traffic, settings.resources(), false);
+  }
+
+  private RelayServiceModule(
+      RelaySettings settings,
+      TrafficControl traffic,
+      CircuitRelay.Resources resources,
+      boolean isStandby) {
     this.traffic = traffic;
     this.settings = settings;
+    this.resources = resources;
+    this.isStandby = isStandby;
+    this.isRunning = !isStandby;
+  }
+
+  /**
+   * Creates the module of a standby, which serves only after {@link #act}. Its reservations last at
+   * most the drain time, so that none is left when it has drained.
+   */
+  public static RelayServiceModule standby(
+      RelaySettings settings, TrafficControl traffic, Duration drainTime) {
+    return new RelayServiceModule(
+        settings, traffic, settings.resources().withMaxTtl(drainTime.toSeconds()), true);
+  }
+
+  /**
+   * Starts, drains or stops the service of a standby. Established circuits continue in any case.
+   *
+   * @param draining whether to refuse reservations and their renewal
+   */
+  public void act(LocalPeer self, boolean running, boolean draining) {
+    isDraining = draining;
+    isRunning = running;
+    self.withhold(RelayMessage.HOP, !running);
+  }
+
+  @Override
+  public boolean isWithheldAtFirst() {
+    return isStandby;
   }
 
   /** Returns the current number of reservations and circuits. */
   public RelayService.Load load() {
-    return load;
+    RelayService.Load current = load;
+    return isRunning ? current : new RelayService.Load(0, current.circuits());
   }
 
   @Override
@@ -52,7 +96,7 @@ public final class RelayServiceModule implements ProtocolModule<Void> {
 
   private final class ActorAdapter extends StateMachineAdapter<Void, RelayMessage, Void, Void> {
     private final CircuitRelay machine =
-        new CircuitRelay(context.localPeer(), settings.resources());
+        new CircuitRelay(context.localPeer(), resources, () -> isDraining);
 
     ActorAdapter(Incarnation<Void, RelayMessage> incarnation) {
       super(incarnation);

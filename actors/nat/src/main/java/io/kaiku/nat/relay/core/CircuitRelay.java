@@ -16,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,7 +39,19 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
       int maxCircuitsPerPeer,
       long ttlSeconds,
       CircuitLimit circuitLimit,
-      Set<PeerId> trusted) {}
+      Set<PeerId> trusted) {
+    /** Returns these limits with reservations that last at most the given time. */
+    public Resources withMaxTtl(long seconds) {
+      return new Resources(
+          maxReservations,
+          maxReservationsPerIp,
+          ipv6PrefixLength,
+          maxCircuitsPerPeer,
+          Math.min(ttlSeconds, seconds),
+          circuitLimit,
+          trusted);
+    }
+  }
 
   private record Circuit(PeerId source, PeerId destination, long hopRequestId, CircuitLimit limit) {
     boolean involves(PeerId peer) {
@@ -48,6 +61,7 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
 
   private final PeerId self;
   private final Resources resources;
+  private final BooleanSupplier isDraining;
 
   /** The IP range against which the reservation of each connected peer counts. */
   private final Map<PeerId, IpPrefix> ipRanges = new LinkedHashMap<>();
@@ -60,8 +74,14 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
 
   private long lastRequestId;
 
-  /** Creates a relay without reservations. */
-  public CircuitRelay(PeerId self, Resources resources) {
+  /**
+   * Creates a relay without reservations.
+   *
+   * @param isDraining while true, no reservation is granted or renewed, but existing ones still
+   *     work
+   */
+  public CircuitRelay(PeerId self, Resources resources, BooleanSupplier isDraining) {
+    this.isDraining = isDraining;
     this.self = self;
     this.resources = resources;
   }
@@ -118,7 +138,8 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
   private RelayMessage reserve(PeerId peer, long nowMs) {
     reservations.values().removeIf(expiresAtMs -> expiresAtMs - nowMs <= 0);
     boolean isExempt = reservations.containsKey(peer) || isTrusted(peer);
-    if (!isExempt && (reservations.size() >= resources.maxReservations || isAtIpLimit(peer))) {
+    if (isDraining.getAsBoolean()
+        || (!isExempt && (reservations.size() >= resources.maxReservations || isAtIpLimit(peer)))) {
       return new Refused(Status.RESERVATION_REFUSED);
     }
     reservations.put(peer, nowMs + 1_000 * resources.ttlSeconds);

@@ -28,12 +28,13 @@ class CircuitRelayTest {
   private static final int TRUSTED = 198;
   private static final PeerId SELF = PEERS.get(199);
 
+  private boolean isDraining;
   private final StateMachineDriver<Void, RelayMessage, Void, Void> relay =
       new StateMachineDriver<>(
           new CircuitRelay(
               SELF,
-              new CircuitRelay.Resources(
-                  128, 8, 128, 16, 3_600, LIMIT, Set.of(PEERS.get(TRUSTED)))));
+              new CircuitRelay.Resources(128, 8, 128, 16, 3_600, LIMIT, Set.of(PEERS.get(TRUSTED))),
+              () -> isDraining));
   private long requestId;
 
   /** The id of the Splice request of the newest circuit. */
@@ -132,6 +133,18 @@ class CircuitRelayTest {
     request(0, new Reserve());
 
     assertThat(openCircuit(TRUSTED, 0)).isEqualTo(CircuitLimit.NONE);
+  }
+
+  @Test
+  void aDrainingRelayGrantsNoReservationButHonoursExistingOnes() {
+    connect(0);
+    connect(1);
+    request(0, new Reserve());
+    isDraining = true;
+
+    assertThat(request(0, new Reserve())).isEqualTo(new Refused(Status.RESERVATION_REFUSED));
+    assertThat(request(1, new Reserve())).isEqualTo(new Refused(Status.RESERVATION_REFUSED));
+    assertThat(openCircuit(1, 0)).isEqualTo(LIMIT);
   }
 
   /** Connects a peer from its own IP address. */

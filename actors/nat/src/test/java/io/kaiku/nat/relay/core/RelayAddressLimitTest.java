@@ -34,7 +34,7 @@ class RelayAddressLimitTest {
   void twentyPeersReserve(String description, int prefixLength, String pattern, int granted) {
     var resources =
         new CircuitRelay.Resources(128, 8, prefixLength, 16, 3_600, CircuitLimit.NONE, Set.of());
-    var relay = new CircuitRelay(newPeer(), resources);
+    var relay = new CircuitRelay(newPeer(), resources, () -> false);
     var out = new Outbox<RelayMessage, Void, Void>();
 
     for (int number = 1; number <= 20; number++) {

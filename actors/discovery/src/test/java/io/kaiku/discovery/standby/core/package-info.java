@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.discovery.standby.core;
+
+import org.jspecify.annotations.NullMarked;
