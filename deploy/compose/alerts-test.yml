@@ -7,6 +7,8 @@ tests:
       - {series: 'up{job="kaiku"}', values: 1x20}
       - {series: 'kaiku_peers_connected', values: 3x20}
       - {series: 'kaiku_data_centres', values: 3x20}
+      - {series: 'kaiku_standby{role="relay", state="ready"}', values: 1x20}
+      - {series: 'kaiku_standby{role="relay", state="serving"}', values: 0x20}
       - {series: 'kaiku_topic_peers{topic="orders"}', values: 2x20}
       - {series: 'kaiku_topic_events_total{event="missed"}', values: 7x20}
       - {series: 'kaiku_ordering_events_total{event="unrecovered"}', values: 7x20}
@@ -30,6 +32,7 @@ tests:
       - {series: 'up{job="kaiku"}', values: 0x20}
       - {series: 'kaiku_peers_connected', values: 0x20}
       - {series: 'kaiku_data_centres', values: 3 2x19}
+      - {series: 'kaiku_standby{role="relay", state="serving"}', values: 1x20}
       - {series: 'kaiku_topic_peers{topic="orders"}', values: 0x20}
       - {series: 'kaiku_topic_events_total{event="missed"}', values: 0+1x20}
       - {series: 'kaiku_ordering_events_total{event="unrecovered"}', values: 0+1x20}
@@ -48,6 +51,7 @@ tests:
           - {labels: '{alertname="KaikuNodeDown"}', value: 1}
           - {labels: '{alertname="KaikuNodeIsolated"}', value: 1}
           - {labels: '{alertname="KaikuDataCentreLost"}', value: 1}
+          - {labels: '{alertname="KaikuStandbyServing"}', value: 1}
           - {labels: '{alertname="KaikuTopicWithoutPeers"}', value: 1}
           - {labels: '{alertname="KaikuEventsMissed"}', value: 1}
           - {labels: '{alertname="KaikuEventsUnrecovered"}', value: 1}

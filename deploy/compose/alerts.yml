@@ -24,6 +24,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reaches fewer data centres than in the last hour"
 
+      - alert: KaikuStandbyServing
+        expr: kaiku_standby{state="serving"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has taken over the role {{ $labels.role }}, which has too few servers"
+
       - alert: KaikuTopicWithoutPeers
         expr: kaiku_topic_peers == 0
         for: 10m

@@ -96,8 +96,7 @@ final class AdminApi {
         new HttpRoute(
             "GET", "/api/peers", call -> call.respondWith(peer.peers().thenApply(AdminApi::peers))),
         new HttpRoute("GET", "/api/peers/{peer}/why", this::decisions),
-        new HttpRoute(
-            "GET", "/api/reach", call -> call.json(200, ReachabilityReport.of(peer.reach()))),
+        new HttpRoute("GET", "/api/reach", call -> call.json(200, ReachabilityReport.of(peer))),
         new HttpRoute("GET", "/api/overlay", this::overlay),
         new HttpRoute("GET", "/api/stream", this::streamOverlay),
         new HttpRoute("GET", "/api/topics", call -> call.json(200, topics())),

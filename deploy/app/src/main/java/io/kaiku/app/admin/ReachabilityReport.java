@@ -8,7 +8,9 @@ import io.kaiku.kernel.belief.Odds;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.dcutr.Upgrades;
+import io.kaiku.streams.Peer;
 import io.kaiku.streams.Reach;
+import io.kaiku.streams.Standby;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -52,7 +54,8 @@ public final class ReachabilityReport {
         .put("text", decision.toString());
   }
 
-  static JsonFields of(Reach reach) {
+  static JsonFields of(Peer peer) {
+    Reach reach = peer.reach();
     return JsonFields.document()
         .put("ports", reach.ports().stream().map(ReachabilityReport::port).toList())
         .put(
@@ -69,7 +72,16 @@ public final class ReachabilityReport {
         .put("relayed", AdminApi.strings(reach.relayed()))
         .put("reservations", reach.load().reservations())
         .put("circuits", reach.load().circuits())
-        .put("punches", reach.punches().stream().map(ReachabilityReport::punch).toList());
+        .put("punches", reach.punches().stream().map(ReachabilityReport::punch).toList())
+        .put("standbys", peer.standbys().stream().map(one -> standby(one, peer.id())).toList());
+  }
+
+  private static JsonFields standby(Standby standby, PeerId self) {
+    return JsonFields.document()
+        .put("peer", standby.peer().toString())
+        .put("self", standby.peer().equals(self))
+        .put("role", standby.role())
+        .put("state", standby.state().toString());
   }
 
   private static JsonFields port(Port port) {
@@ -92,7 +104,8 @@ public final class ReachabilityReport {
   }
 
   /**
-   * Summarises the JSON of {@link #of} in one line, which is empty if no NAT or relay is involved.
+   * Summarises the JSON of {@link #of} in one line, which is empty if no NAT, relay or standby is
+   * involved.
    */
   static String summary(JsonNode reach) {
     List<String> parts =
@@ -115,6 +128,16 @@ public final class ReachabilityReport {
         outcomes.size());
     count.accept("reservations", reach.path("reservations").asInt());
     count.accept("circuits", reach.path("circuits").asInt());
+    List<String> standby =
+        reach
+            .path("standbys")
+            .valueStream()
+            .filter(one -> one.path("self").asBoolean())
+            .map(one -> one.path("role").asText() + " " + one.path("state").asText())
+            .toList();
+    if (!standby.isEmpty()) {
+      parts.addFirst("standby: " + String.join(", ", standby));
+    }
     return String.join("   ", parts);
   }
 }

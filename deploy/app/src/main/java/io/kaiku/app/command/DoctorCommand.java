@@ -19,6 +19,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PingSummary;
 import io.kaiku.streams.Reach;
+import io.kaiku.streams.Standby;
 import io.kaiku.streams.internal.AddressParser;
 import java.io.IOException;
 import java.net.DatagramSocket;
@@ -62,6 +63,9 @@ public final class DoctorCommand implements Callable<Integer> {
    * NAT drops, and of a request to an unresponsive gateway.
    */
   private static final long SETTLE_S = 9;
+
+  /** How long to wait for the adverts of standbys, which a network without any never sends. */
+  private static final long ADVERTS_S = 1;
 
   private static final int UDP_BUFFER = 4 << 20;
 
@@ -135,6 +139,7 @@ public final class DoctorCommand implements Callable<Integer> {
         checkStun(peer);
         checkPortMapping(peer);
       }
+      checkStandbys(peer);
     }
     return failed ? ExitCode.FAILED : ExitCode.OK;
   }
@@ -354,6 +359,29 @@ public final class DoctorCommand implements Callable<Integer> {
                         + " is slow"));
   }
 
+  // Checks of the network
+
+  /** Reports the standbys whose adverts the connected peers have sent. */
+  private void checkStandbys(Peer peer) {
+    if (address != null || options.hasSeeds()) {
+      awaitCondition(ADVERTS_S, () -> !peer.standbys().isEmpty());
+    }
+    for (Standby standby : peer.standbys()) {
+      if (!standby.peer().equals(peer.id())) {
+        boolean isServing = standby.state() == Standby.State.SERVING;
+        report(
+            isServing ? Status.WARN : Status.OK,
+            "standby",
+            standby.peer()
+                + " is "
+                + standby.state()
+                + " in the role "
+                + standby.role()
+                + (isServing ? ", which has too few dedicated servers; restore them" : ""));
+      }
+    }
+  }
+
   private static Status statusOf(Nat checkNat) {
     return checkNat.mapping() == Nat.Mapping.ENDPOINT_DEPENDENT ? Status.WARN : Status.OK;
   }
@@ -373,7 +401,11 @@ public final class DoctorCommand implements Callable<Integer> {
   }
 
   private static void awaitCondition(BooleanSupplier condition) {
-    long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(SETTLE_S);
+    awaitCondition(SETTLE_S, condition);
+  }
+
+  private static void awaitCondition(long seconds, BooleanSupplier condition) {
+    long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
     while (!condition.getAsBoolean() && System.nanoTime() - endNanos < 0) {
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
     }

@@ -150,6 +150,13 @@ public final class PeerOptions {
   private boolean relayService;
 
   @Option(
+      names = "--standby",
+      description =
+          "Take over as a relay, seed or (with --dht) DHT server while all servers of that role are"
+              + " dead, if other peers can dial this one.")
+  private boolean standby;
+
+  @Option(
       names = "--port-mapping",
       description =
           "Request port forwarding for the listen ports from the gateway (PCP, NAT-PMP, UPnP).")
@@ -293,6 +300,9 @@ public final class PeerOptions {
     }
     if (relayService) {
       builder.relay(true);
+    }
+    if (standby) {
+      builder.standby(true);
     }
     if (portMapping) {
       builder.portMapping(true);

@@ -29,7 +29,7 @@ class ReachView extends HTMLElement {
     }
   }
 
-  #rows({ ports, addresses, mapping, relays, relayed, reservations, circuits, punches }) {
+  #rows({ ports, addresses, mapping, relays, relayed, reservations, circuits, punches, standbys = [] }) {
     const peer = (id) => html`<a href=${link('peer', id)}><bdi>${this.nameOf(id)}</bdi></a> `;
     const punch = (it) =>
       html`${peer(it.peer)} ${it.outcome === 'direct' ? `in ${millis(it.tookMs)}` : it.outcome}, estimated success ${share(it.probability)}`;
@@ -41,6 +41,7 @@ class ReachView extends HTMLElement {
       ['Relays in use', relays.map(peer)],
       ['Relayed peers', relayed.map(peer)],
       ['Relay service', reservations ? [plural(reservations, 'reservation'), plural(circuits, 'circuit')] : []],
+      ['Standbys', standbys.map((it) => html`${peer(it.peer)} ${it.role}: ${it.state}`)],
       ['Hole punches', punches.slice(0, PUNCHES).map(punch)],
     ].filter(([, lines]) => lines.length);
   }
