@@ -47,6 +47,7 @@ import picocli.CommandLine.Command;
       BrowserCase.class,
       DialRankingCase.class,
       RoamingCase.class,
+      SelfHealingCase.class,
       ProxyCases.Socks.class,
       ProxyCases.Tor.class,
       LeafCase.class,
