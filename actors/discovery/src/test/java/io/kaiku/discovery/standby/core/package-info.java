@@ -1,4 +1,0 @@
-@NullMarked
-package io.kaiku.discovery.standby.core;
-
-import org.jspecify.annotations.NullMarked;
