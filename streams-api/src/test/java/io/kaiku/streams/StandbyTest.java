@@ -32,7 +32,9 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Tests self-healing with real peers on loopback. The NAT lab tests the takeover of a relay. */
+/**
+ * Tests self-healing with real peers on loopback. The NAT lab repeats the relay case behind NATs.
+ */
 class StandbyTest {
   private static final Bytes VALUE = Bytes.utf8("good morning");
   private static final Bytes EARLY = Dht.valueKey("/text/early");
@@ -147,6 +149,35 @@ class StandbyTest {
           .hasCauseInstanceOf(KaikuException.class);
       assertThat(outsider.standbys()).isEmpty();
     }
+  }
+
+  @Test
+  @Tag("long")
+  void aCircuitThroughAStandbyOutlivesItsStepDown() {
+    String local = "autonat.private-addresses = on";
+    Peer relay = start(member().config(local).listen(seedAddress).relay(true));
+    Peer standby =
+        start(member().config(local).config("relay.serve.max-duration = 0").standby(true));
+    // Without a result of AutoNAT, a peer on loopback looks for relays.
+    Peer callee = start(member().config(local).config("autonat.client.enabled = off"));
+    await(callee, standby.id(), "relay", State.READY);
+    awaitOnlyRelay(callee, relay);
+
+    relay.close();
+    awaitOnlyRelay(callee, standby);
+    Peer caller = start(Peer.builder().listen().config("peers.enabled = off"));
+    Poll.done(caller.connect(addressOf(standby) + "/p2p-circuit/p2p/" + callee.id()));
+
+    Peer successor = start(member().config(local).listen(seedAddress).relay(true));
+    await(standby, standby.id(), "relay", State.DRAINING);
+    await(standby, standby.id(), "relay", State.READY);
+    awaitOnlyRelay(callee, successor);
+    assertThat(standby.reach().load().circuits()).isOne();
+    assertThat(Poll.done(caller.identify(callee.id())).protocols()).isNotEmpty();
+  }
+
+  private static void awaitOnlyRelay(Peer client, Peer relay) {
+    Poll.until("the reservation", () -> client.reach().relays().equals(List.of(relay.id())));
   }
 
   private PeerBuilder member() {

@@ -45,7 +45,7 @@ final class StandbyNetwork implements SelfHealing.Host {
   /** A change of a standby's state. */
   record Change(long atMs, Node node, Role role, RoleState state) {}
 
-  final class Node {
+  static final class Node {
     final Kind kind;
     final Map<Role, RoleState> states = new EnumMap<>(Role.class);
     final Map<PeerId, Bytes> stored = new LinkedHashMap<>();
