@@ -2,20 +2,17 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>io.kaiku</groupId>
+  <parent>
+    <groupId>io.kaiku</groupId>
+    <artifactId>kaiku-bom</artifactId>
+    <version>${revision}</version>
+    <relativePath>actors/bom/pom.xml</relativePath>
+  </parent>
   <artifactId>kaiku-parent</artifactId>
-  <version>0.1.0-SNAPSHOT</version>
   <packaging>pom</packaging>
 
   <name>Kaiku</name>
   <description>A libp2p stack and event bus on the JVM.</description>
-  <inceptionYear>2026</inceptionYear>
-  <licenses>
-    <license>
-      <name>Apache-2.0</name>
-      <url>https://www.apache.org/licenses/LICENSE-2.0.txt</url>
-    </license>
-  </licenses>
 
   <modules>
     <module>actors</module>
@@ -55,25 +52,15 @@
     <jacoco.skip>true</jacoco.skip>
     <!-- The profile "checks" compiles and runs the tests. -->
     <maven.test.skip>true</maven.test.skip>
-    <!-- Made of what users compile against; of everything with -Dmaven.javadoc.skip=false. -->
+    <!-- Made only of what users compile against. -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
+    <!-- The optional modules with an API of their own get their Javadoc only in a release. -->
+    <optional.javadoc.skip>true</optional.javadoc.skip>
     <!-- The JPMS name of a jar. Each library module sets its own, and never changes it; programs share this one. -->
     <module.name>io.kaiku.deploy</module.name>
     <house>${maven.multiModuleProjectDirectory}</house>
     <googlejavaformat.version>1.36.1</googlejavaformat.version>
   </properties>
-
-  <dependencyManagement>
-    <dependencies>
-      <dependency>
-        <groupId>io.kaiku</groupId>
-        <artifactId>kaiku-bom</artifactId>
-        <version>${project.version}</version>
-        <type>pom</type>
-        <scope>import</scope>
-      </dependency>
-    </dependencies>
-  </dependencyManagement>
 
   <dependencies>
     <dependency>
@@ -171,6 +158,7 @@
           <configuration>
             <doclint>all,-missing</doclint>
             <quiet>true</quiet>
+            <detectOfflineLinks>false</detectOfflineLinks>
             <additionalJOption>-J-XX:TieredStopAtLevel=1</additionalJOption>
           </configuration>
           <executions>

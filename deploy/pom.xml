@@ -5,7 +5,7 @@
   <parent>
     <groupId>io.kaiku</groupId>
     <artifactId>kaiku-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>${revision}</version>
     <relativePath>../pom.xml</relativePath>
   </parent>
   <artifactId>kaiku-deploy</artifactId>
@@ -33,6 +33,16 @@
 
   <dependencyManagement>
     <dependencies>
+      <dependency>
+        <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-app</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-examples</artifactId>
+        <version>${project.version}</version>
+      </dependency>
       <!-- The OTLP exporter depends on two different versions. -->
       <dependency>
         <groupId>org.jetbrains.kotlin</groupId>

@@ -1,22 +1,40 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
-         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd"
+         child.project.url.inherit.append.path="false">
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.kaiku</groupId>
   <artifactId>kaiku-bom</artifactId>
-  <version>0.1.0-SNAPSHOT</version>
+  <version>${revision}</version>
   <packaging>pom</packaging>
 
   <name>Kaiku BOM</name>
-  <description>The versions of Kaiku and its dependencies. Netty is listed first, so that its version overrides the one in Pekko's BOM.</description>
+  <description>The versions of Kaiku and its dependencies.</description>
+  <url>${kaiku.url}</url>
+  <inceptionYear>2026</inceptionYear>
   <licenses>
     <license>
       <name>Apache-2.0</name>
       <url>https://www.apache.org/licenses/LICENSE-2.0.txt</url>
     </license>
   </licenses>
+  <developers>
+    <developer>
+      <name>The Kaiku maintainers</name>
+    </developer>
+  </developers>
+  <scm child.scm.connection.inherit.append.path="false" child.scm.url.inherit.append.path="false">
+    <connection>${kaiku.scm}</connection>
+    <url>${kaiku.url}</url>
+  </scm>
 
   <properties>
+    <!-- The version of every module. Change it with deploy/dist/version. -->
+    <revision>0.1.0-SNAPSHOT</revision>
+    <!-- The address of the public Git repository, which deploy/dist/release passes. -->
+    <kaiku.url />
+    <kaiku.scm />
+
     <netty.version>4.2.18.Final</netty.version>
     <pekko.version>1.7.0</pekko.version>
     <kamon.version>2.7.7</kamon.version>
@@ -191,16 +209,6 @@
       <dependency>
         <groupId>io.kaiku</groupId>
         <artifactId>kaiku-traversal</artifactId>
-        <version>${project.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>io.kaiku</groupId>
-        <artifactId>kaiku-app</artifactId>
-        <version>${project.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>io.kaiku</groupId>
-        <artifactId>kaiku-examples</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -440,4 +448,33 @@
       </dependency>
     </dependencies>
   </dependencyManagement>
+
+  <build>
+    <plugins>
+      <!-- Writes the pom that users get: with literal versions, and without a parent, build settings or test dependencies. -->
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>flatten-maven-plugin</artifactId>
+        <version>1.7.3</version>
+        <configuration>
+          <flattenMode>oss</flattenMode>
+          <pomElements>
+            <dependencyManagement>interpolate</dependencyManagement>
+          </pomElements>
+          <outputDirectory>${project.build.directory}</outputDirectory>
+          <flattenedPomFilename>published.pom</flattenedPomFilename>
+          <updatePomFile>true</updatePomFile>
+        </configuration>
+        <executions>
+          <execution>
+            <id>published-pom</id>
+            <phase>package</phase>
+            <goals>
+              <goal>flatten</goal>
+            </goals>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
 </project>

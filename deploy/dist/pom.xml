@@ -5,7 +5,7 @@
   <parent>
     <groupId>io.kaiku</groupId>
     <artifactId>kaiku-deploy</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>${revision}</version>
     <relativePath>../pom.xml</relativePath>
   </parent>
   <artifactId>kaiku</artifactId>
@@ -24,6 +24,16 @@
 
   <build>
     <plugins>
+      <!-- The tarball contains its dependencies, some of which are not published. -->
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>flatten-maven-plugin</artifactId>
+        <configuration>
+          <pomElements>
+            <dependencies>remove</dependencies>
+          </pomElements>
+        </configuration>
+      </plugin>
       <plugin>
         <groupId>org.cyclonedx</groupId>
         <artifactId>cyclonedx-maven-plugin</artifactId>

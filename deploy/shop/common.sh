@@ -2,8 +2,8 @@
 # The functions that start and check share. They run in the shop's directory, or in a copy of it.
 shop=$(cd -- "$(dirname -- "${BASH_SOURCE[0]}")" && pwd)
 root=$(dirname "$(dirname "$shop")")
-# shellcheck source=../embedding/repository.sh
-. "$root/deploy/embedding/repository.sh"
+# shellcheck source=../dist/repository.sh
+. "$root/deploy/dist/repository.sh"
 
 # Checks the tools, and selects the JDK that Kaiku's launcher uses.
 find_tools() {

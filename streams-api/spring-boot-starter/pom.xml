@@ -5,7 +5,7 @@
   <parent>
     <groupId>io.kaiku</groupId>
     <artifactId>kaiku-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>${revision}</version>
     <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>kaiku-spring-boot-starter</artifactId>
@@ -15,6 +15,7 @@
 
   <properties>
     <module.name>io.kaiku.spring</module.name>
+    <maven.javadoc.skip>${optional.javadoc.skip}</maven.javadoc.skip>
     <spring-boot.version>3.5.16</spring-boot.version>
     <spring.version>6.2.19</spring.version>
     <micrometer.version>1.15.12</micrometer.version>

@@ -5,7 +5,7 @@
   <parent>
     <groupId>io.kaiku</groupId>
     <artifactId>kaiku-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>${revision}</version>
     <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>kaiku-testkit</artifactId>
@@ -15,6 +15,7 @@
 
   <properties>
     <module.name>io.kaiku.testkit</module.name>
+    <maven.javadoc.skip>${optional.javadoc.skip}</maven.javadoc.skip>
   </properties>
 
   <dependencies>

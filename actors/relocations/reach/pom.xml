@@ -2,10 +2,15 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>io.kaiku</groupId>
+  <parent>
+    <groupId>io.kaiku</groupId>
+    <artifactId>kaiku-bom</artifactId>
+    <version>${revision}</version>
+    <relativePath>../../bom/pom.xml</relativePath>
+  </parent>
   <artifactId>kaiku-reach</artifactId>
-  <version>0.1.0-SNAPSHOT</version>
   <packaging>pom</packaging>
+  <name>Kaiku reach (relocated)</name>
   <description>Redirects dependencies on a released artifact name.</description>
   <distributionManagement>
     <relocation>

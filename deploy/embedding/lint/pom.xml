@@ -6,8 +6,9 @@
   <parent>
     <groupId>io.kaiku</groupId>
     <artifactId>kaiku-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
-    <relativePath />
+    <version>${revision}</version>
+    <!-- deploy/embedding/run creates this link. -->
+    <relativePath>../checkout/pom.xml</relativePath>
   </parent>
   <groupId>io.kaiku.embedding</groupId>
   <artifactId>lint</artifactId>

@@ -30,6 +30,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class IdentifyModuleTest {
+  private static final String AGENT_VERSION = "kaiku/\\d+\\.\\d+\\.\\d+";
+
   private final LoopbackPeers peers = new LoopbackPeers();
   private final IdentifyModule aliceModule = new IdentifyModule(IdentifySettings.load());
   private final IdentifyModule bobModule = new IdentifyModule(IdentifySettings.load());
@@ -56,7 +58,7 @@ class IdentifyModuleTest {
         .contains(Identify.ID, Identify.PUSH);
     peers.awaitAssert(
         () -> {
-          assertThat(peerInfo(bob, alice).software().agentVersion()).isEqualTo("kaiku/0.1.0");
+          assertThat(peerInfo(bob, alice).software().agentVersion()).matches(AGENT_VERSION);
           assertThat(peerInfo(bob, alice).software().protocolVersion()).isEqualTo("ipfs/0.1.0");
           assertThat(peerInfo(bob, alice).addresses().stream().map(KnownAddress::address))
               .as("the dialer's listen addresses")
@@ -160,7 +162,7 @@ class IdentifyModuleTest {
     peers.kit().createTestProbe().expectTerminated(killed);
 
     assertThat(await(aliceModule.identify(alice, bob.id())).message().agentVersion())
-        .isEqualTo("kaiku/0.1.0");
+        .matches(AGENT_VERSION);
     assertThat(alice.swarm().peer(bob.id()).orElseThrow().connections()).hasSize(1);
   }
 
