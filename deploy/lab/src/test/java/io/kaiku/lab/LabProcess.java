@@ -43,6 +43,11 @@ public final class LabProcess implements AutoCloseable {
     return Files.readString(stdout).stripTrailing();
   }
 
+  /** Waits for the process until the test times out. */
+  public int exitCode() throws InterruptedException {
+    return process.waitFor();
+  }
+
   @Override
   public void close() {
     process.descendants().forEach(ProcessHandle::destroyForcibly);

@@ -11,6 +11,7 @@ import picocli.CommandLine.Spec;
     name = "bench",
     description = "Run a benchmark on this machine.",
     subcommands = {
+      SuiteCommand.class,
       BenchmarkWorkloads.Noise.class,
       BenchmarkWorkloads.Tls.class,
       BenchmarkWorkloads.Quic.class,

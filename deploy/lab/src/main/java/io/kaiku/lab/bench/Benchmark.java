@@ -18,7 +18,7 @@ import picocli.CommandLine.Spec;
  * server process and a client process, pinned to one core each and warmed up before the first
  * round.
  */
-abstract class Benchmark implements Callable<Integer> {
+abstract class Benchmark implements Callable<Integer>, Measurable {
   /**
    * The seconds without a speed-up after which the warm-up ends. The JIT compiler needs this long
    * to show an improvement.
@@ -36,6 +36,10 @@ abstract class Benchmark implements Callable<Integer> {
     /** Returns the ratio of two values, oriented so that more than 1 means Kaiku is better. */
     double ratio(double kaiku, double other) {
       return higherIsBetter ? kaiku / other : other / kaiku;
+    }
+
+    double better(double one, double other) {
+      return higherIsBetter ? Math.max(one, other) : Math.min(one, other);
     }
   }
 
@@ -147,8 +151,9 @@ abstract class Benchmark implements Callable<Integer> {
     long bestNanos = Long.MAX_VALUE;
     long bestAtNanos = startNanos;
     long nowNanos = startNanos;
+    long fromNanos;
     do {
-      long fromNanos = nowNanos;
+      fromNanos = nowNanos;
       work.run();
       nowNanos = System.nanoTime();
       if (nowNanos - fromNanos < bestNanos) {
@@ -156,7 +161,12 @@ abstract class Benchmark implements Callable<Integer> {
         bestAtNanos = nowNanos;
       }
     } while (nowNanos - bestAtNanos < TimeUnit.SECONDS.toNanos(STEADY_S)
-        && nowNanos - startNanos < TimeUnit.SECONDS.toNanos(warmUpS));
+        && fitsIntoWarmUp(startNanos, nowNanos - fromNanos));
+  }
+
+  /** Returns whether work of this duration would end before {@code --warm-up} expires. */
+  final boolean fitsIntoWarmUp(long startNanos, long workNanos) {
+    return System.nanoTime() + workNanos - startNanos < TimeUnit.SECONDS.toNanos(warmUpS);
   }
 
   /** Returns the other implementations to measure. */
@@ -176,7 +186,7 @@ abstract class Benchmark implements Callable<Integer> {
   }
 
   @Override
-  public final Integer call() throws IOException {
+  public final BenchmarkResults measure() throws IOException {
     OptionChecks.check(spec, "--rounds", rounds, 1, OptionChecks.MAX_ROUNDS);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, MAX_WARM_UP_S);
     validate(spec);
@@ -193,13 +203,18 @@ abstract class Benchmark implements Callable<Integer> {
     if (!cores.pinned()) {
       System.err.println("kaiku: " + cores.reason());
     }
-    var results = run(contenders, cores);
+    return run(contenders, cores);
+  }
+
+  @Override
+  public final Integer call() throws IOException {
+    var results = measure();
     var json =
         results
             .json(spec.name())
             .put("warmUp", warmUp())
             .put("rounds", rounds)
-            .put("pinned", cores.pinned())
+            .put("pinned", cores().pinned())
             .put("jdk", System.getProperty("java.runtime.version"));
     var lines = new ArrayList<>(results.lines());
     lines.addFirst("warm-up: " + warmUp());

@@ -16,7 +16,7 @@ import java.util.function.Predicate;
  * Collects the measurements of a {@link Benchmark} and formats their medians and ratios. Every
  * ratio compares Kaiku's median with another contender's, and is above 1 if Kaiku is better.
  */
-final class BenchmarkResults {
+final class BenchmarkResults implements Figures {
   private final List<Metric> metrics;
 
   /** The values of all rounds, by contender and metric. */
@@ -39,6 +39,19 @@ final class BenchmarkResults {
   /** Records the CPU time that a contender's two processes used in one round. */
   void addCpuSeconds(String contender, double seconds) {
     cpuSeconds.computeIfAbsent(contender, name -> new ArrayList<>()).add(seconds);
+  }
+
+  @Override
+  public Map<String, Double> byContender(String figure) {
+    var medians = new LinkedHashMap<String, Double>();
+    for (var metric : metrics) {
+      if (metric.name().equals(figure)) {
+        for (var contender : values.keySet()) {
+          samples(contender, metric).ifPresent(samples -> medians.put(contender, samples.median()));
+        }
+      }
+    }
+    return medians;
   }
 
   JsonFields json(String benchmark) {

@@ -125,14 +125,17 @@ final class BenchmarkWorkloads {
 
     @Override
     String warmUp() {
-      return "3 transfers of " + size.mib + " MiB, the first of which is reported as cold";
+      return "up to 3 transfers of " + size.mib + " MiB, the first of which is reported as cold";
     }
 
     @Override
     Map<Metric, Double> warmUp(Participant participant) {
+      long startNanos = System.nanoTime();
       double first = gbps(participant);
-      gbps(participant);
-      gbps(participant);
+      long firstNanos = System.nanoTime() - startNanos;
+      for (int i = 0; i < 2 && fitsIntoWarmUp(startNanos, firstNanos); i++) {
+        gbps(participant);
+      }
       return Map.of(COLD, first);
     }
 

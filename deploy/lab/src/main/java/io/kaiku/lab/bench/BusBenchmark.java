@@ -30,7 +30,7 @@ import picocli.CommandLine.Spec;
         "Throughput and latency of a default EventBus, from one publisher process to subscriber"
             + " processes. A run in which an event is missed, duplicated or reordered has no"
             + " result.")
-final class BusBenchmark implements Callable<Integer> {
+final class BusBenchmark implements Callable<Integer>, Measurable {
   /** The largest payload, which fits into a frame of Pekko with its default settings. */
   private static final int MAX_BYTES = 128 << 10;
 
@@ -71,6 +71,13 @@ final class BusBenchmark implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, GeneralSecurityException {
+    BusResults results = measure();
+    print(results, rivals());
+    return results.allMeasured() ? ExitCode.OK : ExitCode.FAILED;
+  }
+
+  @Override
+  public BusResults measure() throws IOException, GeneralSecurityException {
     options.validate(spec);
     List<BusWorkload> workloads = workloads();
     List<BusSystem> rivals = rivals();
@@ -93,8 +100,7 @@ final class BusBenchmark implements Callable<Integer> {
             "kaiku: " + Output.escapeControls(BusResults.describe(workload, system, outcome)));
       }
     }
-    print(results, rivals);
-    return results.allMeasured() ? ExitCode.OK : ExitCode.FAILED;
+    return results;
   }
 
   private List<BusSystem> rivals() {

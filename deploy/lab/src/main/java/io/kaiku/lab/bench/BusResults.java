@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * Collects the outcomes of {@code kaiku bench bus}, compares them with the targets, and formats
  * them. As in {@link BenchmarkResults}, a ratio is above 1 if Kaiku is better.
  */
-final class BusResults {
+final class BusResults implements Figures {
   private final List<BusSystem> rivals;
   private final Map<BusWorkload, Map<BusSystem, BusOutcome>> outcomes = new LinkedHashMap<>();
 
@@ -75,6 +75,36 @@ final class BusResults {
     return outcomes.values().stream()
         .flatMap(bySystem -> bySystem.values().stream())
         .allMatch(BusOutcome.Measured.class::isInstance);
+  }
+
+  @Override
+  public Map<String, Double> byContender(String figure) {
+    var values = new LinkedHashMap<String, Double>();
+    outcomes.forEach(
+        (workload, bySystem) -> {
+          for (Metric metric : workload.metrics()) {
+            if (metric.name().equals(figure)) {
+              bySystem.forEach(
+                  (system, outcome) ->
+                      value(outcome, metric).ifPresent(value -> values.put(system.label(), value)));
+            }
+          }
+        });
+    return values;
+  }
+
+  @Override
+  public List<String> failures() {
+    var failures = new ArrayList<String>();
+    outcomes.forEach(
+        (workload, bySystem) ->
+            bySystem.forEach(
+                (system, outcome) -> {
+                  if (!(outcome instanceof BusOutcome.Measured)) {
+                    failures.add(describe(workload, system, outcome));
+                  }
+                }));
+    return failures;
   }
 
   /** Returns one line with the figures of a run, or with the reason why it has none. */
@@ -149,7 +179,6 @@ final class BusResults {
   List<String> lines() {
     List<BusSystem> systems = systems();
     var lines = new ArrayList<String>();
-    var notes = new ArrayList<String>();
     lines.add(
         row(
             "",
@@ -168,14 +197,8 @@ final class BusResults {
           }
           Stream<String> cpu = systems.stream().map(system -> cpuText(bySystem.get(system)));
           lines.add(row("", "CPU µs/event", cpu, Stream.empty()));
-          bySystem.forEach(
-              (system, outcome) -> {
-                if (!(outcome instanceof BusOutcome.Measured)) {
-                  notes.add("failed: " + describe(workload, system, outcome));
-                }
-              });
         });
-    lines.addAll(notes);
+    failures().forEach(failure -> lines.add("failed: " + failure));
     List<Comparison> targets = targets();
     if (!targets.isEmpty()) {
       long met = targets.stream().filter(Comparison::met).count();

@@ -114,7 +114,7 @@ record Contender(String name, List<String> command) {
       int exitCode =
           new ProcessBuilder(interop.resolve("build").toString(), "--bench", name)
               .inheritIO()
-              .redirectOutput(ProcessBuilder.Redirect.to(Path.of("/dev/stderr").toFile()))
+              .redirectOutput(ProcessBuilder.Redirect.appendTo(Path.of("/dev/stderr").toFile()))
               .start()
               .waitFor();
       if (exitCode != 0) {

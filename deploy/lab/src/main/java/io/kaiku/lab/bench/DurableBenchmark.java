@@ -36,7 +36,7 @@ import picocli.CommandLine.Spec;
         "Acknowledged events of 1 KiB on a durable topic, a subscriber's catch-up, and a keeper's"
             + " restart. All events are read back, and a run in which one is missed, duplicated or"
             + " reordered has no result.")
-final class DurableBenchmark implements Callable<Integer> {
+final class DurableBenchmark implements Callable<Integer>, Measurable {
   @Option(
       names = "--against",
       split = ",",
@@ -81,6 +81,13 @@ final class DurableBenchmark implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, GeneralSecurityException {
+    boolean complete = measure().allMeasured();
+    print();
+    return complete ? ExitCode.OK : ExitCode.FAILED;
+  }
+
+  @Override
+  public DurableResults measure() throws IOException, GeneralSecurityException {
     options.validate(spec);
     checkChoices("--against", against, List.of("nats", "kafka"));
     checkChoices("--rival-sync", rivalSync, List.of("always", "default"));
@@ -113,8 +120,7 @@ final class DurableBenchmark implements Callable<Integer> {
           EnumSet.of(DurableWorkload.RESTART),
           credentials);
     }
-    print();
-    return results.allMeasured() ? ExitCode.OK : ExitCode.FAILED;
+    return results;
   }
 
   private <T> void checkChoices(String option, List<T> values, List<T> choices) {

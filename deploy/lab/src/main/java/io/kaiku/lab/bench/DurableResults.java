@@ -19,9 +19,9 @@ import java.util.stream.Stream;
  * Collects the figures of {@code kaiku bench durable}, compares them with the targets, and formats
  * them.
  */
-final class DurableResults {
+final class DurableResults implements Figures {
   /** The least ratio to the best rival. */
-  private static final Map<Metric, Double> TARGETS =
+  static final Map<Metric, Double> TARGETS =
       Map.of(BusWorkload.RATE, 1.5, BusWorkload.P99, 1.0, DurableWorkload.CATCH_UP_RATE, 1.0);
 
   private final Map<Setup, Map<Metric, Double>> figures = new LinkedHashMap<>();
@@ -55,6 +55,22 @@ final class DurableResults {
 
   boolean allMeasured() {
     return failures.isEmpty();
+  }
+
+  @Override
+  public Map<String, Double> byContender(String figure) {
+    var values = new LinkedHashMap<String, Double>();
+    for (Row row : rows()) {
+      if (row.metric.name().equals(figure)) {
+        row.values.forEach((setup, value) -> values.put(setup.label(), value));
+      }
+    }
+    return values;
+  }
+
+  @Override
+  public List<String> failures() {
+    return List.copyOf(failures);
   }
 
   static String describe(Setup setup) {

@@ -30,10 +30,11 @@ import picocli.CommandLine.Spec;
     name = "rpc",
     description =
         "Rate and latency of calls from a client process to a server process that echoes them.")
-final class RpcBenchmark implements Callable<Integer> {
+final class RpcBenchmark implements Callable<Integer>, Measurable {
+  static final Metric RATE = new Metric("callsPerSecond", "calls/s", true);
+
   private static final String KAIKU = "kaiku";
-  private static final List<Metric> METRICS =
-      List.of(new Metric("callsPerSecond", "calls/s", true), BusWorkload.P50, BusWorkload.P99);
+  private static final List<Metric> METRICS = List.of(RATE, BusWorkload.P50, BusWorkload.P99);
 
   @Option(
       names = "--against",
@@ -76,6 +77,22 @@ final class RpcBenchmark implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, GeneralSecurityException {
+    print(measureAll());
+    return ExitCode.OK;
+  }
+
+  @Override
+  public Figures measure() throws IOException, GeneralSecurityException {
+    Map<String, List<JsonNode>> results = measureAll();
+    return figure -> {
+      var values = new LinkedHashMap<String, Double>();
+      results.forEach(
+          (system, runs) -> values.put(system, runs.getFirst().path(figure).asDouble()));
+      return values;
+    };
+  }
+
+  private Map<String, List<JsonNode>> measureAll() throws IOException, GeneralSecurityException {
     OptionChecks.check(spec, "--bytes", bytes, Long.BYTES, 128 << 10);
     OptionChecks.check(spec, "--seconds", seconds, 1, 600);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, 600);
@@ -103,8 +120,7 @@ final class RpcBenchmark implements Callable<Integer> {
       System.err.println("kaiku: measuring " + system.getKey());
       results.put(system.getKey(), measure(system.getKey(), system.getValue(), credentials));
     }
-    print(results);
-    return ExitCode.OK;
+    return results;
   }
 
   /** Returns the figures of a system for each number of calls in flight. */

@@ -14,6 +14,9 @@ class BenchCommandTest {
   @CsvSource(
       delimiter = '|',
       value = {
+        "all --only bu             | --only bu matches none of the rows handshake-quic,",
+        "all --against js          | --against accepts go, rust, floor, nats, pekko, grpc, kafka,",
+        "all --only rpc --against go | --against has no rival of the rows that --only rpc selects",
         "noise --mib 0             | --mib must be from 1 to 65536, not 0",
         "noise --mib 1 --rounds 101| --rounds must be from 1 to 100, not 101",
         "noise --rounds five       | Invalid value for option '--rounds'",
@@ -34,7 +37,8 @@ class BenchCommandTest {
         "durable --only replay     | --only accepts throughput, latency, catch-up, restart",
         "durable --directory none  | --directory must be a writable directory, not none",
         "request --transport udp        | --transport must be noise, tls or quic, not udp",
-        "''                        | specify a benchmark: noise, tls, quic, wan, many, handshake"
+        "''                        | specify a benchmark: all, noise, tls, quic, wan, many,"
+            + " handshake"
       })
   void rejectsInvalidOptions(String line, String message) {
     var errors = new StringWriter();

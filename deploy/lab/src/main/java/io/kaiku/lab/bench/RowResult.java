@@ -1,0 +1,88 @@
+package io.kaiku.lab.bench;
+
+import io.kaiku.lab.bench.Benchmark.Metric;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+
+/**
+ * The outcome of one row of the {@link Suite}.
+ *
+ * @param values by contender
+ * @param error empty if Kaiku and every rival have a value. Otherwise the row has no ratio, because
+ *     the missing rival might be the best.
+ */
+record RowResult(Suite.Run run, Suite.Row row, Map<String, Double> values, String error) {
+  enum Status {
+    MET,
+    MISSED,
+    FAILED;
+
+    String label() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  static RowResult of(Suite.Run run, Suite.Row row, Figures figures) {
+    var values = new LinkedHashMap<>(figures.byContender(row.metric().name()));
+    values.values().removeIf(value -> !(value > 0 && Double.isFinite(value)));
+    var missing = new ArrayList<>(List.of(Contender.KAIKU));
+    run.rivals().forEach(rival -> missing.add(rival.label()));
+    missing.removeAll(values.keySet());
+    if (missing.isEmpty()) {
+      return new RowResult(run, row, values, "");
+    }
+    String error =
+        figures.failures().isEmpty()
+            ? "no usable figure from " + String.join(", ", missing)
+            : String.join("; ", figures.failures());
+    return new RowResult(run, row, values, error);
+  }
+
+  Status status() {
+    if (!error.isEmpty()) {
+      return Status.FAILED;
+    }
+    return metric().ratio(kaiku(), threshold()) >= 1 ? Status.MET : Status.MISSED;
+  }
+
+  /** Returns Kaiku's ratio to the best rival, for a row that has not failed. */
+  double ratio() {
+    return metric().ratio(kaiku(), best());
+  }
+
+  /** Returns the least {@link #ratio} that meets the target in this run. */
+  double targetRatio() {
+    return metric().ratio(threshold(), best());
+  }
+
+  String describeTarget() {
+    return row.target().describe(metric(), run.rivals());
+  }
+
+  private double threshold() {
+    return row.target().threshold(metric(), rivals());
+  }
+
+  private double kaiku() {
+    return Objects.requireNonNull(values.get(Contender.KAIKU));
+  }
+
+  private double best() {
+    return rivals().values().stream().reduce(metric()::better).orElseThrow();
+  }
+
+  private Map<Rival, Double> rivals() {
+    var rivals = new EnumMap<Rival, Double>(Rival.class);
+    run.rivals().forEach(rival -> rivals.put(rival, values.get(rival.label())));
+    return rivals;
+  }
+
+  private Metric metric() {
+    return row.metric();
+  }
+}

@@ -1,0 +1,152 @@
+package io.kaiku.lab.bench;
+
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Output;
+import io.kaiku.lab.bench.RowResult.Status;
+import java.math.BigDecimal;
+import java.math.MathContext;
+import java.math.RoundingMode;
+import java.text.DecimalFormat;
+import java.text.DecimalFormatSymbols;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/** Formats the results of {@code kaiku bench all} as Markdown and as JSON. */
+record SuiteReport(SuiteConditions conditions, List<RowResult> results) {
+  /** Rounds to three significant digits, which is more than two runs agree on. */
+  static String number(double value) {
+    return new DecimalFormat("#,##0.######", DecimalFormatSymbols.getInstance(Locale.ROOT))
+        .format(BigDecimal.valueOf(value).round(new MathContext(3)));
+  }
+
+  /** Rounds down, so that a ratio never appears to reach a target that it misses. */
+  static String ratio(double ratio) {
+    return BigDecimal.valueOf(ratio)
+        .setScale(ratio < 0.1 ? 3 : 2, RoundingMode.DOWN)
+        .toPlainString();
+  }
+
+  long count(Status status) {
+    return results.stream().filter(result -> result.status() == status).count();
+  }
+
+  /** Returns the results by section, in their order. */
+  Map<String, List<RowResult>> sections() {
+    return results.stream()
+        .collect(
+            Collectors.groupingBy(
+                result -> result.run().section(), LinkedHashMap::new, Collectors.toList()));
+  }
+
+  String summary() {
+    long failed = count(Status.FAILED);
+    return "Kaiku meets "
+        + count(Status.MET)
+        + " of "
+        + Output.count(results.size(), "target")
+        + (failed == 0 ? "." : "; " + Output.count(failed, "row") + " could not be measured.");
+  }
+
+  /** Returns tables whose columns are aligned, so that they also suit a terminal. */
+  String markdown() {
+    var blocks = new ArrayList<String>();
+    blocks.add(conditions.describe());
+    blocks.add(summary() + " The ratio is to the best rival, and above 1 if Kaiku is better.");
+    sections().forEach((section, rows) -> blocks.add(table(section, rows)));
+    if (count(Status.FAILED) > 0) {
+      blocks.add(
+          results.stream()
+              .filter(result -> result.status() == Status.FAILED)
+              .map(result -> "- `" + result.row().name() + "` failed: " + code(result.error()))
+              .collect(Collectors.joining("\n")));
+    }
+    return String.join("\n\n", blocks);
+  }
+
+  /** Quotes the message of another process, so that it is not read as Markdown. */
+  private static String code(String text) {
+    return "`" + Output.escapeLine(text).replace('`', '\'') + "`";
+  }
+
+  private static String table(String section, List<RowResult> results) {
+    List<Rival> rivals =
+        results.stream().flatMap(result -> result.run().rivals().stream()).distinct().toList();
+    var header = new ArrayList<>(List.of(section, "unit", "Kaiku"));
+    rivals.forEach(rival -> header.add(rival.title()));
+    header.addAll(List.of("ratio", "target", "result"));
+    var rows = new ArrayList<List<String>>(List.of(header));
+    results.forEach(result -> rows.add(cells(result, rivals)));
+
+    int[] widths =
+        IntStream.range(0, header.size())
+            .map(column -> rows.stream().mapToInt(row -> row.get(column).length()).max().orElse(0))
+            .toArray();
+    var rule = new ArrayList<String>();
+    for (int column = 0; column < widths.length; column++) {
+      rule.add("-".repeat(widths[column] - 1) + (isNumeric(column, widths) ? ":" : "-"));
+    }
+    rows.add(1, rule);
+    return rows.stream().map(row -> line(row, widths)).collect(Collectors.joining("\n"));
+  }
+
+  private static List<String> cells(RowResult result, List<Rival> rivals) {
+    var cells = new ArrayList<>(List.of(result.row().title(), result.row().metric().unit()));
+    cells.add(cell(result.values().get(Contender.KAIKU)));
+    rivals.forEach(rival -> cells.add(cell(result.values().get(rival.label()))));
+    cells.add(result.status() == Status.FAILED ? "" : ratio(result.ratio()));
+    cells.add(result.describeTarget());
+    cells.add(result.status().label());
+    return cells;
+  }
+
+  private static String cell(@Nullable Double value) {
+    return value == null ? "" : number(value);
+  }
+
+  /** The first two columns and the last two are text. */
+  private static boolean isNumeric(int column, int[] widths) {
+    return column >= 2 && column < widths.length - 2;
+  }
+
+  private static String line(List<String> cells, int[] widths) {
+    var line = new StringBuilder("|");
+    for (int column = 0; column < widths.length; column++) {
+      String cell = cells.get(column);
+      String padding = " ".repeat(widths[column] - cell.length());
+      line.append(' ').append(isNumeric(column, widths) ? padding + cell : cell + padding);
+      line.append(" |");
+    }
+    return line.toString();
+  }
+
+  JsonFields json() {
+    return conditions
+        .addTo(JsonFields.document().put("bench", "all"))
+        .put("rows", results.stream().map(SuiteReport::json).toList())
+        .put("met", count(Status.MET))
+        .put("missed", count(Status.MISSED))
+        .put("failed", count(Status.FAILED));
+  }
+
+  private static JsonFields json(RowResult result) {
+    var json =
+        JsonFields.document()
+            .put("name", result.row().name())
+            .put("title", result.row().title())
+            .put("unit", result.row().metric().unit())
+            .put("higherIsBetter", result.row().metric().higherIsBetter())
+            .put("command", result.run().command())
+            .put("values", result.values())
+            .put("target", result.describeTarget())
+            .put("result", result.status().label());
+    return result.status() == Status.FAILED
+        ? json.put("error", result.error())
+        : json.put("ratio", result.ratio()).put("targetRatio", result.targetRatio());
+  }
+}
