@@ -9,6 +9,9 @@ import io.kaiku.streams.KaikuException;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /** Prints the findings of {@link DoctorCommand}, and records whether a check has failed. */
@@ -67,5 +70,13 @@ final class DoctorReport {
         () ->
             String.format(
                 Locale.ROOT, "%-4s  %-11s  %s", word, check, finding.replaceAll("\\p{C}+", " ")));
+  }
+
+  /** Waits until the condition holds, for at most this many seconds. */
+  static void await(long seconds, BooleanSupplier condition) {
+    long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
+    while (!condition.getAsBoolean() && System.nanoTime() - endNanos < 0) {
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
+    }
   }
 }

@@ -8,9 +8,6 @@ import io.kaiku.reach.nat.NatDiagnosis;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Reach;
 import java.time.Duration;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 
 /** The checks of {@link DoctorCommand} that concern the NAT in front of a running peer. */
 final class NatChecks {
@@ -36,7 +33,8 @@ final class NatChecks {
             .flatMap(remote -> remote.connections().stream())
             .anyMatch(link -> link.address().scope().isFar());
     if (observed) {
-      awaitCondition(
+      DoctorReport.await(
+          SETTLE_S,
           () ->
               !reach.ports().isEmpty()
                   && reach.ports().stream()
@@ -93,7 +91,7 @@ final class NatChecks {
           "skipped; use --port-mapping to request port forwarding from the gateway");
       return;
     }
-    awaitCondition(() -> peer.reach().mapped().isPresent());
+    DoctorReport.await(SETTLE_S, () -> peer.reach().mapped().isPresent());
     peer.reach()
         .mapped()
         .ifPresentOrElse(
@@ -128,12 +126,5 @@ final class NatChecks {
               + " --unlimited`";
       case UNKNOWN -> "a second observing peer is needed to determine the mapping behaviour";
     };
-  }
-
-  private static void awaitCondition(BooleanSupplier condition) {
-    long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(SETTLE_S);
-    while (!condition.getAsBoolean() && System.nanoTime() - endNanos < 0) {
-      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
-    }
   }
 }
