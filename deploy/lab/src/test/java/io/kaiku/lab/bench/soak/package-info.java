@@ -1,4 +1,0 @@
-@NullMarked
-package io.kaiku.lab.bench.soak;
-
-import org.jspecify.annotations.NullMarked;
