@@ -28,6 +28,7 @@ import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
+import java.util.Locale;
 import org.bouncycastle.asn1.ASN1BitString;
 import org.bouncycastle.asn1.ASN1Encodable;
 import org.bouncycastle.asn1.ASN1Integer;
@@ -83,7 +84,8 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
   private static final Time NOT_AFTER = new Time(new DERGeneralizedTime("40960101000000Z"));
 
   private static final int TIME_DIGITS = 14;
-  private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("uuuuMMddHHmmss");
+  private static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("uuuuMMddHHmmss", Locale.ROOT);
 
   /**
    * The identity in a verified certificate.
