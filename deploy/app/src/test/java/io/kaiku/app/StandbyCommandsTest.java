@@ -27,12 +27,16 @@ class StandbyCommandsTest {
                 "0",
                 "--listen",
                 KaikuProcess.LOOPBACK);
-        var member = KaikuProcess.start("node", "--json", "--seed", standby.address())) {
+        var member =
+            KaikuProcess.start(
+                "node", "--json", "--listen", KaikuProcess.LOOPBACK, "--seed", standby.address())) {
       member.await("ready");
       standby.awaitStderrLine(line -> line.contains("takes over as a DHT server"));
       URI admin = URI.create(standby.await("admin").path("url").asText());
 
-      assertThat(KaikuProcess.run("doctor", member.address()).lines())
+      assertThat(
+              KaikuProcess.run("doctor", member.address(), "--listen", KaikuProcess.LOOPBACK)
+                  .lines())
           .anyMatch(line -> line.matches("warn +standby +12D3\\w+ is serving in the role dht.*"));
       assertThat(KaikuProcess.run("top", "--once", "--admin", admin.getAuthority()).lines())
           .anyMatch(line -> line.contains("standby: relay unavailable, dht serving, seed ready"));

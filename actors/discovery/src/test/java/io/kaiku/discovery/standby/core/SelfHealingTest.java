@@ -86,8 +86,8 @@ class SelfHealingTest {
     int accepted = 0;
     int seconds = 30;
     for (int i = 0; i < 100 * seconds; i++) {
-      Role role = Role.values()[random.nextInt(3)];
-      RoleState state = RoleState.values()[random.nextInt(5)];
+      Role role = List.of(Role.values()).get(random.nextInt(3));
+      RoleState state = List.of(RoleState.values()).get(random.nextInt(5));
       accepted += receive(advert(SimPeer.numbered(10 + i), role, state, 1)).isBusy() ? 0 : 1;
       if (i % 100 == 99) {
         tick();
