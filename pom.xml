@@ -142,6 +142,12 @@
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-source-plugin</artifactId>
           <version>3.4.0</version>
+          <configuration>
+            <!-- It would be the published pom, which makes the jar depend on kaiku.url. -->
+            <archive>
+              <addMavenDescriptor>false</addMavenDescriptor>
+            </archive>
+          </configuration>
           <executions>
             <execution>
               <id>sources</id>

@@ -9,7 +9,7 @@ check_clone() {
   logged git clone -q "file://$root" kaiku \
     && follow README.md './deploy/kaiku demo' --seconds 3 \
     && follow deploy/docs/getting-started.md 'mvn install -DskipTests' -B \
-    && release='' copy plain clone/plain && (cd plain && logged package_hosts && run_plain) || return
+    && release='' work=$PWD copy plain plain && (cd plain && logged package_hosts && run_plain) || return
   for jar in "$repository"/io/kaiku/*/*/*.jar; do
     released=$release/${jar#"$repository/"}
     cmp -s "$jar" "$released" \
@@ -86,9 +86,8 @@ check_tarball() {
   logged tar -xzf "$dist.tar.gz" && logged "$kaiku" --version && printed "$kaiku_version" || return
   timeout -k 10 240 "$kaiku" sub orders --count 1 --json --listen /ip4/127.0.0.1/tcp/0 > sub.log 2>&1 < /dev/null &
   subscriber=$!
-  # shellcheck disable=SC2064 # the variable is local
-  trap "kill $subscriber 2> /dev/null" EXIT
-  until address=$(grep -Eom1 '/ip4/127\.0\.0\.1/tcp/[0-9]+/p2p/\w+' sub.log); do
+  trap 'jobs -pr | xargs -r kill' EXIT
+  until address=$(grep -sEom1 '/ip4/127\.0\.0\.1/tcp/[0-9]+/p2p/\w+' sub.log); do
     kill -0 "$subscriber" 2> /dev/null || report "the subscriber did not start" || return
     sleep 0.2
   done

@@ -22,7 +22,7 @@ final class Suite {
   private static final Target AS_FAST = Target.ratio(1);
 
   /** The time that a system takes in a quick run, most of it to start. */
-  private static final int QUICK_S = 6;
+  private static final int QUICK_S = 10;
 
   private final boolean quick;
   private final Path directory;
