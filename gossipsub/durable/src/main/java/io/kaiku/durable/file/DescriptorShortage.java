@@ -6,8 +6,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Opens files although the process has run out of file descriptors, for example in a flood of
@@ -15,7 +13,9 @@ import org.slf4j.LoggerFactory;
  * stop the store: the store's own files are closed, and then the caller waits.
  */
 final class DescriptorShortage {
-  private static final Logger LOG = LoggerFactory.getLogger(DescriptorShortage.class);
+  // The leaf client uses this class too, and has no SLF4J.
+  private static final System.Logger LOG = System.getLogger(DescriptorShortage.class.getName());
+
   private static final Duration RETRY = Duration.ofMillis(50);
   private static final Path PROBE = Path.of("/dev/null");
 
@@ -63,8 +63,10 @@ final class DescriptorShortage {
       }
       release.closeFiles();
       if (retries == 1) {
-        LOG.warn(
-            "the store in {} waits for a file descriptor; raise the limit of open files", root);
+        LOG.log(
+            System.Logger.Level.WARNING,
+            "the store in {0} waits for a file descriptor; raise the limit of open files",
+            root);
       }
       if (retries > 0) {
         pause();
