@@ -123,7 +123,7 @@ final class ArchitectureRules {
     allowed.put(
         "app",
         List.of("persona", "telemetry", "records", "streams", "node.config", "reach", "kernel"));
-    allowed.put("app.bridge", List.of("app", "kafka", "streams"));
+    allowed.put("app.bridge", List.of("app", "kafka", "streams", "kernel"));
     allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
     allowed.put(
         "lab",
