@@ -86,6 +86,7 @@ class AdminServerTest {
             peer("eu")
                 .dataFolder(directory.resolve("data"))
                 .config("kaiku.durable.keep = [kept]")
+                .config("kaiku.standby { enabled = on, roles = [seed] }")
                 .seeds(neighbour.addresses().getFirst().toString()));
     var kept = EventBus.of(live.peer()).topic("kept", Codec.utf8()).durable();
     kept.createSubscription("audit", Start.beginning())
