@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.ZoneId;
 import java.util.concurrent.locks.LockSupport;
 
 /**
@@ -18,6 +19,11 @@ final class DescriptorShortage {
 
   private static final Duration RETRY = Duration.ofMillis(50);
   private static final Path PROBE = Path.of("/dev/null");
+
+  static {
+    // A logger's first timestamp opens the time zone database. If that fails, it stays unusable.
+    var unused = ZoneId.systemDefault().getRules();
+  }
 
   /** An operation that needs a descriptor, and can be repeated if it has not got one. */
   interface Opening<T> {
