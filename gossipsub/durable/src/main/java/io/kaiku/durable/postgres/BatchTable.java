@@ -147,9 +147,20 @@ final class BatchTable {
         .forEach(streams::remove);
   }
 
-  long nextHorizonMs() throws SQLException {
-    String oldest = "SELECT coalesce(min(time_ms) + 1, -1) FROM kaiku_batches WHERE topic = ?";
-    return session.query(oldest, row -> row.getLong(1), topic).getFirst();
+  long horizonToFree(long bytes) throws SQLException {
+    String horizon =
+        """
+        SELECT coalesce(
+          (SELECT time_ms + 1 FROM (
+            SELECT time_ms, sum(octet_length(body) + ?) OVER (ORDER BY time_ms) AS freed
+            FROM kaiku_batches WHERE topic = ?) AS oldest_first
+          WHERE freed >= ? ORDER BY time_ms LIMIT 1),
+          (SELECT max(time_ms) + 1 FROM kaiku_batches WHERE topic = ?),
+          -1)
+        """;
+    return session
+        .query(horizon, row -> row.getLong(1), StreamTable.ROW_BYTES, topic, bytes, topic)
+        .getFirst();
   }
 
   private record Row(StoredBatch batch, int crc) {

@@ -185,9 +185,9 @@ final class PostgresTopic implements TopicStore {
   }
 
   @Override
-  public long nextHorizonMs() {
+  public long horizonToFree(long bytes) {
     sync();
-    return session.call(batches::nextHorizonMs);
+    return session.call(() -> batches.horizonToFree(bytes));
   }
 
   @Override

@@ -200,4 +200,14 @@ class RetentionSimTest {
         .extracting(Event::number)
         .isEqualTo(publisher.stored);
   }
+
+  @Test
+  void discardingKeepsUpWithAPublisherThatFillsTheTopicEverySecond() {
+    var world = worldWith(3, DurableWorld.WEEK.maxAgeMs(), 20_000, true);
+    world.addPublisher().paddingBytes = 2_000;
+    world.publishFor(20_000).run(4_000);
+
+    assertThat(world.keepers)
+        .allSatisfy(keeper -> assertThat(keeper.status().bytes()).isBetween(10_000L, 20_000L));
+  }
 }

@@ -37,9 +37,9 @@ final class Expiry {
   long proposalMs() {
     Manifest.Retention retention = context.manifest.retention();
     long byAge = Math.max(0, context.clockMs - retention.maxAgeMs());
-    boolean tooLarge = retention.discardsOldest() && context.store.bytes() > retention.maxBytes();
-    return tooLarge
-        ? Math.max(byAge, Math.min(context.store.nextHorizonMs(), context.clockMs))
+    long excess = context.store.bytes() - retention.maxBytes();
+    return retention.discardsOldest() && excess > 0
+        ? Math.max(byAge, Math.min(context.store.horizonToFree(excess), context.clockMs))
         : byAge;
   }
 

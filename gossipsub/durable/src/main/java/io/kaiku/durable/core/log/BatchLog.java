@@ -4,6 +4,7 @@ import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import java.io.IOException;
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -250,12 +251,19 @@ final class BatchLog {
     }
   }
 
-  long nextHorizonMs() {
-    return segments.values().stream()
-        .filter(segment -> segment.newestMs() >= 0)
-        .mapToLong(segment -> segment.newestMs() + 1)
-        .min()
-        .orElse(-1);
+  long horizonToFree(long wanted) {
+    List<Segment> oldestFirst =
+        segments.values().stream()
+            .filter(segment -> segment.newestMs() >= 0)
+            .sorted(Comparator.comparingLong(Segment::newestMs))
+            .toList();
+    long horizonMs = -1;
+    long freed = 0;
+    for (int i = 0; i < oldestFirst.size() && freed < wanted; i++) {
+      horizonMs = oldestFirst.get(i).newestMs() + 1;
+      freed += oldestFirst.get(i).bytes();
+    }
+    return horizonMs;
   }
 
   private Map<Long, Segment> expired(long horizonMs) {

@@ -89,8 +89,8 @@ final class TopicLog implements TopicStore {
   }
 
   @Override
-  public long nextHorizonMs() {
-    return volume.call(batches::nextHorizonMs);
+  public long horizonToFree(long bytes) {
+    return volume.call(() -> batches.horizonToFree(bytes));
   }
 
   @Override

@@ -89,10 +89,10 @@ public interface TopicStore {
   void dropBefore(long horizonMs);
 
   /**
-   * Returns the earliest horizon for which {@link #dropBefore} frees space, or -1 if there are no
-   * batches.
+   * Returns the earliest horizon for which {@link #dropBefore} frees at least this much space or
+   * deletes everything, or -1 if there are no batches.
    */
-  long nextHorizonMs();
+  long horizonToFree(long bytes);
 
   /**
    * Limits the units in which {@link #dropBefore} deletes later batches to about this size, until

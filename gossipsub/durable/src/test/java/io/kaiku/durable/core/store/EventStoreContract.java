@@ -66,7 +66,7 @@ public abstract class EventStoreContract {
     assertThat(topic.read(A, 1)).isNull();
     assertThat(topic.timeOf(A, 1)).isEqualTo(-1);
     assertThat(topic.newestTimeOf(A)).isEqualTo(-1);
-    assertThat(topic.nextHorizonMs()).isEqualTo(-1);
+    assertThat(topic.horizonToFree(1)).isEqualTo(-1);
     assertThat(topic.expiring(Long.MAX_VALUE)).isEmpty();
     assertThat(topic.bytes()).isZero();
     assertThat(topic.state()).isEmpty();
@@ -236,7 +236,7 @@ public abstract class EventStoreContract {
   void theNextHorizonIsTheEarliestThatFreesSpace() {
     appendEvents(topic, A, 1, 40);
     while (!topic.streams().isEmpty()) {
-      long horizon = topic.nextHorizonMs();
+      long horizon = topic.horizonToFree(1);
       long bytes = topic.bytes();
       topic.dropBefore(horizon - 1);
       assertThat(topic.bytes()).isEqualTo(bytes);
@@ -244,9 +244,24 @@ public abstract class EventStoreContract {
       assertThat(topic.bytes()).isLessThan(bytes);
     }
     assertThat(topic.bytes()).isZero();
-    assertThat(topic.nextHorizonMs()).isEqualTo(-1);
+    assertThat(topic.horizonToFree(1)).isEqualTo(-1);
     topic.append(event(A, 41));
     assertThat(readAll(topic)).containsExactly(event(A, 41));
+  }
+
+  @Test
+  void oneHorizonFreesAsMuchSpaceAsIsWanted() {
+    appendEvents(topic, A, 1, 40);
+    long half = topic.bytes() / 2;
+    long horizon = topic.horizonToFree(topic.bytes() - half);
+
+    topic.dropBefore(horizon - 1);
+    assertThat(topic.bytes()).isGreaterThan(half);
+    topic.dropBefore(horizon);
+    assertThat(topic.bytes()).isLessThanOrEqualTo(half);
+    topic.append(event(A, 41));
+    topic.dropBefore(topic.horizonToFree(Long.MAX_VALUE));
+    assertThat(topic.bytes()).isZero();
   }
 
   @Test
