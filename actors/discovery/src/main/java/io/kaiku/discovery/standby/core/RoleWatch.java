@@ -1,6 +1,7 @@
 package io.kaiku.discovery.standby.core;
 
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.TokenBucket;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -14,6 +15,11 @@ final class RoleWatch {
   /** The number of dedicated servers that a standby redials when too few are left. */
   private static final int MAX_REMEMBERED = 8;
 
+  /** The rate limit on hand-overs, each of which makes every peer publish its records again. */
+  static final int HAND_OVER_BURST = 8;
+
+  private static final double HAND_OVERS_PER_SECOND = 1.0 / 60;
+
   /** A reason to hand data over to a server, which applies once. */
   private record Occasion(PeerId standby, RoleState state, boolean hasDedicated) {}
 
@@ -26,6 +32,7 @@ final class RoleWatch {
   private final Set<PeerId> servers = new LinkedHashSet<>();
 
   private final LinkedHashSet<PeerId> remembered = new LinkedHashSet<>();
+  private final TokenBucket handOvers = new TokenBucket(HAND_OVER_BURST, HAND_OVERS_PER_SECOND, 0);
   private Set<Occasion> occasions = new LinkedHashSet<>();
 
   RoleWatch(Role role, PeerId self, Roster roster, Set<PeerId> neighbours) {
@@ -97,9 +104,10 @@ final class RoleWatch {
 
   /**
    * Returns the servers that may lack the local peer's data since the previous call: a standby that
-   * has taken over, which may be the local peer, or a dedicated server that replaces one.
+   * has taken over, which may be the local peer, or a dedicated server that replaces one. A server
+   * beyond the rate limit is returned by a later call.
    */
-  List<PeerId> newServers() {
+  List<PeerId> newServers(long nowMs) {
     List<PeerId> dedicated = dedicated();
     Set<Occasion> current = new LinkedHashSet<>();
     Set<PeerId> found = new LinkedHashSet<>();
@@ -111,11 +119,15 @@ final class RoleWatch {
       var occasion = new Occasion(standby, entry.advert().state(), !dedicated.isEmpty());
       boolean isUsable =
           occasion.state == RoleState.SERVING && (standby.equals(self) || serves(standby));
-      if (occasion.hasDedicated || isUsable) {
+      if (!occasion.hasDedicated && !isUsable) {
+        continue;
+      }
+      PeerId server = occasion.hasDedicated ? dedicated.getFirst() : standby;
+      if (occasions.contains(occasion)) {
         current.add(occasion);
-        if (!occasions.contains(occasion)) {
-          found.add(occasion.hasDedicated ? dedicated.getFirst() : standby);
-        }
+      } else if (found.contains(server) || handOvers.take(nowMs)) {
+        current.add(occasion);
+        found.add(server);
       }
     }
     occasions = current;

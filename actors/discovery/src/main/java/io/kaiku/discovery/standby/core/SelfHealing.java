@@ -298,7 +298,9 @@ public final class SelfHealing
       advertise(watch, state, nowMs);
       connect(watch, state, nowMs, out);
       if (local.used.contains(watch.role)) {
-        watch.newServers().forEach(server -> out.emit(new Event.NewServer(watch.role, server)));
+        watch
+            .newServers(nowMs)
+            .forEach(server -> out.emit(new Event.NewServer(watch.role, server)));
       }
     }
     wanted.commit(nowMs, out);

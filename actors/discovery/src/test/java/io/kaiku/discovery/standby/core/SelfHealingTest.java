@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
@@ -103,6 +104,24 @@ class SelfHealingTest {
   }
 
   @Test
+  void aStandbyThatFlapsCausesFewHandOvers() {
+    handle(new In.Do<>(new SelfHealing.SetServer(STANDBY, Set.of(Role.DHT))), StandbyMessage.ACK);
+    for (int second = 1; second < 120; second++) {
+      RoleState state = second % 2 == 1 ? RoleState.SERVING : RoleState.READY;
+      receive(advert(STANDBY, Role.DHT, state, second));
+      tick();
+    }
+    assertThat(handOvers()).isEqualTo(RoleWatch.HAND_OVER_BURST + 1);
+
+    for (int second = 0; second < 120; second++) {
+      tick();
+    }
+    assertThat(handOvers())
+        .as("the last takeover is only delayed")
+        .isEqualTo(RoleWatch.HAND_OVER_BURST + 2);
+  }
+
+  @Test
   void anAdvertIsSentAgainIfTheNeighbourWasBusy() {
     Advert advert = advert(STANDBY, Role.DHT, RoleState.READY, 1);
     var message = new StandbyMessage(List.of(new StandbyMessage.Item(host.seal(advert), 0)), false);
@@ -180,6 +199,11 @@ class SelfHealingTest {
             machine.handle(new In.Answered<>(request.exchange(), response), nowMs, out);
           }
         });
+  }
+
+  private long handOvers() {
+    var handOver = new Out.Emit<>(new Event.NewServer(Role.DHT, STANDBY));
+    return effects.stream().filter(handOver::equals).count();
   }
 
   private List<Advert> sent() {
