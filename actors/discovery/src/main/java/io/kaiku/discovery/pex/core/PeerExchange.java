@@ -84,6 +84,9 @@ public final class PeerExchange
   /** The destinations of the announcements in flight, by request number. */
   private final Map<Long, PeerId> inFlight = new LinkedHashMap<>();
 
+  /** The start times of the dials that count towards the connection target. */
+  private final Map<PeerId, Long> dialing = new LinkedHashMap<>();
+
   private final TokenBucket renumberings =
       new TokenBucket(
           PeerExchangeConfig.RENUMBER_BURST, 1_000.0 / PeerExchangeConfig.ANNOUNCE_INTERVAL_MS, 0);
@@ -154,11 +157,15 @@ public final class PeerExchange
           onAnnounced(exchange, nowMs, out);
       case In.Failed<SetSelf, PexMessage, Timer>(long exchange, var reason) ->
           onAnnounced(exchange, nowMs, out);
-      case In.Unreachable<SetSelf, PexMessage, Timer> dialed -> dial(nowMs, out);
+      case In.Unreachable<SetSelf, PexMessage, Timer>(var peer, var reason) -> {
+        dialing.remove(peer);
+        dial(nowMs, out);
+      }
       case In.Fired<SetSelf, PexMessage, Timer>(Timer timer) -> onTimer(timer, nowMs, out);
       case In.PeerUp<SetSelf, PexMessage, Timer>(var peer, var link) -> {
         var neighbour = new Neighbour(nowMs);
         neighbours.put(peer, neighbour);
+        dialing.remove(peer);
         known.connected(peer, nowMs);
         announce(peer, neighbour, nowMs, out);
         scheduleAnnouncement(out);
@@ -320,12 +327,15 @@ public final class PeerExchange
   }
 
   private void dial(long nowMs, Outbox<PexMessage, Timer, Event> out) {
-    int wanted =
-        Math.min(config.targetDegree() - countMembers(nowMs), PeerExchangeConfig.DIALS_PER_TICK);
-    known
-        .selectDials(
-            wanted, connectionsByDataCentre(), this::minConnections, budgets, nowMs, random)
-        .forEach(out::dial);
+    dialing.values().removeIf(startMs -> nowMs - startMs >= PeerExchangeConfig.DIAL_GRACE_MS);
+    int missing = config.targetDegree() - countMembers(nowMs) - dialing.size();
+    int wanted = Math.min(missing, PeerExchangeConfig.DIALS_PER_TICK);
+    for (PeerId peer :
+        known.selectDials(
+            wanted, connectionsByDataCentre(), this::minConnections, budgets, nowMs, random)) {
+      dialing.put(peer, nowMs);
+      out.dial(peer);
+    }
   }
 
   /**

@@ -25,6 +25,12 @@ public record PeerExchangeConfig(int targetDegree, int maxKnown) {
   /** How long a new neighbour counts towards the target before its metadata is known. */
   static final long METADATA_GRACE_MS = 5_000;
 
+  /**
+   * How long a dial in progress counts as a connection. Otherwise slow handshakes on a busy host
+   * would cause more dials, which slow them further.
+   */
+  static final long DIAL_GRACE_MS = 5_000;
+
   /** The back-off after the first failed dial. It doubles with every further failure. */
   static final long MIN_BACKOFF_MS = 2_000;
 

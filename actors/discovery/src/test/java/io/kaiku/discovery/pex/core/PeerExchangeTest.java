@@ -120,6 +120,18 @@ class PeerExchangeTest {
   }
 
   @Test
+  void slowDialsCountTowardsTheTargetForAWhile() {
+    machine = machine(new PeerExchangeConfig(3, 1_024));
+    connect(neighbour);
+    receive(neighbour, neighbour.entry());
+    IntStream.range(10, 30).forEach(n -> receive(neighbour, PexTestPeer.number(n).entry()));
+
+    assertThat(dialsAfterMs(0)).hasSize(2);
+    assertThat(dialsAfterMs(PeerExchangeConfig.DIAL_GRACE_MS - 1)).isEmpty();
+    assertThat(dialsAfterMs(1)).hasSize(2);
+  }
+
+  @Test
   void ignoresForgedEntries() {
     connect(neighbour);
     var victim = PexTestPeer.number(2);
