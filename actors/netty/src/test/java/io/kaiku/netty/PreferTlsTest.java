@@ -69,6 +69,21 @@ class PreferTlsTest {
   }
 
   @Test
+  void aPeerWithoutNoiseFailsTheDialWithTheErrorOfTls() throws IOException {
+    PendingDial pending = dialer.transport().dial(dial);
+
+    try (Socket first = server.accept()) {
+      first.getOutputStream().write(line(HELLO).concat(line(TLS)).toArray());
+      first.shutdownOutput();
+      try (Socket second = server.accept()) {
+        second.getOutputStream().write(line(HELLO).concat(line("na")).toArray());
+        assertThat(Wait.failure(pending.connection()))
+            .isInstanceOf(TransportException.HandshakeFailed.class);
+      }
+    }
+  }
+
+  @Test
   void aPeerThatRefusesTheConnectionIsDialedOnce() throws IOException {
     PendingDial pending = dialer.transport().dial(dial);
     server.accept().close();

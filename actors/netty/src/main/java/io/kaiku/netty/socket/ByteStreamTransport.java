@@ -256,7 +256,7 @@ public final class ByteStreamTransport extends AbstractTransport {
         return;
       }
       Channel connecting = channel;
-      if (result.completeExceptionally(failure)
+      if (result.completeExceptionally(attempts == null ? failure : attempts.cause(failure))
           && connecting != null
           && (connecting.isActive() || channelType.canCloseWhileConnecting())) {
         ChannelOperations.close(connecting);

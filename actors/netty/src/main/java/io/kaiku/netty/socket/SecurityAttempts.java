@@ -7,6 +7,7 @@ import io.kaiku.wire.SecurityProtocol;
 import io.kaiku.wire.upgrade.ConnectionUpgrade;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The security protocols that one dial tries, each on a connection of its own. The handshake is
@@ -17,6 +18,7 @@ final class SecurityAttempts {
   private final ConnectionUpgrade.Offer all;
   private final List<SecurityProtocol> remaining;
   private boolean optional;
+  private @Nullable TransportException failedHandshake;
 
   /**
    * Orders the protocols of a peer.
@@ -65,8 +67,20 @@ final class SecurityAttempts {
     if (!rejected || remaining.size() == 1) {
       return false;
     }
+    if (failure instanceof TransportException.HandshakeFailed) {
+      failedHandshake = failure;
+    }
     optional = false;
     remaining.removeFirst();
     return remaining.getFirst().isAvailable();
+  }
+
+  /**
+   * Returns why the dial failed. A peer that has only TLS rejects Noise, which is not the cause.
+   */
+  TransportException cause(TransportException last) {
+    return failedHandshake != null && last instanceof TransportException.NoCommonSecurity
+        ? failedHandshake
+        : last;
   }
 }
