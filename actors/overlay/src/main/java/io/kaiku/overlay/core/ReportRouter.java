@@ -4,6 +4,7 @@ import static io.kaiku.overlay.core.RouterMessage.MAX_DISTANCE;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.TokenBucket;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
@@ -51,6 +52,14 @@ public final class ReportRouter
   /** The limit for the reports in the queues of all neighbours. */
   private static final int MAX_QUEUED_BYTES = 4 << 20;
 
+  /**
+   * The rate limit on the reports from one neighbour, each of which a watcher has to verify. All
+   * members together send each watcher 50 a second.
+   */
+  static final int REPORT_BURST = 1_024;
+
+  private static final double REPORTS_PER_SECOND = 500;
+
   /** An input from the local peer. */
   public sealed interface Command {}
 
@@ -72,7 +81,7 @@ public final class ReportRouter
   /** Requests that the local peer's encoded status be published on the overlay topic. */
   public record Publish(Bytes status) implements Event {}
 
-  /** Reports that a status was dropped, for lack of a route or of room in a queue. */
+  /** Reports that a status was dropped, for lack of a route or because of a limit. */
   public record Dropped() implements Event {}
 
   /** The timers, which run only while there is a watcher. */
@@ -99,6 +108,7 @@ public final class ReportRouter
     final PeerId id;
     final boolean limited;
     final List<RoutedReport> queue = new ArrayList<>(0);
+    final TokenBucket reports = new TokenBucket(REPORT_BURST, REPORTS_PER_SECOND, 0);
     Map<PeerId, Integer> distances = Collections.emptyMap();
     int queuedBytes;
 
@@ -226,7 +236,9 @@ public final class ReportRouter
     sender.distances = message.distances();
     sender.failing = false;
     for (RoutedReport report : message.reports()) {
-      if (report.watcher().equals(self)) {
+      if (!sender.reports.take(nowMs)) {
+        out.emit(new Dropped());
+      } else if (report.watcher().equals(self)) {
         out.emit(new Arrived(report.status()));
       } else {
         route(new RoutedReport(report.watcher(), report.hops() + 1, report.status()));

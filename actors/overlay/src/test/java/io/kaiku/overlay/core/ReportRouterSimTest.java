@@ -99,6 +99,21 @@ class ReportRouterSimTest {
       return this;
     }
 
+    /** Sends a neighbour many reports for peer 0 at once, and runs the network. */
+    void flood(int from, int to, SignedStatus status, int reports) {
+      var message = new RouterMessage(Map.of(), List.of(new RoutedReport(id(0), 0, status)));
+      Machine<Integer, RouterMessage, Timer, Event> sender =
+          (in, nowMs, out) -> {
+            if (in instanceof In.Do(Integer count)) {
+              IntStream.range(0, count).forEach(i -> out.ask(id(to), i, message));
+            }
+          };
+      arrivals.clear();
+      net.latency(Latency.constant(10));
+      net.child(net.peer(from), sender, event -> true).accept(reports);
+      net.runForMs(1_000);
+    }
+
     List<Integer> arrivedAt(int watcher) {
       return arrivals.stream()
           .filter(each -> each.watcher == watcher)
@@ -216,20 +231,19 @@ class ReportRouterSimTest {
     var world = new World(1, 3, Topology.line()).announce(0).report(3_000);
     var large =
         new SignedStatus(Bytes.EMPTY, Bytes.utf8("0".repeat(SignedStatus.MAX_STATUS_BYTES)));
-    var flood = new RouterMessage(Map.of(), List.of(new RoutedReport(world.id(0), 0, large)));
-    Machine<Integer, RouterMessage, Timer, Event> sender =
-        (in, nowMs, out) -> {
-          if (in instanceof In.Do(Integer count)) {
-            IntStream.range(0, count).forEach(i -> out.ask(world.id(1), i, flood));
-          }
-        };
-    world.arrivals.clear();
-    world.net.latency(Latency.constant(10));
 
-    world.net.child(world.net.peer(2), sender, event -> true).accept(100);
-    world.net.runForMs(1_000);
+    world.flood(2, 1, large, 100);
 
     assertThat(world.arrivals).hasSize(5);
     assertThat(world.dropped).isEqualTo(95);
+  }
+
+  @Test
+  void aNeighbourCannotMakeAWatcherVerifyAFloodOfReports() {
+    var world = new World(1, 2, Topology.line()).announce(0).report(3_000);
+
+    world.flood(1, 0, new SignedStatus(Bytes.EMPTY, Bytes.utf8("1")), 2_000);
+
+    assertThat(world.arrivals).hasSize(ReportRouter.REPORT_BURST);
   }
 }
