@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.FrameDecoder;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.text.Printable;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.WireException.Fault;
 import java.util.List;
@@ -98,7 +99,7 @@ public abstract sealed class MultistreamNegotiation
     StringBuilder quoted = new StringBuilder("'");
     line.codePoints()
         .limit(MAX_QUOTED)
-        .map(c -> Character.isISOControl(c) ? '?' : c)
+        .map(c -> Printable.isControl(c) ? '?' : c)
         .forEach(quoted::appendCodePoint);
     return quoted.append(line.length() > MAX_QUOTED ? "…'" : "'").toString();
   }
