@@ -30,7 +30,6 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import kamon.Kamon;
 import kamon.tag.Tag;
-import org.slf4j.bridge.SLF4JBridgeHandler;
 
 /**
  * Exports traced events to an OpenTelemetry collector, one span per hop.
@@ -60,10 +59,6 @@ final class TraceExporter implements AutoCloseable {
   TraceExporter(Peer peer, Map<String, String> environment, Config config) {
     this.self = peer.id().toString();
     this.dataCentre = peer.dataCentre(peer.id());
-    if (!SLF4JBridgeHandler.isInstalled()) {
-      SLF4JBridgeHandler.removeHandlersForRootLogger();
-      SLF4JBridgeHandler.install();
-    }
     this.provider = provider(OtlpSettings.properties(environment, config), ids);
     this.tracer = provider.get("kaiku");
     this.registration = peer.overlay().listen(this::export);

@@ -17,6 +17,7 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.bridge.SLF4JBridgeHandler;
 
 /**
  * Configures Logback to write to stderr, at level WARN by default. This is done in code because
@@ -30,9 +31,16 @@ public final class Logging extends ContextAwareBase implements Configurator {
   /** The loggers whose level was set by {@code --log-level}. */
   private static final Set<String> CONFIGURED = new TreeSet<>();
 
-  /** Initialises logging before other threads start, which would otherwise have to wait for it. */
-  public static void initialize() {
+  /**
+   * Initialises logging before other threads start, which would otherwise have to wait for it. The
+   * JDK's logging, which the store and OpenTelemetry use, gets the same format.
+   */
+  public static synchronized void initialize() {
     var unused = LoggerFactory.getILoggerFactory();
+    if (!SLF4JBridgeHandler.isInstalled()) {
+      SLF4JBridgeHandler.removeHandlersForRootLogger();
+      SLF4JBridgeHandler.install();
+    }
   }
 
   /** Enables debug logging. Call it before the first logger is created. */
