@@ -40,18 +40,24 @@ in_background() {
   nice -n 19 "$@" > /dev/null 2>&1 &
 }
 
-# start_idle COMMAND…: starts a check at the lowest priority. `await_idle` waits for it, prints its output and returns its status.
-start_idle() {
-  idle_log=$(mktemp)
-  nice -n 19 "$@" > "$idle_log" 2>&1 &
-  idle_pid=$!
+# start_beside NICENESS FUNCTION: runs a function with steps beside those that follow, at a lower priority. `await_beside` waits for
+# it, prints its output and returns its status.
+start_beside() {
+  beside_log=$(mktemp)
+  (
+    renice -n "$1" -p "$BASHPID" > /dev/null
+    summary=() SECONDS=0
+    trap finish EXIT
+    "$2"
+  ) > "$beside_log" 2>&1 &
+  beside_pid=$!
 }
 
-await_idle() {
+await_beside() {
   local status=0
-  wait "$idle_pid" || status=$?
-  cat "$idle_log"
-  rm "$idle_log"
+  wait "$beside_pid" || status=$?
+  cat "$beside_log"
+  rm "$beside_log"
   return "$status"
 }
 
@@ -67,9 +73,9 @@ maven() {
   return "$status"
 }
 
-# tests TIER: runs the JUnit tests with the tag "system" or "long" on the classes that `mvn verify` has compiled.
+# tests TIER [OPTION…]: runs the JUnit tests with the tag "system" or "long" on the classes that `mvn verify` has compiled.
 tests() {
-  maven test "-Pprecompiled,interop,$1" "-Dtest.launcher=$PWD/deploy/kaiku"
+  maven test "-Pprecompiled,interop,$1" "-Dtest.launcher=$PWD/deploy/kaiku" "${@:2}"
 }
 
 start_docker() {
