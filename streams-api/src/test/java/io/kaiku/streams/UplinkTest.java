@@ -343,6 +343,22 @@ class UplinkTest {
   }
 
   @Test
+  void aDevicesThirdUplinkReplacesItsOldest() throws MalformedException {
+    Peer relay = start(relay());
+    Peer raw = start(peer().seeds(addresses(relay)));
+    Poll.done(raw.seeded());
+    List<PeerSubstream> uplinks = new ArrayList<>();
+
+    for (int i = 0; i < 3; i++) {
+      uplinks.add(Poll.done(raw.open(relay.id(), UplinkResponse.PROTOCOL)));
+      assertThat(new RawUplink(uplinks.getLast()).read()).isInstanceOf(UplinkResponse.Accept.class);
+    }
+
+    assertThat(Poll.done(uplinks.getFirst().closed()).byRemote()).isTrue();
+    assertThat(uplinks.get(1).closed().toCompletableFuture()).isNotDone();
+  }
+
+  @Test
   void aSequenceNumberCannotBeReusedForAnotherMessage() throws MalformedException {
     Peer relay = start(relay().accounting(reports::add));
     subscriber(relay);

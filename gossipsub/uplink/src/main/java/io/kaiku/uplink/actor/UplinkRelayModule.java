@@ -24,6 +24,7 @@ import io.kaiku.uplink.core.UplinkRelay;
 import io.kaiku.uplink.core.UplinkRelay.Command;
 import io.kaiku.uplink.core.UplinkResponse;
 import io.kaiku.uplink.core.UplinkResponse.Status;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -40,8 +41,14 @@ import org.jspecify.annotations.Nullable;
  * the unconfirmed messages again.
  */
 public final class UplinkRelayModule implements ProtocolModule<Command> {
-  /** A device may open a new uplink before the relay has noticed the end of its old one. */
-  private static final int MAX_UPLINKS_PER_PEER = 2;
+  /**
+   * A device may open a new uplink before the relay has noticed the end of its old ones. A further
+   * one replaces the oldest, so that a device that changes its address is not locked out.
+   */
+  private static final int OPEN_UPLINKS_PER_PEER = 2;
+
+  /** This includes the uplinks that have been reset, until their publishes have ended. */
+  private static final int MAX_UPLINKS_PER_PEER = 2 * OPEN_UPLINKS_PER_PEER;
 
   /** How long a device has to read the last response. */
   private static final long LINGER_MS = 10_000;
@@ -78,12 +85,14 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
 
   /** The resources of one uplink. */
   private static final class Session {
+    final PeerId device;
     final UplinkStream stream;
     final Rebroadcaster rebroadcaster;
     final CompletableFuture<Void> released = new CompletableFuture<>();
     volatile @Nullable Lease lease;
 
-    Session(UplinkStream stream, Rebroadcaster rebroadcaster) {
+    Session(PeerId device, UplinkStream stream, Rebroadcaster rebroadcaster) {
+      this.device = device;
       this.stream = stream;
       this.rebroadcaster = rebroadcaster;
     }
@@ -148,8 +157,8 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
                 "uplink.refused",
                 device,
                 () ->
-                    "refused an uplink, because its peer has two or kaiku.uplink.serve.max-uplinks"
-                        + " is reached");
+                    "refused an uplink, because its peer has too many or"
+                        + " kaiku.uplink.serve.max-uplinks is reached");
         substream.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
         return;
       }
@@ -160,13 +169,15 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
               settings.maxMessageBytes(),
               frame -> submit(new UplinkRelay.Received(id, frame)),
               reason -> substream.reset(ErrorCode.NO_ERROR));
-      var session = new Session(stream, new Rebroadcaster(gossipsub.pubSub(context), device));
+      var session =
+          new Session(device, stream, new Rebroadcaster(gossipsub.pubSub(context), device));
       sessions.put(id, session);
       if (stopped) {
         abortAll();
         return;
       }
       submit(new UplinkRelay.Opened(id));
+      resetOldUplinks(device);
       var unusedEnd = substream.closed().thenRun(() -> submit(new UplinkRelay.Ended(id)));
       var unusedRelease =
           session.released.thenRun(
@@ -179,6 +190,14 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
           traffic
               .admit(InboundRequest.of(ServiceClass.REBROADCAST, substream), context.tools())
               .thenAccept(result -> onAdmission(id, session, device, result));
+    }
+
+    private void resetOldUplinks(PeerId device) {
+      sessions.entrySet().stream()
+          .filter(entry -> entry.getValue().device.equals(device))
+          .sorted(Map.Entry.comparingByKey(Comparator.reverseOrder()))
+          .skip(OPEN_UPLINKS_PER_PEER)
+          .forEach(entry -> entry.getValue().stream.reset());
     }
 
     private void onAdmission(long id, Session session, PeerId device, AdmissionResult result) {
