@@ -127,7 +127,7 @@ class WebRtcInteropTest {
   void aBrowserIsBackPressuredAndItsResetsArrive() {
     try (var browser = PeerProcess.foreign("browser", "listen", "--seed", address)) {
       Connection connection = kaiku.nextInbound();
-      browser.peerId();
+      browser.await("its connection", is("connected"));
       browser.command("flood " + kaiku.peerId() + " " + TransportHost.KEEP + " " + 16 * MIB);
       Substream flood = kaiku.nextKept();
 
