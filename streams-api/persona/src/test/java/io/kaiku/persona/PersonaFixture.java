@@ -3,7 +3,6 @@ package io.kaiku.persona;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
-import io.kaiku.streams.PeerChange;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.internal.peer.PeerAccess;
@@ -13,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
@@ -86,18 +86,23 @@ final class PersonaFixture implements AutoCloseable {
 
   /** Waits until a peer has no connection to another. */
   static void awaitDisconnect(Peer peer, PeerId other) {
-    var gone = new CompletableFuture<PeerId>();
-    var watch =
-        peer.onPeers(
-            change -> {
-              if (change instanceof PeerChange.Disconnected && change.peer().equals(other)) {
-                gone.complete(other);
-              }
-            });
-    if (PeerAccess.runtimeOf(peer).handle().swarm().peer(other).isPresent()) {
-      done(gone);
+    awaitConnection(peer, other, false);
+  }
+
+  /** Waits until a peer has a connection to another, or has none. */
+  static void awaitConnection(Peer peer, PeerId other, boolean wanted) {
+    var swarm = PeerAccess.runtimeOf(peer).handle().swarm();
+    var changed = new AtomicReference<>(new CompletableFuture<Void>());
+    var feed = swarm.feed(() -> changed.get().complete(null));
+    while (true) {
+      changed.set(new CompletableFuture<>());
+      var unused = feed.drain();
+      if (swarm.peer(other).isPresent() == wanted) {
+        feed.close();
+        return;
+      }
+      done(changed.get());
     }
-    watch.close();
   }
 
   @Override

@@ -151,6 +151,7 @@ class PersonaTest {
     Persona alice = fixture.start(fixture.builder().channel(ledger), Disclose.NOTHING);
     Persona bob = fixture.start(fixture.builder().channel(ledger), Disclose.DIRECT);
     Call call = done(alice.call(bob.card(), "x"));
+    PersonaFixture.awaitConnection(bob.transport(), alice.transport().id(), true);
     // The callee may still be setting the call up, during which it is never idle.
     while (done(bob.transport().peers()).stream().anyMatch(RemotePeer::connected)) {
       bob.calls().closeIdleLinks();
