@@ -44,13 +44,16 @@ in_background() {
 # it, prints its output and returns its status.
 start_beside() {
   beside_log=$(mktemp)
-  (
-    renice -n "$1" -p "$BASHPID" > /dev/null
-    summary=() SECONDS=0
-    trap finish EXIT
-    "$2"
-  ) > "$beside_log" 2>&1 &
+  run_beside "$@" > "$beside_log" 2>&1 &
   beside_pid=$!
+}
+
+# Runs in a subshell, which has a summary of its own.
+run_beside() {
+  renice -n "$1" -p "$BASHPID" > /dev/null
+  summary=() SECONDS=0
+  trap finish EXIT
+  "$2"
 }
 
 await_beside() {
