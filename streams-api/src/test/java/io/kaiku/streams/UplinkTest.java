@@ -343,13 +343,13 @@ class UplinkTest {
   }
 
   @Test
-  void aDevicesThirdUplinkReplacesItsOldest() throws MalformedException {
+  void aDevicesNewUplinkReplacesItsOldOne() throws MalformedException {
     Peer relay = start(relay());
     Peer raw = start(peer().seeds(addresses(relay)));
     Poll.done(raw.seeded());
     List<PeerSubstream> uplinks = new ArrayList<>();
 
-    for (int i = 0; i < 3; i++) {
+    for (int i = 0; i < 2; i++) {
       uplinks.add(Poll.done(raw.open(relay.id(), UplinkResponse.PROTOCOL)));
       assertThat(new RawUplink(uplinks.getLast()).read()).isInstanceOf(UplinkResponse.Accept.class);
     }

@@ -24,7 +24,6 @@ import io.kaiku.uplink.core.UplinkRelay;
 import io.kaiku.uplink.core.UplinkRelay.Command;
 import io.kaiku.uplink.core.UplinkResponse;
 import io.kaiku.uplink.core.UplinkResponse.Status;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -41,14 +40,8 @@ import org.jspecify.annotations.Nullable;
  * the unconfirmed messages again.
  */
 public final class UplinkRelayModule implements ProtocolModule<Command> {
-  /**
-   * A device may open a new uplink before the relay has noticed the end of its old ones. A further
-   * one replaces the oldest, so that a device that changes its address is not locked out.
-   */
-  private static final int OPEN_UPLINKS_PER_PEER = 2;
-
-  /** This includes the uplinks that have been reset, until their publishes have ended. */
-  private static final int MAX_UPLINKS_PER_PEER = 2 * OPEN_UPLINKS_PER_PEER;
+  /** The open uplink of a device, and one that it has replaced, until its publishes have ended. */
+  private static final int MAX_UPLINKS_PER_PEER = 2;
 
   /** How long a device has to read the last response. */
   private static final long LINGER_MS = 10_000;
@@ -157,7 +150,7 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
                 "uplink.refused",
                 device,
                 () ->
-                    "refused an uplink, because its peer has too many or"
+                    "refused an uplink, because its peer has two or"
                         + " kaiku.uplink.serve.max-uplinks is reached");
         substream.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
         return;
@@ -177,7 +170,7 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
         return;
       }
       submit(new UplinkRelay.Opened(id));
-      resetOldUplinks(device);
+      resetOlderUplinks(device, id);
       var unusedEnd = substream.closed().thenRun(() -> submit(new UplinkRelay.Ended(id)));
       var unusedRelease =
           session.released.thenRun(
@@ -192,12 +185,14 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
               .thenAccept(result -> onAdmission(id, session, device, result));
     }
 
-    private void resetOldUplinks(PeerId device) {
-      sessions.entrySet().stream()
-          .filter(entry -> entry.getValue().device.equals(device))
-          .sorted(Map.Entry.comparingByKey(Comparator.reverseOrder()))
-          .skip(OPEN_UPLINKS_PER_PEER)
-          .forEach(entry -> entry.getValue().stream.reset());
+    /** A device that has changed its address would otherwise be locked out by its dead uplinks. */
+    private void resetOlderUplinks(PeerId device, long newest) {
+      sessions.forEach(
+          (id, session) -> {
+            if (id < newest && session.device.equals(device)) {
+              session.stream.reset();
+            }
+          });
     }
 
     private void onAdmission(long id, Session session, PeerId device, AdmissionResult result) {
