@@ -29,12 +29,16 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
   /** The transport error code of a server that refuses a connection (RFC 9000, 20.1). */
   public static final int CONNECTION_REFUSED = 2;
 
+  /** The interval of {@link #sendRetransmissions}. */
+  private static final long RETRANSMIT_CHECK_MS = 250;
+
   private final RawConnection raw;
   private final Executor afterRead;
   private final long timeoutMs;
   private final UpgradeHandler.Callback callback;
   private final ConnectionCounters counters = new ConnectionCounters();
   private @Nullable ScheduledFuture<?> timeout;
+  private @Nullable ScheduledFuture<?> retransmitCheck;
   private @Nullable Throwable cause;
   private boolean done;
   private long startNanos;
@@ -58,6 +62,7 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
   public void handlerAdded(ChannelHandlerContext ctx) {
     startNanos = System.nanoTime();
     timeout = raw.schedule(timeoutMs, this::onTimeout);
+    retransmitCheck = raw.schedule(RETRANSMIT_CHECK_MS, this::sendRetransmissions);
     ctx.channel()
         .closeFuture()
         .addListener(
@@ -165,6 +170,19 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
             + Integer.toHexString(closed.error());
   }
 
+  /**
+   * Makes the codec send what quiche has queued. If quiche's loss timer expires while the codec is
+   * sending, the codec skips the retransmission and has no timer left. An authentication that
+   * follows TLS would then stall, because the muxer's probes have not started yet.
+   */
+  private void sendRetransmissions() {
+    retransmitCheck = raw.schedule(RETRANSMIT_CHECK_MS, this::sendRetransmissions);
+    QuicChannel channel = (QuicChannel) raw.channel();
+    if (channel.isActive() && QuicInternals.deferSend(channel)) {
+      QuicInternals.sendDeferred(channel);
+    }
+  }
+
   private void onTimeout() {
     raw.reportIncident("upgrade.timeout", "after " + timeoutMs + " ms, during " + step());
     fail(new TransportException.DialTimeout(raw.remote(), step(), timeoutMs));
@@ -200,6 +218,9 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
     done = true;
     if (timeout != null) {
       timeout.cancel(false);
+    }
+    if (retransmitCheck != null) {
+      retransmitCheck.cancel(false);
     }
   }
 }
