@@ -38,7 +38,8 @@ public interface Call extends AutoCloseable {
   /**
    * Ends the call, and on the callee's side all calls from the same persona. If it is the last with
    * its persona, their substreams fail and their connections are closed, so wait for {@link
-   * PeerSubstream#closed()} first if the data matters. Idempotent.
+   * PeerSubstream#closed()} first if the data matters. A call that this side is still setting up
+   * goes on. Idempotent.
    */
   @Override
   void close();

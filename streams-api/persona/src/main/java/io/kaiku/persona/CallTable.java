@@ -55,6 +55,8 @@ final class CallTable implements CarrierNetwork {
    */
   private static final ErrorCode HANG_UP = new ErrorCode(0x4b50_0001);
 
+  private static final String ENDED = "the call has ended";
+
   /**
    * The number of links from which on inbound calls are refused. For strangers it is half of that.
    */
@@ -313,6 +315,7 @@ final class CallTable implements CarrierNetwork {
    * up go on.
    */
   private void hangUp(PeerId persona, End.By by) {
+    boolean staysConnected;
     synchronized (this) {
       Conversation conversation = conversationOf(persona);
       conversation.outbound.forEach(call -> call.isClosed = call.isSetUp);
@@ -323,9 +326,15 @@ final class CallTable implements CarrierNetwork {
           remove(link);
         }
       }
+      staysConnected = !connections(persona).isEmpty();
       removeIfEmpty(persona);
     }
-    streams.abandon(persona, new End(by, ErrorCode.SHUTDOWN, "the call has ended"));
+    if (by == End.By.US && staysConnected) {
+      // Without HANG_UP, the remote side would try to resume substreams that were abandoned.
+      streams.reset(persona, ErrorCode.SHUTDOWN, ENDED);
+    } else {
+      streams.abandon(persona, new End(by, ErrorCode.SHUTDOWN, ENDED));
+    }
   }
 
   /** Ends all calls. */
@@ -453,7 +462,7 @@ final class CallTable implements CarrierNetwork {
     public CompletionStage<PeerSubstream> open(String protocol) {
       CompletionStage<Substream> opened =
           isClosed
-              ? CompletableFuture.failedStage(new IOException("the call has ended"))
+              ? CompletableFuture.failedStage(new IOException(ENDED))
               : streams.open(persona, protocol);
       return ApiFutures.translated(
           opened.thenApply(substream -> PeerAccess.wrap(substream, PeerSubstream.class)),

@@ -189,8 +189,8 @@ public final class Persona implements AutoCloseable {
     switchboard.endpoints().rotate();
   }
 
-  CallTable calls() {
-    return switchboard.calls();
+  Switchboard switchboard() {
+    return switchboard;
   }
 
   /** Returns the ActorSystem of this persona's peers, for running Pekko streams. */

@@ -150,6 +150,10 @@ final class Switchboard implements SignallingModule.Listener {
     return channels.values().stream().map(ChannelDriver::route).toList();
   }
 
+  boolean isSettingUpCalls() {
+    return !setups.isEmpty();
+  }
+
   void setPolicy(Function<Caller, Disclose> newPolicy) {
     policy = newPolicy;
     hasPolicy.countDown();

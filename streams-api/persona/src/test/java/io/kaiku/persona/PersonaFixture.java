@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.pekko.stream.javadsl.Sink;
@@ -82,6 +83,13 @@ final class PersonaFixture implements AutoCloseable {
 
   static <T> T done(CompletionStage<T> stage) {
     return Blocking.join(stage.toCompletableFuture().copy().orTimeout(60, TimeUnit.SECONDS));
+  }
+
+  /** Waits until a callee has set up its calls, which can be later than their callers have. */
+  static void awaitSetups(Persona callee) throws InterruptedException {
+    while (callee.switchboard().isSettingUpCalls()) {
+      var unused = new CountDownLatch(1).await(1, TimeUnit.MILLISECONDS);
+    }
   }
 
   /** Waits until a peer has no connection to another. */

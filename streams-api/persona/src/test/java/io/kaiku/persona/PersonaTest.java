@@ -7,9 +7,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.End;
 import io.kaiku.persona.core.Disclosure;
 import io.kaiku.persona.core.PersonaKeys;
 import io.kaiku.persona.guide.MockLedger;
@@ -154,7 +156,7 @@ class PersonaTest {
     PersonaFixture.awaitConnection(bob.transport(), alice.transport().id(), true);
     // The callee may still be setting the call up, during which it is never idle.
     while (done(bob.transport().peers()).stream().anyMatch(RemotePeer::connected)) {
-      bob.calls().closeIdleLinks();
+      bob.switchboard().calls().closeIdleLinks();
     }
     PersonaFixture.awaitDisconnect(alice.transport(), bob.transport().id());
 
@@ -325,7 +327,7 @@ class PersonaTest {
   }
 
   @Test
-  void hangingUpEndsTheCallAndItsSubstreamsOnTheOtherSide() {
+  void hangingUpEndsTheCallAndItsSubstreamsOnTheOtherSide() throws InterruptedException {
     Persona alice = fixture.start(fixture.builder().channel(ledger), Disclose.NOTHING);
     Persona bob = fixture.start(fixture.builder().channel(ledger), Disclose.DIRECT);
     var inbound = new CompletableFuture<Call>();
@@ -333,11 +335,33 @@ class PersonaTest {
     Call call = done(alice.call(bob.card(), "x"));
     PeerSubstream ring = done(call.open("/ring/1"));
     done(alice.call(bob.card(), "another")).close();
+    PersonaFixture.awaitSetups(bob);
     assertThat(ring.closed()).isNotDone();
 
     done(inbound).close();
     assertThat(done(ring.closed()).sentence()).contains("the call has ended");
     assertThatThrownBy(() -> done(call.open("/ring/1"))).hasMessageContaining("the call has ended");
+  }
+
+  @Test
+  void hangingUpResetsTheSubstreamsOnAConnectionThatANewCallNeeds() throws InterruptedException {
+    Persona alice = fixture.start(fixture.builder().channel(ledger), Disclose.NOTHING);
+    Persona bob = fixture.start(fixture.builder().channel(ledger), Disclose.DIRECT);
+    var inbound = new CompletableFuture<Call>();
+    var unused = bob.accept((call, substream) -> inbound.complete(call), "/ring/1");
+    Call call = done(alice.call(bob.card(), "x"));
+    PeerSubstream ring = done(call.open("/ring/1"));
+    PersonaFixture.awaitSetups(bob);
+    CallTable calls = bob.switchboard().calls();
+    Endpoint local = bob.switchboard().endpoints().acquire(Disclose.DIRECT, false);
+    var setup = calls.link(local, alice.transport().id(), calls.inbound(alice.id(), "new"));
+
+    done(inbound).close();
+    assertThat(done(ring.closed())).isEqualTo(new End(End.By.PEER, ErrorCode.SHUTDOWN, ""));
+
+    setup.close();
+    local.release();
+    assertThat(fixture.who(call)).isEqualTo(alice.id() + " new");
   }
 
   @Test

@@ -169,6 +169,11 @@ public final class ResumableStreams {
     substreamsOf(owner).forEach(substream -> substream.abandon(reason));
   }
 
+  /** Resets the substreams of an owner, which is notified of the code. */
+  public void reset(PeerId owner, ErrorCode code, String detail) {
+    substreamsOf(owner).forEach(substream -> substream.reset(code, detail));
+  }
+
   /** Returns the owners that have substreams. */
   public synchronized List<PeerId> owners() {
     return List.copyOf(owners.keySet());

@@ -178,7 +178,11 @@ final class ResumableSubstream implements Substream, CarrierStream.Listener {
 
   @Override
   public void reset(ErrorCode code) {
-    execute(() -> session.reset(code, "", nowMs()));
+    reset(code, "");
+  }
+
+  void reset(ErrorCode code, String detail) {
+    execute(() -> session.reset(code, detail, nowMs()));
   }
 
   @Override
