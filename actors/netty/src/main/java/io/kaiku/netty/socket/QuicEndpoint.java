@@ -1,8 +1,6 @@
 package io.kaiku.netty.socket;
 
 import io.kaiku.kernel.addr.Multiaddr;
-import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Inbound;
@@ -11,13 +9,11 @@ import io.kaiku.kernel.net.Role;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.connection.QuicApplication;
 import io.kaiku.netty.connection.QuicHandshake;
-import io.kaiku.netty.connection.QuicInternals;
 import io.kaiku.netty.connection.QuicTls;
 import io.kaiku.netty.connection.RawConnection;
 import io.kaiku.netty.connection.SharedQuicConfig;
 import io.kaiku.netty.connection.UpgradeHandler;
 import io.kaiku.netty.engine.ChannelOperations;
-import io.kaiku.wire.quic.ConnectionRefusedPacket;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -35,23 +31,18 @@ import io.netty.handler.codec.quic.QuicChannelOption;
 import io.netty.handler.codec.quic.QuicClientCodecBuilder;
 import io.netty.handler.codec.quic.QuicCodecBuilder;
 import io.netty.handler.codec.quic.QuicConnectionAddress;
-import io.netty.handler.codec.quic.QuicConnectionIdGenerator;
 import io.netty.handler.codec.quic.QuicConnectionStats;
-import io.netty.handler.codec.quic.QuicHeaderParser;
-import io.netty.handler.codec.quic.QuicPacketType;
 import io.netty.handler.codec.quic.QuicServerCodecBuilder;
 import io.netty.handler.codec.quic.QuicSslEngine;
 import io.netty.handler.codec.quic.SegmentedDatagramPacketAllocator;
 import io.netty.util.collection.LongObjectHashMap;
 import io.netty.util.collection.LongObjectMap;
 import io.netty.util.concurrent.Future;
-import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.PortUnreachableException;
 import java.nio.ByteBuffer;
 import java.security.SecureRandom;
 import java.util.ArrayDeque;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -69,32 +60,17 @@ import org.jspecify.annotations.Nullable;
  * Routes the packets of one UDP port to its QUIC connections. Inbound and outbound connections
  * share the port, because a NAT forwards incoming packets only to a port that has sent some. Netty
  * has separate server and client codecs; both follow this handler in the pipeline, and it chooses
- * between them by connection ID. It also decides on admission and Retry before the server codec
- * creates any state.
+ * between them by connection ID. A {@link QuicAcceptor} receives the packets that begin a
+ * connection.
  *
  * <p>All IDs of a connection start with the same 8 bytes, called its tag. Confined to the channel's
  * event loop.
  */
-final class QuicEndpoint extends ChannelDuplexHandler
-    implements Executor, QuicConnectionIdGenerator {
-  private static final int ID_LENGTH = 20;
+final class QuicEndpoint extends ChannelDuplexHandler implements Executor {
+  static final int ID_LENGTH = 20;
 
   /** Minimum length of the destination connection ID that a client chooses (RFC 9000, 7.2). */
   private static final int MIN_ID_LENGTH = 8;
-
-  /** Minimum size of a datagram that carries a client's Initial packet (RFC 9000, 14.1). */
-  private static final int MIN_INITIAL_BYTES = 1_200;
-
-  private static final int VERSION_1 = 1;
-
-  /**
-   * The handshake count at which address validation starts. New clients are sent a Retry once this
-   * many handshakes are in progress, or have started in the current second without succeeding.
-   */
-  private static final int RETRY_THRESHOLD = 64;
-
-  /** Maximum packets passed directly to quiche before one goes through the codec. */
-  private static final int MAX_BATCH_PACKETS = 64;
 
   /** How long the route of a closed connection is kept, to handle late packets. */
   private static final long CLOSING_PERIOD_MS = 15_000;
@@ -103,76 +79,26 @@ final class QuicEndpoint extends ChannelDuplexHandler
   private final QuicApplication application;
 
   /** Routes by connection ID tag. */
-  private final LongObjectMap<Route> routes = new LongObjectHashMap<>();
+  private final LongObjectMap<QuicRoute> routes = new LongObjectHashMap<>();
 
-  private final Map<InetSocketAddress, Route> outboundRoutes = new HashMap<>();
+  private final Map<InetSocketAddress, QuicRoute> outboundRoutes = new HashMap<>();
   private final ArrayDeque<Runnable> afterReadTasks = new ArrayDeque<>(0);
-  private final QuicHeaderParser headers = new QuicHeaderParser(ID_LENGTH);
   private final SecureRandom random = new SecureRandom();
-  private final RetryTokenHandler tokens = new RetryTokenHandler(random);
-  private final boolean accepts;
+  private final QuicPacketBatch batch = new QuicPacketBatch(this::toCodec);
+
+  /** Null if the endpoint only dials. */
+  private final @Nullable QuicAcceptor acceptor;
+
   private @Nullable ChannelHandlerContext context;
 
   /** The context from which events reach the client codec, skipping the server codec. */
   private @Nullable ChannelHandlerContext beforeClientCodec;
 
-  private @Nullable Inbound inbound;
-
-  /**
-   * The connection that the server codec is currently creating; {@code permit} is its admission.
-   */
-  private @Nullable Route accepting;
-
-  private Inbound.@Nullable Permit permit;
-
   /** The connection that the codec is currently closing. */
-  private @Nullable Route closing;
-
-  /** The latest packet of the current batch, which the codec has not seen yet. */
-  private @Nullable DatagramPacket batchTail;
-
-  private @Nullable Route batchRoute;
-
-  /** Packets of the current batch that have been passed directly to quiche. */
-  private int batchSize;
+  private @Nullable QuicRoute closing;
 
   private boolean reading;
   private int connections;
-  private int halfOpen;
-
-  /** Handshakes started in the current second that have not succeeded. */
-  private int unfinished;
-
-  private long windowStartNanos = System.nanoTime();
-
-  /** The routing state of one connection. */
-  private static final class Route {
-    InetSocketAddress peer;
-    final Direction direction;
-
-    /**
-     * The first local connection ID. Handshake packets must be addressed to it or to {@code
-     * originalId}, the ID that the client chose.
-     */
-    byte[] firstId;
-
-    byte[] originalId;
-    @Nullable QuicChannel channel;
-    @Nullable QuicHandshake handshake;
-    boolean closed;
-
-    /** The CONNECTION_CLOSE packet that was sent, if the connection was closed locally. */
-    byte @Nullable [] closePacket;
-
-    int packetsAfterClose;
-
-    Route(InetSocketAddress peer, Direction direction, byte[] id) {
-      this.peer = peer;
-      this.direction = direction;
-      this.firstId = id;
-      this.originalId = id;
-    }
-  }
 
   /**
    * Creates an endpoint. It must be the only handler of its channel when it is added.
@@ -182,22 +108,22 @@ final class QuicEndpoint extends ChannelDuplexHandler
   QuicEndpoint(QuicTransport transport, QuicApplication application, boolean accepts) {
     this.transport = transport;
     this.application = application;
-    this.accepts = accepts;
+    this.acceptor = accepts ? new QuicAcceptor(transport, this, random) : null;
   }
 
   @Override
   public void handlerAdded(ChannelHandlerContext ctx) {
     context = ctx;
     beforeClientCodec = ctx;
-    if (accepts) {
+    if (acceptor != null) {
       ctx.pipeline()
           .addLast(
               configure(new QuicServerCodecBuilder())
                   .sslEngineProvider(quic -> application.newEngine(quic, Direction.INBOUND))
-                  .connectionIdAddressGenerator(this)
-                  .tokenHandler(tokens)
+                  .connectionIdAddressGenerator(acceptor)
+                  .tokenHandler(acceptor.tokens())
                   .option(QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, segmentAllocator())
-                  .handler(new Initializer(this::onInboundChannel))
+                  .handler(new Initializer(acceptor::onChannel))
                   .build());
       beforeClientCodec = ctx.pipeline().lastContext();
     }
@@ -209,7 +135,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
         quic -> application.newEngine(quic, Direction.OUTBOUND);
     QuicClientCodecBuilder builder = configure(new QuicClientCodecBuilder());
     Optional<SharedQuicConfig> shared =
-        accepts ? Optional.empty() : SharedQuicConfig.of(application.name(), builder);
+        acceptor != null ? Optional.empty() : SharedQuicConfig.of(application.name(), builder);
     if (shared.isPresent()) {
       shared.get().addCodec(pipeline, engines, ID_LENGTH, QuicTransport.FLUSH_STRATEGY);
     } else {
@@ -219,21 +145,18 @@ final class QuicEndpoint extends ChannelDuplexHandler
 
   @Override
   public void handlerRemoved(ChannelHandlerContext ctx) {
-    if (batchTail != null) {
-      batchTail.release();
-      batchTail = null;
-    }
+    batch.discard();
   }
 
   /** Starts to accept connections. */
   Listener listen(Inbound receiver) {
-    inbound = receiver;
+    Objects.requireNonNull(acceptor).start(receiver);
     return new QuicListener();
   }
 
   /** Starts an outbound handshake. Must be called on the event loop. */
   QuicHandshake dial(Dial dial, InetSocketAddress to, UpgradeHandler.Callback callback) {
-    Route route = new Route(to, Direction.OUTBOUND, newId());
+    QuicRoute route = new QuicRoute(to, Direction.OUTBOUND, newId());
     QuicChannelBootstrap bootstrap =
         QuicChannel.newBootstrap(channel())
             .remoteAddress(to)
@@ -281,7 +204,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
       packet.release();
       return;
     }
-    Route route = routes.get(content.getLong(idAt));
+    QuicRoute route = routes.get(content.getLong(idAt));
     if (route == null && longHeader) {
       onUnknownLongHeader(packet);
     } else if (route == null) {
@@ -289,96 +212,33 @@ final class QuicEndpoint extends ChannelDuplexHandler
     } else if (route.closed) {
       packet.release();
       resendClose(route, packet.sender());
-    } else if (longHeader && !isHandshakeId(route, content, idAt, idSize)) {
+    } else if (longHeader && !route.isHandshakeId(content, idAt, idSize)) {
       packet.release();
-    } else if (isOpen(route) && !longHeader && packet.sender().equals(route.peer)) {
-      addToBatch(route, packet);
+    } else if (route.isOpen() && !longHeader && packet.sender().equals(route.peer)) {
+      batch.add(route, packet);
     } else if (route.direction == Direction.INBOUND) {
-      if (longHeader || !isHandshaking(route)) {
+      if (longHeader || !route.isHandshaking()) {
         toServerCodec(route, packet);
       } else {
         toServerCodecAfterHandshake(route, packet);
       }
     } else if (packet.sender().equals(route.peer)) {
       toClientCodec(packet);
-      if (isHandshaking(route)) {
-        runAfterCodec(() -> checkHandshake(route));
+      if (route.isHandshaking()) {
+        runAfterCodec(route::checkHandshake);
       }
     } else {
       packet.release(); // only a client may migrate (RFC 9000, 9)
     }
   }
 
-  private static boolean isOpen(Route route) {
-    return route.channel != null && route.channel.isActive();
-  }
-
-  /**
-   * Batches consecutive packets of one connection. The codec scans all streams of a connection for
-   * each packet, so many idle streams would slow down a busy one. Only the last packet of a batch
-   * goes through the codec; the earlier ones go directly to quiche.
-   */
-  private void addToBatch(Route route, DatagramPacket packet) {
-    DatagramPacket before = batchTail;
-    Route previousRoute = batchRoute;
-    batchTail = packet;
-    batchRoute = route;
-    if (before == null) {
-      return;
-    }
-    if (previousRoute != route
-        || !isOpen(route)
-        || batchSize == MAX_BATCH_PACKETS
-        || !QuicInternals.canReceiveDirectly(before.content())) {
-      batchSize = 0;
-      toCodec(Objects.requireNonNull(previousRoute), before);
-      return;
-    }
-    batchSize++;
-    QuicChannel connection = Objects.requireNonNull(route.channel);
-    boolean valid = QuicInternals.receiveDirectly(connection, before.content());
-    if (valid
-        && route.direction == Direction.INBOUND
-        && QuicInternals.lacksConnectionIds(connection)) {
-      // The packet retired an ID, and only the codec issues a new one. Until it has, quiche treats
-      // a retransmitted RETIRE_CONNECTION_ID as fatal. The packet is already consumed, so quiche
-      // drops it.
-      toCodec(route, before);
-      return;
-    }
-    before.release();
-    if (!valid) {
-      connection.pipeline().fireExceptionCaught(new IOException("QUIC protocol violation"));
-      ChannelOperations.close(connection);
-    }
-  }
-
-  private void flushBatch() {
-    DatagramPacket last = batchTail;
-    if (last != null) {
-      batchTail = null;
-      batchSize = 0;
-      toCodec(Objects.requireNonNull(batchRoute), last);
-    }
-  }
-
-  private void toCodec(Route route, DatagramPacket packet) {
+  private void toCodec(QuicRoute route, DatagramPacket packet) {
     if (route.closed) {
       packet.release();
     } else if (route.direction == Direction.INBOUND) {
       context().fireChannelRead(packet);
     } else {
       toClientCodec(packet);
-    }
-  }
-
-  private static boolean isHandshaking(Route route) {
-    return route.handshake != null && !route.handshake.channel().isActive();
-  }
-
-  private static void checkHandshake(Route route) {
-    if (route.handshake != null) {
-      route.handshake.checkCompletion();
     }
   }
 
@@ -394,10 +254,10 @@ final class QuicEndpoint extends ChannelDuplexHandler
    * Delays a 1-RTT packet that arrived with the end of the client's handshake. The codec would drop
    * it, because it has not processed that end yet.
    */
-  private void toServerCodecAfterHandshake(Route route, DatagramPacket packet) {
+  private void toServerCodecAfterHandshake(QuicRoute route, DatagramPacket packet) {
     runAfterCodec(
         () -> {
-          checkHandshake(route);
+          route.checkHandshake();
           if (route.closed) {
             packet.release();
           } else {
@@ -410,13 +270,13 @@ final class QuicEndpoint extends ChannelDuplexHandler
 
   @Override
   public void channelReadComplete(ChannelHandlerContext ctx) {
-    flushBatch();
+    batch.flush();
     reading = false;
     for (int i = afterReadTasks.size(); i > 0; i--) {
       afterReadTasks.remove().run();
     }
     ctx.fireChannelReadComplete(); // the server codec does not forward this event
-    if (accepts && ctx.channel().isOpen()) {
+    if (acceptor != null && ctx.channel().isOpen()) {
       Objects.requireNonNull(beforeClientCodec).fireChannelReadComplete();
     }
   }
@@ -425,7 +285,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
    * Resends CONNECTION_CLOSE to a peer that still sends on a closed connection, for exponentially
    * fewer of its packets (RFC 9000, 10.2.1).
    */
-  private void resendClose(Route route, InetSocketAddress sender) {
+  private void resendClose(QuicRoute route, InetSocketAddress sender) {
     if (route.closePacket != null
         && sender.equals(route.peer)
         && Integer.bitCount(++route.packetsAfterClose) == 1) {
@@ -448,7 +308,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
   @Override
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
     if (cause instanceof PortUnreachableException) {
-      for (Route route : List.copyOf(routes.values())) {
+      for (QuicRoute route : List.copyOf(routes.values())) {
         if (route.handshake != null) {
           Multiaddr remote = transport.addressOf(route.peer);
           route.handshake.fail(new TransportException.Refused(remote, cause));
@@ -462,7 +322,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
    * it could not decrypt it, so a spoofed packet could redirect the connection. In that case a
    * dummy packet from the real address restores the destination.
    */
-  private void toServerCodec(Route route, DatagramPacket packet) {
+  private void toServerCodec(QuicRoute route, DatagramPacket packet) {
     InetSocketAddress from = packet.sender();
     InetSocketAddress to = packet.recipient();
     QuicChannel connection = route.channel;
@@ -491,7 +351,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
    * packet.
    */
   private void onUnknownShortHeader(DatagramPacket packet) {
-    Route route = outboundRoutes.get(packet.sender());
+    QuicRoute route = outboundRoutes.get(packet.sender());
     if (route == null) {
       packet.release();
     } else {
@@ -503,95 +363,10 @@ final class QuicEndpoint extends ChannelDuplexHandler
   }
 
   private void onUnknownLongHeader(DatagramPacket packet) {
-    if (!accepts || packet.content().readableBytes() < MIN_INITIAL_BYTES) {
+    if (acceptor == null) {
       packet.release();
-      return;
-    }
-    try {
-      headers.parse(
-          packet.sender(),
-          packet.recipient(),
-          packet.content(),
-          (sender, recipient, content, type, version, from, to, token) -> {
-            if (version != VERSION_1) {
-              context().fireChannelRead(packet.retain()); // triggers Version Negotiation
-            } else if (type == QuicPacketType.INITIAL) {
-              boolean underLoad = isUnderLoad();
-              tokens.requireToken(underLoad);
-              if (!token.isReadable() && underLoad) {
-                context().fireChannelRead(packet.retain()); // triggers a Retry
-              } else if (!token.isReadable() || tokens.validateToken(token, sender) >= 0) {
-                admit(packet, from, to);
-              } else {
-                retry(packet, 7 + from.readableBytes() + to.readableBytes());
-              }
-            }
-          });
-    } catch (Exception malformed) {
-      return;
-    } finally {
-      packet.release();
-    }
-  }
-
-  /**
-   * Sends a Retry for a token that this endpoint did not issue. Such a token is not an error (RFC
-   * 9000, 8.1.3): rust-libp2p reuses the token of the last peer it dialed. The codec would drop the
-   * packet, so the token is removed first.
-   */
-  private void retry(DatagramPacket packet, int tokenLengthAt) {
-    packet.content().setByte(tokenLengthAt, 0);
-    tokens.requireToken(true);
-    context().fireChannelRead(packet.retain());
-  }
-
-  private boolean isUnderLoad() {
-    long now = System.nanoTime();
-    if (now - windowStartNanos > 1_000_000_000) {
-      windowStartNanos = now;
-      unfinished = 0;
-    }
-    return halfOpen >= RETRY_THRESHOLD || unfinished >= RETRY_THRESHOLD;
-  }
-
-  /**
-   * Creates a connection if admission is granted, and otherwise sends CONNECTION_REFUSED. After its
-   * listener has closed, the port stays open for existing connections and refuses new ones.
-   */
-  private void admit(DatagramPacket packet, ByteBuf from, ByteBuf to) {
-    Inbound receiver = inbound;
-    Route route = new Route(packet.sender(), Direction.INBOUND, ByteBufUtil.getBytes(to));
-    Multiaddr remote = transport.addressOf(packet.sender());
-    Optional<Inbound.Permit> granted;
-    try {
-      granted =
-          receiver == null
-              ? Optional.empty()
-              : receiver.admit(remote, () -> onLoop(() -> evict(route)));
-    } catch (RuntimeException thrown) {
-      transport
-          .contextOf(channel().eventLoop())
-          .observer()
-          .onIncident("listener.internal_error", remote, thrown.toString());
-      granted = Optional.empty();
-    }
-    if (granted.isEmpty()) {
-      Bytes refusal =
-          ConnectionRefusedPacket.of(
-              Bytes.wrap(ByteBufUtil.getBytes(to)), Bytes.wrap(ByteBufUtil.getBytes(from)));
-      ChannelOperations.ignoreResult(
-          context()
-              .writeAndFlush(
-                  new DatagramPacket(Unpooled.wrappedBuffer(refusal.toArray()), packet.sender())));
-      return;
-    }
-    accepting = route;
-    permit = granted.get();
-    context().fireChannelRead(packet.retain());
-    accepting = null;
-    if (permit != null) { // the codec rejected the packet
-      permit = null;
-      granted.get().release();
+    } else {
+      acceptor.onPacket(packet);
     }
   }
 
@@ -599,40 +374,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
     Objects.requireNonNull(beforeClientCodec).fireChannelRead(packet);
   }
 
-  // Connection IDs of inbound connections.
-
-  /** Returns the first ID of the connection being accepted, or the ID for a Retry packet. */
-  @Override
-  public ByteBuffer newId(ByteBuffer from, ByteBuffer to, int length) {
-    byte[] id = newId();
-    if (accepting != null) {
-      accepting.firstId = id;
-    }
-    return ByteBuffer.wrap(id);
-  }
-
-  /** Returns an additional ID with the same tag as an existing one. */
-  @Override
-  public ByteBuffer newId(ByteBuffer local, int length) {
-    return ByteBuffer.wrap(newId()).putLong(0, local.getLong(local.position()));
-  }
-
-  @Override
-  public ByteBuffer newId(int length) {
-    return ByteBuffer.wrap(newId());
-  }
-
-  @Override
-  public int maxConnectionIdLength() {
-    return ID_LENGTH;
-  }
-
-  @Override
-  public boolean isIdempotent() {
-    return false;
-  }
-
-  private byte[] newId() {
+  byte[] newId() {
     byte[] id = new byte[ID_LENGTH];
     random.nextBytes(id);
     return id;
@@ -642,54 +384,18 @@ final class QuicEndpoint extends ChannelDuplexHandler
     return ByteBuffer.wrap(id).getLong();
   }
 
-  private static boolean isHandshakeId(Route route, ByteBuf content, int at, int size) {
-    byte[] id = new byte[size];
-    content.getBytes(at, id);
-    return Arrays.equals(id, route.firstId) || Arrays.equals(id, route.originalId);
-  }
-
   // Connection life cycle.
 
   private void onOutboundChannel(
-      Route route, QuicChannel channel, Dial dial, UpgradeHandler.Callback callback) {
+      QuicRoute route, QuicChannel channel, Dial dial, UpgradeHandler.Callback callback) {
     Multiaddr remote = dial.address().withoutPeerId();
     outboundRoutes.put(route.peer, route);
     add(route, channel, remote, transport.timeouts().connectMs(), callback);
   }
 
-  private void onInboundChannel(QuicChannel channel) {
-    Route route = Objects.requireNonNull(accepting);
-    Inbound.Permit granted = Objects.requireNonNull(permit);
-    Inbound receiver = Objects.requireNonNull(inbound);
-    permit = null;
-    halfOpen++;
-    unfinished++;
-    transport.channels().add(channel, () -> onLoop(() -> refuse(route)));
-    InboundUpgrade upgrade =
-        new InboundUpgrade(
-            transport.channels(), channel, receiver, granted, () -> onHandshakeDone(channel));
-    try {
-      add(
-          route,
-          channel,
-          transport.addressOf(route.peer),
-          transport.timeouts().upgradeMs(),
-          upgrade);
-    } catch (RuntimeException | LinkageError e) {
-      upgrade.abort(); // the codec closes the channel
-      throw e;
-    }
-  }
-
-  private void onHandshakeDone(QuicChannel channel) {
-    halfOpen--;
-    if (channel.isActive()) {
-      unfinished--;
-    }
-  }
-
-  private void add(
-      Route route,
+  /** Starts the handshake of a new connection, and routes its packets until it has closed. */
+  void add(
+      QuicRoute route,
       QuicChannel channel,
       Multiaddr remote,
       long timeoutMs,
@@ -716,7 +422,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
     channel.pipeline().addLast(new ClosePacketRecorder(route), handshake);
   }
 
-  private void remove(Route route) {
+  private void remove(QuicRoute route) {
     route.closed = true;
     route.handshake = null;
     route.channel = null;
@@ -735,21 +441,6 @@ final class QuicEndpoint extends ChannelDuplexHandler
                 TimeUnit.MILLISECONDS);
   }
 
-  /** Aborts an unfinished handshake, because the listener or the transport is closing. */
-  private static void refuse(Route route) {
-    if (route.handshake != null) {
-      route.handshake.fail(new TransportException.TransportClosed("listener"));
-    }
-  }
-
-  private void evict(Route route) {
-    if (route.channel != null) {
-      ChannelOperations.ignoreResult(
-          route.channel.close(
-              true, (int) ErrorCode.RESOURCE_LIMIT_EXCEEDED.value(), Unpooled.EMPTY_BUFFER));
-    }
-  }
-
   /**
    * Closes the port if it has no listener and no connections. The check is deferred, because the
    * codec may still have to send CONNECTION_CLOSE.
@@ -759,7 +450,7 @@ final class QuicEndpoint extends ChannelDuplexHandler
         .eventLoop()
         .execute(
             () -> {
-              if (inbound == null && connections == 0) {
+              if (connections == 0 && (acceptor == null || !acceptor.isListening())) {
                 ChannelOperations.close(channel());
               }
             });
@@ -773,11 +464,11 @@ final class QuicEndpoint extends ChannelDuplexHandler
     return transport.segmentAllocator();
   }
 
-  private void onLoop(Runnable task) {
+  void onLoop(Runnable task) {
     channel().eventLoop().execute(task);
   }
 
-  private ChannelHandlerContext context() {
+  ChannelHandlerContext context() {
     return Objects.requireNonNull(context, "context");
   }
 
@@ -803,9 +494,9 @@ final class QuicEndpoint extends ChannelDuplexHandler
    * Marks a connection while it is closed locally, so that {@link #write} keeps its last packet.
    */
   private final class ClosePacketRecorder extends ChannelOutboundHandlerAdapter {
-    private final Route route;
+    private final QuicRoute route;
 
-    ClosePacketRecorder(Route route) {
+    ClosePacketRecorder(QuicRoute route) {
       this.route = route;
     }
 
@@ -831,10 +522,10 @@ final class QuicEndpoint extends ChannelDuplexHandler
       CompletableFuture<Void> closed = new CompletableFuture<>();
       onLoop(
           () -> {
-            inbound = null;
-            for (Route route : List.copyOf(routes.values())) {
+            Objects.requireNonNull(acceptor).stop();
+            for (QuicRoute route : List.copyOf(routes.values())) {
               if (route.direction == Direction.INBOUND) {
-                refuse(route);
+                route.refuse();
               }
             }
             closeIfUnused();
