@@ -101,6 +101,12 @@ public final class SignedEnvelope {
     return new SignedEnvelope(key, domain, payloadType, payload, signature, encoded.compact());
   }
 
+  /** Returns the peer that an envelope names as its signer, without verifying the signature. */
+  public static PeerId claimedSigner(Bytes encoded) throws MalformedException {
+    EnvelopeMessage message = LIMITS.parse(encoded, EnvelopeMessage.parser());
+    return PeerId.of(PublicKey.decode(ProtoBytes.fromByteString(message.getPublicKey())));
+  }
+
   /** Returns the payload of an envelope that was verified earlier, without verifying it again. */
   static Bytes payloadOf(Bytes opened) throws MalformedException {
     return ProtoBytes.fromByteString(LIMITS.parse(opened, EnvelopeMessage.parser()).getPayload());

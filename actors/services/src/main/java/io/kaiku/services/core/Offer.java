@@ -84,16 +84,34 @@ public record Offer(
     return new Offer(identity.peerId(), seq, dataCentre, included, services, envelope);
   }
 
+  /** Identifies one version of a peer's offer. */
+  record Version(PeerId peer, long seq) {}
+
+  /** Returns the version that an offer claims to be, which is far cheaper than verifying it. */
+  static Version claimedVersion(Bytes envelope) throws MalformedException {
+    Parts parts = Parts.of(envelope);
+    return new Version(
+        SignedEnvelope.claimedSigner(parts.signed),
+        LIMITS.parse(parts.body, Wire.Offer.parser()).getSeq());
+  }
+
+  private record Parts(Bytes signed, Bytes body) {
+    static Parts of(Bytes envelope) throws MalformedException {
+      long length = Varint.get(envelope, 0);
+      int start = Varint.size(length);
+      if (length < 0 || length > envelope.size() - start) {
+        throw new MalformedException("an offer is truncated");
+      }
+      int end = start + (int) length;
+      return new Parts(envelope.slice(start, end), envelope.slice(end));
+    }
+  }
+
   /** Verifies and decodes an offer. Addresses of unknown transports are skipped. */
   static Offer open(Bytes envelope) throws MalformedException {
-    long length = Varint.get(envelope, 0);
-    int start = Varint.size(length);
-    if (length < 0 || length > envelope.size() - start) {
-      throw new MalformedException("an offer is truncated");
-    }
-    Bytes body = envelope.slice(start + (int) length);
-    SignedEnvelope opened =
-        SignedEnvelope.open(envelope.slice(start, start + (int) length), DOMAIN);
+    Parts parts = Parts.of(envelope);
+    Bytes body = parts.body;
+    SignedEnvelope opened = SignedEnvelope.open(parts.signed, DOMAIN);
     Wire.Offer payload = LIMITS.parse(body, Wire.Offer.parser());
     if (!opened.payloadType().equals(PAYLOAD_TYPE)
         || !opened.payload().equals(Sha256.of(body))
@@ -113,6 +131,13 @@ public record Offer(
         addresses,
         Collections.unmodifiableMap(services),
         envelope);
+  }
+
+  /** Returns whether this offer differs from an earlier one of its peer only in its version. */
+  boolean isRenewalOf(Offer earlier) {
+    return dataCentre.equals(earlier.dataCentre)
+        && addresses.equals(earlier.addresses)
+        && services.equals(earlier.services);
   }
 
   private static Stream<Multiaddr> decodeAddress(ByteString encoded) {

@@ -11,6 +11,7 @@ import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.services.core.DirectoryMessage.LeasedOffer;
 import io.kaiku.services.core.OfferTable.Entry;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -120,6 +121,9 @@ public final class ServiceDirectory
     /** The peers whose offers this neighbour has yet to be sent. */
     final SequencedSet<PeerId> unsent = new LinkedHashSet<>();
 
+    /** When those offers must be sent. */
+    long pushAtMs;
+
     boolean pushing;
 
     /** The latest token whose offer the neighbour has received, or has failed to. */
@@ -130,8 +134,8 @@ public final class ServiceDirectory
 
     long compareAtMs;
 
-    /** Whether its checksum differed in the last comparison. */
-    boolean differed;
+    /** Its checksum minus the local one, in the last comparison. */
+    long difference;
 
     /** Whether a push has failed since the last comparison. */
     boolean missedPush;
@@ -141,6 +145,13 @@ public final class ServiceDirectory
       this.confirmed = confirmed;
       this.checks = new TokenBucket(OfferTable.MAX_OFFERS, CHECKS_PER_SECOND, nowMs);
       this.compareAtMs = nowMs + COMPARE_MS;
+    }
+
+    void enqueue(Collection<PeerId> providers, long dueMs) {
+      if (unsent.isEmpty() || dueMs - pushAtMs < 0) {
+        pushAtMs = dueMs;
+      }
+      unsent.addAll(providers);
     }
   }
 
@@ -157,6 +168,8 @@ public final class ServiceDirectory
 
   /** The providers whose connection has closed within the last ticks, and when. */
   private final Map<PeerId, Long> departedMs = new LinkedHashMap<>();
+
+  private final ForwardingDelay delay = new ForwardingDelay();
 
   private SetLocal local = new SetLocal(0, List.of(), Collections.emptyMap());
   private long announced;
@@ -238,12 +251,13 @@ public final class ServiceDirectory
             ? Leases.SHORT_MS
             : Leases.lifetimeMs(offers.peers().size(), random);
     Offer offer = Offer.sign(identity, seq, dataCentre, local.addresses, local.services);
-    store(new Entry(offer, nowMs + lifetimeMs), self);
+    offers.put(new Entry(offer, nowMs + lifetimeMs));
+    flood(self, self, 0);
   }
 
   private void addNeighbour(PeerId peer) {
     var neighbour = new Neighbour(peer, announced, nowMs);
-    neighbour.unsent.addAll(offers.peers());
+    neighbour.enqueue(offers.peers(), nowMs);
     neighbours.put(peer, neighbour);
   }
 
@@ -315,15 +329,19 @@ public final class ServiceDirectory
     }
   }
 
-  /** Sends all offers to a neighbour whose checksum has differed twice in a row. */
+  /**
+   * Sends all offers to a neighbour whose checksum has differed twice in a row by the same amount.
+   * Changes in transit cause other differences each time.
+   */
   private void onChecksum(Neighbour from, @Nullable Long checksum) {
-    boolean differs = checksum != null && checksum != offers.checksum();
-    if (differs && from.differed) {
-      from.unsent.addAll(offers.peers());
-    } else if (differs) {
+    long difference = checksum == null ? 0 : checksum - offers.checksum();
+    if (difference != 0 && difference == from.difference) {
+      from.enqueue(offers.peers(), nowMs);
+      difference = 0;
+    } else if (difference != 0 && from.difference == 0) {
       from.compareAtMs = nowMs + CONFIRM_MS;
     }
-    from.differed = differs && !from.differed;
+    from.difference = difference;
   }
 
   private List<LeasedOffer> providersOf(String protocol) {
@@ -337,7 +355,7 @@ public final class ServiceDirectory
   }
 
   private void push(Neighbour to) {
-    if (!to.pushing && !to.unsent.isEmpty()) {
+    if (!to.pushing && !to.unsent.isEmpty() && nowMs - to.pushAtMs >= 0) {
       to.pushing = true;
       List<LeasedOffer> pushed = take(to.unsent);
       ask(new Request(to, "", to.unsent.contains(self) ? 0 : local.token, false), pushed);
@@ -364,10 +382,9 @@ public final class ServiceDirectory
       return;
     }
     for (LeasedOffer leased : message.offers()) {
-      long expiresMs = nowMs + leased.remainingMs();
       Entry known = offers.find(leased.envelope());
-      if (known != null && known.expiresMs - expiresMs > TRANSIT_MS) {
-        shorten(known);
+      if (known != null) {
+        onDuplicate(known, leased.remainingMs(), sender);
       }
       if (known != null || leased.remainingMs() == 0) {
         continue;
@@ -377,7 +394,9 @@ public final class ServiceDirectory
         return;
       }
       try {
-        accept(new Entry(Offer.open(leased.envelope()), expiresMs), from);
+        if (isNewer(Offer.claimedVersion(leased.envelope()))) {
+          accept(new Entry(Offer.open(leased.envelope()), nowMs + leased.remainingMs()), from);
+        }
       } catch (MalformedException e) {
         out.emit(new Ignored(from, "malformed"));
         return;
@@ -385,24 +404,44 @@ public final class ServiceDirectory
     }
   }
 
+  /**
+   * Takes over a neighbour's doubt, or notes that the neighbour need not be sent the offer. Two
+   * long leases differ only by their transit times, however large those are in an overloaded
+   * network.
+   */
+  private void onDuplicate(Entry known, long remainingMs, Neighbour sender) {
+    long surplusMs = known.expiresMs - nowMs - remainingMs;
+    boolean isLong = remainingMs > Leases.SHORT_MS;
+    if (!isLong && surplusMs > TRANSIT_MS) {
+      shorten(known);
+    } else if ((hasLongLease(known) || !isLong) && !known.offer.peer().equals(self)) {
+      sender.unsent.remove(known.offer.peer());
+    }
+  }
+
+  private boolean isNewer(Offer.Version version) {
+    Entry known = offers.get(version.peer());
+    return known == null || version.seq() > known.offer.seq();
+  }
+
+  /** Handles an offer that is newer than the known one. */
   private void accept(Entry entry, PeerId from) {
     Offer offer = entry.offer;
     Entry known = offers.get(offer.peer());
     if (offer.peer().equals(self)) {
       // An earlier process with this key has signed it, or it has outlived its withdrawal.
       // Replacing it also withdraws its services.
-      if ((offer.seq() > seq || known == null)
-          && (!offer.services().isEmpty() || !local.services.isEmpty())) {
+      if (!offer.services().isEmpty() || !local.services.isEmpty()) {
         seq = Math.max(seq, offer.seq());
         signLocal();
       }
-    } else if (known == null || offer.seq() > known.offer.seq()) {
-      if (makeRoom(offer)) {
-        store(entry, from);
-        out.emit(new Updated(offer));
-      } else {
-        out.emit(new Ignored(from, "full"));
-      }
+    } else if (makeRoom(offer)) {
+      offers.put(entry);
+      // A delayed push is sent at the next tick after its time.
+      flood(offer.peer(), from, delay.maxMs(offer, known, neighbours.size(), nowMs) - TICK_MS);
+      out.emit(new Updated(offer));
+    } else {
+      out.emit(new Ignored(from, "full"));
     }
   }
 
@@ -424,15 +463,11 @@ public final class ServiceDirectory
     return true;
   }
 
-  private void store(Entry entry, PeerId from) {
-    offers.put(entry);
-    flood(entry, from);
-  }
-
-  private void flood(Entry entry, PeerId except) {
+  private void flood(PeerId provider, PeerId except, long delayMs) {
+    List<PeerId> providers = List.of(provider);
     for (Neighbour neighbour : neighbours.values()) {
       if (!neighbour.id.equals(except)) {
-        neighbour.unsent.add(entry.offer.peer());
+        neighbour.enqueue(providers, nowMs + delayMs);
       }
     }
   }
@@ -454,7 +489,7 @@ public final class ServiceDirectory
   private void shorten(Entry entry) {
     if (hasLongLease(entry)) {
       entry.expiresMs = nowMs + Leases.GRACE_MS;
-      flood(entry, self);
+      flood(entry.offer.peer(), self, 0);
     }
   }
 
@@ -505,7 +540,7 @@ public final class ServiceDirectory
       with.compareAtMs = nowMs + COMPARE_MS;
       if (with.missedPush) {
         with.missedPush = false;
-        with.unsent.addAll(offers.peers());
+        with.enqueue(offers.peers(), nowMs);
       } else {
         ask(new Request(with, "", 0, true), List.of());
       }

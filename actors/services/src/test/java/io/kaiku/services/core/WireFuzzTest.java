@@ -106,6 +106,9 @@ class WireFuzzTest {
             0L);
 
     assertThat(Offer.open(offer.envelope())).isEqualTo(offer);
+    assertThat(Offer.claimedVersion(offer.envelope()))
+        .isEqualTo(new Offer.Version(offer.peer(), offer.seq()));
+    fuzz(offer.envelope(), Offer::claimedVersion);
     assertThat(DirectoryMessage.decode(message.encode())).isEqualTo(message);
     fuzz(message.encode(), DirectoryMessage::decode);
   }

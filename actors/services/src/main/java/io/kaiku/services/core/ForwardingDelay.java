@@ -1,0 +1,35 @@
+package io.kaiku.services.core;
+
+import io.kaiku.kernel.limit.TokenBucket;
+import io.kaiku.services.core.OfferTable.Entry;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides how long a received offer may wait to share its requests with others. A renewal always
+ * waits, and a change does so when there are many.
+ */
+final class ForwardingDelay {
+  /** The burst of requests that forward changes without delay. The next field is their rate. */
+  private static final int PROMPT_REQUESTS = 128;
+
+  private static final int PROMPT_REQUESTS_PER_SECOND = 2;
+
+  private static final long PER_NEIGHBOUR_MS = 250;
+  private static final long MAX_MS = 5_000;
+
+  private final TokenBucket prompt =
+      new TokenBucket(PROMPT_REQUESTS, PROMPT_REQUESTS_PER_SECOND, 0);
+
+  /**
+   * Returns the longest delay of an offer. It is at most an eighth of the time that the replaced
+   * offer has left, so that one does not expire however many hops follow.
+   */
+  long maxMs(Offer offer, @Nullable Entry replaced, int neighbours, long nowMs) {
+    boolean isRenewal = replaced != null && offer.isRenewalOf(replaced.offer);
+    if (!isRenewal && prompt.take(Math.min(neighbours - 1, PROMPT_REQUESTS), nowMs)) {
+      return 0;
+    }
+    long delayMs = Math.min(MAX_MS, PER_NEIGHBOUR_MS * neighbours);
+    return replaced == null ? delayMs : Math.min(delayMs, (replaced.expiresMs - nowMs) / 8);
+  }
+}
