@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 
 /**
  * Kaiku's peer exchange protocol. Each peer sends its neighbours the signed entries of the peers
@@ -92,6 +93,13 @@ public final class PeerExchange
           PeerExchangeConfig.RENUMBER_BURST, 1_000.0 / PeerExchangeConfig.ANNOUNCE_INTERVAL_MS, 0);
 
   private long lastExchange;
+
+  /** Counts the changes of what this peer announces. */
+  private long version;
+
+  /** The version at which the local entry, or that of a neighbour, was last replaced. */
+  private long replacedVersion;
+
   private PexEntry selfEntry;
   private List<KnownPeer> remembered;
   private boolean ticking;
@@ -145,6 +153,7 @@ public final class PeerExchange
       case In.Do<SetSelf, PexMessage, Timer>(SetSelf(var changed)) -> {
         if (!changed.equals(selfEntry)) {
           selfEntry = changed;
+          replacedVersion = ++version;
           scheduleAnnouncement(out);
         }
         scheduleTick(out);
@@ -154,9 +163,9 @@ public final class PeerExchange
         out.reply(exchange, PexMessage.ACK);
       }
       case In.Answered<SetSelf, PexMessage, Timer>(long exchange, var ack) ->
-          onAnnounced(exchange, nowMs, out);
+          onAnnounced(exchange, true, nowMs, out);
       case In.Failed<SetSelf, PexMessage, Timer>(long exchange, var reason) ->
-          onAnnounced(exchange, nowMs, out);
+          onAnnounced(exchange, false, nowMs, out);
       case In.Unreachable<SetSelf, PexMessage, Timer>(var peer, var reason) -> {
         dialing.remove(peer);
         dial(nowMs, out);
@@ -164,6 +173,7 @@ public final class PeerExchange
       case In.Fired<SetSelf, PexMessage, Timer>(Timer timer) -> onTimer(timer, nowMs, out);
       case In.PeerUp<SetSelf, PexMessage, Timer>(var peer, var link) -> {
         var neighbour = new Neighbour(nowMs);
+        neighbour.entryVersion = ++version;
         neighbours.put(peer, neighbour);
         dialing.remove(peer);
         known.connected(peer, nowMs);
@@ -174,7 +184,6 @@ public final class PeerExchange
       case In.PeerDown<SetSelf, PexMessage, Timer>(var peer) -> {
         neighbours.remove(peer);
         known.disconnected(peer, nowMs);
-        scheduleAnnouncement(out);
       }
       default -> throw in.unexpected();
     }
@@ -196,9 +205,24 @@ public final class PeerExchange
       }
       case ANNOUNCE -> {
         announcePending = false;
-        neighbours.forEach((peer, neighbour) -> announce(peer, neighbour, nowMs, out));
+        neighbours.forEach(
+            (peer, neighbour) -> {
+              if (hasUrgentNews(neighbour)) {
+                announce(peer, neighbour, nowMs, out);
+              }
+            });
       }
     }
+  }
+
+  /**
+   * Returns whether a neighbour cannot wait for the periodic announcement. New peers are urgent
+   * only until it has been sent enough of them to reach its connection target.
+   */
+  private boolean hasUrgentNews(Neighbour neighbour) {
+    return neighbour.sentVersion < replacedVersion
+        || !neighbour.conflicts.isEmpty()
+        || (neighbour.sentVersion < version && neighbour.sentEntries < config.targetDegree());
   }
 
   /**
@@ -215,27 +239,45 @@ public final class PeerExchange
     }
   }
 
-  private void onAnnounced(long exchange, long nowMs, Outbox<PexMessage, Timer, Event> out) {
+  private void onAnnounced(
+      long exchange, boolean delivered, long nowMs, Outbox<PexMessage, Timer, Event> out) {
     PeerId peer = inFlight.remove(exchange);
     Neighbour neighbour = peer == null ? null : neighbours.get(peer);
     if (peer != null && neighbour != null && neighbour.pendingExchange == exchange) {
       neighbour.pendingExchange = 0;
+      if (!delivered) {
+        neighbour.sentVersion = 0;
+        neighbour.sentEntries = 0;
+      }
       if (neighbour.needsUpdate) {
         announce(peer, neighbour, nowMs, out);
       }
     }
   }
 
-  /** Returns the local entry, then pending conflicts, then a random sample of connected peers. */
+  /**
+   * Returns the local entry, pending conflicts, the connected peers that are new to the receiver,
+   * and a few others. A receiver with hardly any connections is sent as many others as fit.
+   */
   private PexMessage messageFor(PeerId receiver, Neighbour neighbour) {
     var sample = new ArrayList<PexEntry>();
-    for (var peer : neighbours.keySet()) {
-      if (!peer.equals(receiver)) {
-        known.get(peer).ifPresent(other -> sample.add(other.entry()));
-      }
-    }
-    sample.removeAll(neighbour.conflicts);
+    var repeated = new ArrayList<PexEntry>();
+    neighbours.forEach(
+        (peer, other) -> {
+          if (!peer.equals(receiver)) {
+            known
+                .get(peer)
+                .map(KnownPeer::entry)
+                .filter(entry -> !neighbour.conflicts.contains(entry))
+                .ifPresent((other.entryVersion > neighbour.sentVersion ? sample : repeated)::add);
+          }
+        });
+    neighbour.sentVersion = version;
+    neighbour.sentEntries += sample.size();
     Collections.shuffle(sample, random);
+    Collections.shuffle(repeated, random);
+    int limit = neighbour.isWellConnected ? PeerExchangeConfig.REPEATED_ENTRIES : repeated.size();
+    sample.addAll(repeated.subList(0, Math.min(limit, repeated.size())));
     sample.addAll(0, neighbour.conflicts);
     neighbour.conflicts.clear();
     var entries = new ArrayList<PexEntry>();
@@ -257,6 +299,7 @@ public final class PeerExchange
     if (neighbour == null) {
       return;
     }
+    neighbour.isWellConnected = message.entries().size() > PeerExchangeConfig.REPEATED_ENTRIES;
     var ignored = new EnumMap<Cause, Integer>(Cause.class);
     for (var entry : message.entries()) {
       if (entry.equals(selfEntry) || known.isCurrent(entry, from, nowMs)) {
@@ -294,11 +337,16 @@ public final class PeerExchange
       return;
     }
     var before = known.get(id);
-    boolean connected = neighbours.containsKey(id);
+    Neighbour neighbour = neighbours.get(id);
+    boolean connected = neighbour != null;
     if (known.put(peer, from, connected, nowMs, evicted -> emitRemoved(evicted, out))) {
       out.emit(new Event.PeerUpdated(peer));
       before.ifPresent(replaced -> reportConflict(id, replaced, peer));
-      if (connected) {
+      if (neighbour != null) {
+        neighbour.entryVersion = ++version;
+        if (before.isPresent()) {
+          replacedVersion = version;
+        }
         scheduleAnnouncement(out);
       }
     } else if (before.isPresent() && connected) {
@@ -369,13 +417,12 @@ public final class PeerExchange
     return members;
   }
 
+  /** Counts the connections to each data centre, including the dials in progress. */
   private Map<String, Integer> connectionsByDataCentre() {
     var connections = new LinkedHashMap<String, Integer>();
-    for (var peer : neighbours.keySet()) {
-      known
-          .get(peer)
-          .ifPresent(other -> connections.merge(other.metadata().dataCentre(), 1, Integer::sum));
-    }
+    Stream.concat(neighbours.keySet().stream(), dialing.keySet().stream())
+        .flatMap(peer -> known.get(peer).stream())
+        .forEach(peer -> connections.merge(peer.metadata().dataCentre(), 1, Integer::sum));
     return connections;
   }
 
@@ -410,6 +457,18 @@ public final class PeerExchange
     final long connectedMs;
     long announcedMs;
     boolean needsUpdate;
+
+    /** The version at which its entry was last new to the other neighbours. */
+    long entryVersion;
+
+    /** The version that it was last sent. */
+    long sentVersion;
+
+    /** The number of new entries in all announcements to it. */
+    long sentEntries;
+
+    /** Whether its last message showed that it has several other neighbours. */
+    boolean isWellConnected;
 
     /** The request number of the announcement in flight, or 0. */
     long pendingExchange;

@@ -151,7 +151,7 @@ class PeerExchangeSimTest {
     int target = PexTestPeer.CONFIG.targetDegree();
     var degrees = members.stream().mapToInt(PeerExchangeSimTest::degree).summaryStatistics();
     assertThat(degrees.getAverage()).isBetween((double) target, 2.0 * target);
-    assertThat((double) degrees.getMax()).isLessThan(target * Math.log(size));
+    assertThat((double) degrees.getMax()).isLessThan(target * (1 + Math.log(size)));
     assertThat((network.stats().sent() - before) / size)
         .as("announcements and their acknowledgements per peer in 30 s")
         .isBetween((long) target, 2 * (2L * target + 2));

@@ -98,6 +98,60 @@ class PeerExchangeTest {
         .containsExactly(new PexMessage(List.of(self.entry())));
   }
 
+  private void connectAndIdentify(int from, int to) {
+    for (int number = from; number < to; number++) {
+      var peer = PexTestPeer.number(number);
+      connect(peer);
+      receive(peer, peer.entry());
+    }
+  }
+
+  /** Returns the numbers of entries that the first neighbour is sent when a timer fires. */
+  private List<Integer> sizesAnnouncedAt(Timer timer) {
+    return sent(
+            handle(new In.Fired<>(timer)).stream()
+                .filter(
+                    out ->
+                        out instanceof Out.Ask(var to, long id, var message)
+                            && to.equals(neighbour.id()))
+                .toList())
+        .stream()
+        .map(message -> message.entries().size())
+        .toList();
+  }
+
+  @Test
+  void aNeighbourThatHasLearnedEnoughPeersWaitsForThePeriodicAnnouncement() {
+    connectAndIdentify(1, 12);
+    receive(
+        neighbour,
+        IntStream.range(1, 6)
+            .mapToObj(n -> PexTestPeer.number(n).entry())
+            .toArray(PexEntry[]::new));
+    assertThat(sizesAnnouncedAt(Timer.ANNOUNCE)).containsExactly(1 + 10);
+
+    connectAndIdentify(12, 14);
+    assertThat(sizesAnnouncedAt(Timer.ANNOUNCE)).isEmpty();
+    nowMs += PeerExchangeConfig.ANNOUNCE_INTERVAL_MS;
+    assertThat(sizesAnnouncedAt(Timer.TICK))
+        .containsExactly(1 + 2 + PeerExchangeConfig.REPEATED_ENTRIES);
+
+    receive(PexTestPeer.number(2), PexTestPeer.number(2).entry(2, "acme", "eu"));
+    assertThat(sizesAnnouncedAt(Timer.ANNOUNCE))
+        .as("a replaced entry does not wait")
+        .containsExactly(1 + 1 + PeerExchangeConfig.REPEATED_ENTRIES);
+  }
+
+  @Test
+  void aNeighbourWithoutOtherConnectionsIsSentAllPeersEachTime() {
+    connectAndIdentify(1, 12);
+    handle(new In.Fired<>(Timer.ANNOUNCE));
+
+    nowMs += PeerExchangeConfig.ANNOUNCE_INTERVAL_MS;
+
+    assertThat(sizesAnnouncedAt(Timer.TICK)).containsExactly(1 + 10);
+  }
+
   @Test
   void dialsAdvertisedPeers() {
     connect(neighbour);
@@ -408,6 +462,7 @@ class PeerExchangeTest {
   void sendsOneAnnouncementAtATime() {
     var outbox = new Outbox<PexMessage, Timer, Event>();
     machine.handle(new In.PeerUp<>(neighbour.id(), LINK), nowMs, outbox);
+    machine.handle(new In.Do<>(new SetSelf(self.entry(2, "acme", "eu"))), nowMs, outbox);
     machine.handle(new In.Fired<>(Timer.ANNOUNCE), nowMs, outbox);
     machine.handle(new In.Fired<>(Timer.ANNOUNCE), nowMs, outbox);
     var first = new ArrayList<Out<PexMessage, Timer, Event>>();
