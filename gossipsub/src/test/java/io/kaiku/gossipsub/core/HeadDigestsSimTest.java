@@ -127,6 +127,21 @@ class HeadDigestsSimTest {
     world.peer(LAST).deaf = false;
   }
 
+  /** Each peer receives the first batches in another order. */
+  @Test
+  void publishersThatStartTogetherLeaveNoLastingMismatch() {
+    var world = new StreamNetwork(1);
+    world.add(PUBLISHERS, "").start(Topology.randomRegular(4));
+    IntStream.range(0, PUBLISHERS).forEach(publisher -> world.publish(publisher, 1));
+    world.run(3_000);
+    List<Rpc> received = recordHeads(world, -1);
+
+    world.run(20_000).assertComplete();
+
+    assertThat(count(received, Digests.class)).isPositive();
+    assertThat(count(received, Mismatch.class)).isZero();
+  }
+
   @Test
   void aSlotIsAnnouncedAgainIfItsFirstDigestsAreLost() {
     StreamNetwork world = chain(1, Kind.CURRENT);

@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 final class HeadAnnouncer {
 
   /** Up to this many heads are sent as they are, which reveals a loss sooner than digests do. */
-  static final int MAX_LISTED = 8;
+  private static final int MAX_LISTED = 8;
 
   /** The number of subscribers outside the mesh that are sent heads at each heartbeat. */
   private static final int RANDOM_TARGETS = 3;
@@ -110,7 +110,9 @@ final class HeadAnnouncer {
     String topic = digests.topic();
     if (context.isJoined(topic) && router.isMember(topic, from)) {
       List<SlotDigest> different =
-          digests.slots().stream().filter(slot -> !context.slots.matches(topic, slot)).toList();
+          digests.slots().stream()
+              .filter(slot -> context.slots.differs(topic, slot, context.nowMs()))
+              .toList();
       if (!different.isEmpty()) {
         router.send(from, new Mismatch(topic, different, digests.repeated()));
       }

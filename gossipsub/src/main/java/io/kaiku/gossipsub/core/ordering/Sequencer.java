@@ -121,9 +121,7 @@ final class Sequencer {
       stream.pendingBytes -= cached.cost();
       cached.storedMs = context.nowMs();
       stream.advance(batch);
-      if (streams.authorsOf(stream.id.topic()) > HeadAnnouncer.MAX_LISTED) {
-        context.slots.add(stream, batch, context.nowMs());
-      }
+      context.slots.add(stream, batch, context.nowMs());
       if (!context.router.isFromBeforeRestart(batch.message())) {
         deliver(batch, cached);
       }

@@ -105,11 +105,6 @@ final class StreamTable {
     return topics.keySet();
   }
 
-  /** Returns the number of authors that have streams in a topic. */
-  int authorsOf(String topic) {
-    return topics.getOrDefault(topic, Collections.emptyMap()).size();
-  }
-
   /** Returns a copy of the streams of a topic. */
   List<OrderedStream> streamsOf(String topic) {
     List<OrderedStream> found = new ArrayList<>();

@@ -96,10 +96,13 @@ final class TimeSlots {
     stream.slotHead = batch.last();
   }
 
-  /** Returns whether this peer has the same batches in a slot as the sender of a digest. */
-  boolean matches(String topic, SlotDigest digest) {
+  /**
+   * Returns whether this peer has other batches in a slot than the sender of a digest. While
+   * batches of the slot are still arriving, a difference says nothing about losses.
+   */
+  boolean differs(String topic, SlotDigest digest, long nowMs) {
     Slot slot = slotsOf(topic).get(digest.slot());
-    return slot != null && slot.sum == digest.sum();
+    return slot == null || (slot.sum != digest.sum() && nowMs - slot.changedMs >= SETTLE_MS);
   }
 
   /** Returns the changed slots that are due to be announced, and marks them as announced. */
