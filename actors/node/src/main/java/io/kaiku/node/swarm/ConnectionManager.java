@@ -62,11 +62,21 @@ public final class ConnectionManager {
 
     final Set<String> negotiated = new LinkedHashSet<>();
     Set<String> announced = Set.of();
+
+    /** The announced and the negotiated protocols, which every snapshot shares. */
+    List<String> protocols = List.of();
+
     boolean identified;
     Bytes signedRecord = Bytes.EMPTY;
 
     RemotePeer(long epoch) {
       this.epoch = epoch;
+    }
+
+    void mergeProtocols() {
+      Set<String> merged = new LinkedHashSet<>(announced);
+      merged.addAll(negotiated);
+      protocols = List.copyOf(merged);
     }
   }
 
@@ -152,6 +162,7 @@ public final class ConnectionManager {
         remote.negotiated.clear();
       }
       remote.identified = true;
+      remote.mergeProtocols();
       markChanged(peer);
     }
     notifyFeeds();
@@ -174,6 +185,7 @@ public final class ConnectionManager {
           || !remote.negotiated.add(protocol)) {
         return;
       }
+      remote.mergeProtocols();
       markChanged(peer);
     }
     notifyFeeds();
@@ -314,11 +326,9 @@ public final class ConnectionManager {
     if (remote == null) {
       return new PeerState(peer, 0, List.of(), List.of(), false, lastEnd);
     }
-    Set<String> protocols = new LinkedHashSet<>(remote.announced);
-    protocols.addAll(remote.negotiated);
     List<Connection> connections = remote.entries.stream().map(Entry::connection).toList();
     return new PeerState(
-        peer, remote.epoch, connections, List.copyOf(protocols), remote.identified, lastEnd);
+        peer, remote.epoch, connections, remote.protocols, remote.identified, lastEnd);
   }
 
   private void markChanged(PeerId peer) {
