@@ -10,6 +10,7 @@ import java.lang.management.MemoryUsage;
 import java.lang.ref.WeakReference;
 import java.util.Comparator;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.OptionalLong;
 
 /**
@@ -86,9 +87,17 @@ public final class HeapGuard {
   public static OptionalLong liveBytes() {
     var garbage = new WeakReference<>(new Object());
     ManagementFactory.getMemoryMXBean().gc();
-    return garbage.refersTo(null)
-        ? OptionalLong.of(ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed())
-        : OptionalLong.empty();
+    return garbage.refersTo(null) ? OptionalLong.of(usedAfterCollection()) : OptionalLong.empty();
+  }
+
+  /** The current usage would include the allocation buffers that threads have taken since. */
+  private static long usedAfterCollection() {
+    return ManagementFactory.getMemoryPoolMXBeans().stream()
+        .filter(pool -> pool.getType() == MemoryType.HEAP)
+        .map(MemoryPoolMXBean::getCollectionUsage)
+        .filter(Objects::nonNull)
+        .mapToLong(MemoryUsage::getUsed)
+        .sum();
   }
 
   private static long capacity() {
