@@ -41,6 +41,8 @@
     <!-- protoc: the same version as protobuf-java in actors/bom. -->
     <protoc.version>4.36.2</protoc.version>
     <toolchains.version>3.2.0</toolchains.version>
+    <!-- If Maven runs on the selected JDK, it compiles in its own process, in half the time. -->
+    <use.maven.jdk>IfSame</use.maven.jdk>
     <surefire.version>3.5.6</surefire.version>
     <test.heap>1g</test.heap>
     <!-- The JUnit tags of the tests that run. The profiles "system", "long" and "named-tests" select others. -->
@@ -129,10 +131,9 @@
           <artifactId>maven-compiler-plugin</artifactId>
           <version>3.16.0</version>
           <configuration>
-            <fork>true</fork>
             <parameters>true</parameters>
             <compilerArgs>
-              <!-- A compiler runs too short a time for the optimiser of the JVM to pay for itself. -->
+              <!-- A forked compiler runs too short a time for the optimiser of the JVM to pay for itself. -->
               <arg>-J-XX:TieredStopAtLevel=1</arg>
               <arg>-J-XX:+UseSerialGC</arg>
             </compilerArgs>
@@ -313,7 +314,7 @@
             </goals>
             <configuration>
               <version>[21,)</version>
-              <useJdk>Never</useJdk>
+              <useJdk>${use.maven.jdk}</useJdk>
               <comparator>version,current,env,vendor</comparator>
             </configuration>
           </execution>
@@ -477,6 +478,10 @@
           <name>format</name>
         </property>
       </activation>
+      <properties>
+        <!-- Without a toolchain, the formatter would run on the java of the PATH. -->
+        <use.maven.jdk>Never</use.maven.jdk>
+      </properties>
       <build>
         <plugins>
           <plugin>

@@ -64,11 +64,18 @@ await_beside() {
   return "$status"
 }
 
+# Runs Maven on the JDK that it builds with, where it needs no other process to compile.
+mvn_on_build_jdk() {
+  local java
+  java=$(deploy/kaiku --print-java)
+  JAVA_HOME=${java%/bin/java} mvn -B "$@"
+}
+
 # maven ARGUMENT…: runs Maven, and then prints the test classes that took longest.
 maven() {
   local log status=0
   log=$(mktemp)
-  mvn -B "$@" | tee "$log" || status=$?
+  mvn_on_build_jdk "$@" | tee "$log" || status=$?
   printf '\nSlowest test classes:\n'
   sed -n 's/.*Tests run: .*Time elapsed: \([0-9.]*\) s.* in \(.*\)$/\1 \2/p' "$log" \
     | sort -rn | awk 'NR <= 15 { printf "%7.1f s  %s\n", $1, $2 }'

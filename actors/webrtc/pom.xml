@@ -58,7 +58,10 @@
               <source>
                 toolchains = session.lookup("org.apache.maven.toolchain.ToolchainManager");
                 jdk = toolchains.getToolchainFromBuildContext("jdk", session);
-                if (!jdk.matchesRequirements(Collections.singletonMap("version", "[25,)"))) {
+                recent = jdk == null
+                    ? Integer.parseInt(System.getProperty("java.specification.version")) >= 25
+                    : jdk.matchesRequirements(Collections.singletonMap("version", "[25,)"));
+                if (!recent) {
                   log.warn("kaiku-webrtc is left empty, because it needs JDK 25 or newer");
                   for (step : new String[] {"resources", "main", "test", "source"}) {
                     project.getProperties().setProperty("maven." + step + ".skip", "true");
