@@ -18,7 +18,7 @@ class BusBenchmarkTest {
   void everySystemDeliversEveryEvent(@TempDir Path directory) throws IOException {
     String command =
         "bench bus --against nats,pekko --bytes 1024 --subscribers 2 --seconds 3 --warm-up 1"
-            + " --json";
+            + " --jvm-option=-XX:TieredStopAtLevel=1 --json";
 
     try (var bench = new LabProcess(directory, command.split(" "))) {
       JsonNode workloads = new JsonMapper().readTree(bench.output()).path("workloads");

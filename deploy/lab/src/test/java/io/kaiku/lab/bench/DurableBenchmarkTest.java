@@ -22,7 +22,8 @@ class DurableBenchmarkTest {
       throws IOException {
     String command =
         "bench durable --against nats,kafka --rival-sync always --copies 3 --seconds 1 --warm-up 0"
-            + " --backlog-mib 4 --store-mib 10 --json --directory "
+            + " --backlog-mib 4 --store-mib 10 --jvm-option=-XX:TieredStopAtLevel=1 --json"
+            + " --directory "
             + data;
     try (var bench = new LabProcess(logs, command.split(" "))) {
       JsonNode figures = new JsonMapper().readTree(bench.output()).path("figures");
