@@ -2,11 +2,12 @@ package io.kaiku.services.core;
 
 import io.kaiku.kernel.limit.TokenBucket;
 import io.kaiku.services.core.OfferTable.Entry;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Decides how long a received offer may wait to share its requests with others. A renewal always
- * waits, and a change does so when there are many.
+ * waits, and a change does so when there are many. The first providers of a service never wait,
+ * because calls would fail meanwhile, and the first members of a queue group would not find each
+ * other.
  */
 final class ForwardingDelay {
   /** The burst of requests that forward changes without delay. The next field is their rate. */
@@ -14,22 +15,37 @@ final class ForwardingDelay {
 
   private static final int PROMPT_REQUESTS_PER_SECOND = 2;
 
+  private static final int FIRST_PROVIDERS = 2;
   private static final long PER_NEIGHBOUR_MS = 250;
   private static final long MAX_MS = 5_000;
 
   private final TokenBucket prompt =
       new TokenBucket(PROMPT_REQUESTS, PROMPT_REQUESTS_PER_SECOND, 0);
+  private final OfferTable offers;
+
+  ForwardingDelay(OfferTable offers) {
+    this.offers = offers;
+  }
 
   /**
-   * Returns the longest delay of an offer. It is at most an eighth of the time that the replaced
-   * offer has left, so that one does not expire however many hops follow.
+   * Returns the longest delay of an offer that is not yet in the table. It is at most an eighth of
+   * the time that the replaced offer has left, so that one does not expire however many hops
+   * follow.
    */
-  long maxMs(Offer offer, @Nullable Entry replaced, int neighbours, long nowMs) {
+  long maxMs(Offer offer, int neighbours, long nowMs) {
+    Entry replaced = offers.get(offer.peer());
     boolean isRenewal = replaced != null && offer.isRenewalOf(replaced.offer);
-    if (!isRenewal && prompt.take(Math.min(neighbours - 1, PROMPT_REQUESTS), nowMs)) {
+    if (!isRenewal
+        && (prompt.take(Math.min(neighbours - 1, PROMPT_REQUESTS), nowMs)
+            || isAmongTheFirst(offer))) {
       return 0;
     }
     long delayMs = Math.min(MAX_MS, PER_NEIGHBOUR_MS * neighbours);
     return replaced == null ? delayMs : Math.min(delayMs, (replaced.expiresMs - nowMs) / 8);
+  }
+
+  private boolean isAmongTheFirst(Offer offer) {
+    return offer.services().keySet().stream()
+        .anyMatch(protocol -> offers.providersOf(protocol) < FIRST_PROVIDERS);
   }
 }

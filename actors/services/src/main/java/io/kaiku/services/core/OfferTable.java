@@ -18,6 +18,7 @@ final class OfferTable {
 
   private final Map<PeerId, Entry> byPeer = new LinkedHashMap<>();
   private final Map<Bytes, Entry> byEnvelope = new HashMap<>();
+  private final Map<String, Integer> providers = new HashMap<>();
   private long bytes;
   private long checksum;
 
@@ -48,6 +49,11 @@ final class OfferTable {
     return byPeer.values();
   }
 
+  /** Returns the number of peers that offer a service. */
+  int providersOf(String protocol) {
+    return providers.getOrDefault(protocol, 0);
+  }
+
   /** Returns a hash of which peer offers which service. A renewal does not change it. */
   long checksum() {
     return checksum;
@@ -67,6 +73,7 @@ final class OfferTable {
     byEnvelope.put(entry.offer.envelope(), entry);
     bytes += entry.offer.envelope().size();
     checksum += hash(entry.offer);
+    count(entry.offer, 1);
   }
 
   void remove(PeerId peer) {
@@ -78,6 +85,13 @@ final class OfferTable {
       byEnvelope.remove(entry.offer.envelope());
       bytes -= entry.offer.envelope().size();
       checksum -= hash(entry.offer);
+      count(entry.offer, -1);
+    }
+  }
+
+  private void count(Offer offer, int change) {
+    for (String protocol : offer.services().keySet()) {
+      providers.merge(protocol, change, (sum, added) -> sum + added == 0 ? null : sum + added);
     }
   }
 

@@ -56,8 +56,14 @@ public final class ServiceDirectory
   /** The delay of a second comparison, which shows whether a change was only in transit. */
   private static final long CONFIRM_MS = 5_000;
 
-  /** The difference between two copies of a lease that their transit times can explain. */
-  private static final long TRANSIT_MS = 10_000;
+  /** After this many different checksums in a row, a loss is assumed even if they keep changing. */
+  private static final int MAX_DIFFERENCES = 6;
+
+  /**
+   * The difference between two copies of a lease that their transit times can explain, also in an
+   * overloaded network. A copy that is shorter by this much still outlasts the renewal.
+   */
+  private static final long TRANSIT_MS = Leases.GRACE_MS / 2;
 
   /**
    * The rate of signature checks that one neighbour can cause: twice that of a full table's
@@ -137,6 +143,9 @@ public final class ServiceDirectory
     /** Its checksum minus the local one, in the last comparison. */
     long difference;
 
+    /** The number of comparisons in a row in which that was not 0. */
+    int differences;
+
     /** Whether a push has failed since the last comparison. */
     boolean missedPush;
 
@@ -169,7 +178,7 @@ public final class ServiceDirectory
   /** The providers whose connection has closed within the last ticks, and when. */
   private final Map<PeerId, Long> departedMs = new LinkedHashMap<>();
 
-  private final ForwardingDelay delay = new ForwardingDelay();
+  private final ForwardingDelay delay = new ForwardingDelay(offers);
 
   private SetLocal local = new SetLocal(0, List.of(), Collections.emptyMap());
   private long announced;
@@ -335,11 +344,13 @@ public final class ServiceDirectory
    */
   private void onChecksum(Neighbour from, @Nullable Long checksum) {
     long difference = checksum == null ? 0 : checksum - offers.checksum();
-    if (difference != 0 && difference == from.difference) {
-      from.enqueue(offers.peers(), nowMs);
-      difference = 0;
-    } else if (difference != 0 && from.difference == 0) {
+    from.differences = difference == 0 ? 0 : from.differences + 1;
+    if (from.differences == 1) {
       from.compareAtMs = nowMs + CONFIRM_MS;
+    } else if (from.differences == MAX_DIFFERENCES
+        || (from.differences > 1 && difference == from.difference)) {
+      from.enqueue(offers.peers(), nowMs);
+      from.differences = 0;
     }
     from.difference = difference;
   }
@@ -404,17 +415,12 @@ public final class ServiceDirectory
     }
   }
 
-  /**
-   * Takes over a neighbour's doubt, or notes that the neighbour need not be sent the offer. Two
-   * long leases differ only by their transit times, however large those are in an overloaded
-   * network.
-   */
+  /** Takes over a neighbour's doubt, or notes that the neighbour need not be sent the offer. */
   private void onDuplicate(Entry known, long remainingMs, Neighbour sender) {
     long surplusMs = known.expiresMs - nowMs - remainingMs;
-    boolean isLong = remainingMs > Leases.SHORT_MS;
-    if (!isLong && surplusMs > TRANSIT_MS) {
+    if (surplusMs > TRANSIT_MS) {
       shorten(known);
-    } else if ((hasLongLease(known) || !isLong) && !known.offer.peer().equals(self)) {
+    } else if (surplusMs >= -TRANSIT_MS && !known.offer.peer().equals(self)) {
       sender.unsent.remove(known.offer.peer());
     }
   }
@@ -427,7 +433,6 @@ public final class ServiceDirectory
   /** Handles an offer that is newer than the known one. */
   private void accept(Entry entry, PeerId from) {
     Offer offer = entry.offer;
-    Entry known = offers.get(offer.peer());
     if (offer.peer().equals(self)) {
       // An earlier process with this key has signed it, or it has outlived its withdrawal.
       // Replacing it also withdraws its services.
@@ -436,9 +441,9 @@ public final class ServiceDirectory
         signLocal();
       }
     } else if (makeRoom(offer)) {
-      offers.put(entry);
       // A delayed push is sent at the next tick after its time.
-      flood(offer.peer(), from, delay.maxMs(offer, known, neighbours.size(), nowMs) - TICK_MS);
+      flood(offer.peer(), from, delay.maxMs(offer, neighbours.size(), nowMs) - TICK_MS);
+      offers.put(entry);
       out.emit(new Updated(offer));
     } else {
       out.emit(new Ignored(from, "full"));

@@ -134,11 +134,34 @@ class OfferForwardingTest {
   void copiesWithDifferentTransitTimesCauseNoDoubt() {
     know(offer(30, 1), LEASE_MS);
 
-    receive(1, offer(30, 1), LEASE_MS - 30_000);
+    receive(1, offer(30, 1), LEASE_MS - 19_000);
     assertThat(pushes).isEmpty();
 
-    receive(1, offer(30, 1), Leases.GRACE_MS);
+    receive(1, offer(30, 1), LEASE_MS - 21_000);
     assertThat(pushes).hasSize(NEIGHBOURS);
+  }
+
+  /** That neighbour then raises a doubt, so the provider renews its offer in time. */
+  @Test
+  void aLeaseThatWasCutIsSentToANeighbourWithTheTrueOne() {
+    know(offer(30, 1), LEASE_MS);
+    receive(0, offer(30, 2), 90_000);
+    receive(1, offer(30, 2), LEASE_MS);
+
+    runForSeconds(5);
+
+    assertThat(pushes).extracting(Push::to).contains(PEERS.get(1).peerId());
+  }
+
+  @Test
+  void theFirstTwoProvidersOfAServiceNeverWait() {
+    IntStream.range(30, 40).forEach(provider -> know(offer(provider, 1), LEASE_MS));
+
+    for (Identity provider : PEERS.subList(40, 43)) {
+      receive(0, Offer.sign(provider, 1, "", List.of(), Map.of("/rare", 1)).envelope(), LEASE_MS);
+    }
+
+    assertThat(pushes).hasSize(2 * (NEIGHBOURS - 1));
   }
 
   @Test
@@ -161,15 +184,22 @@ class OfferForwardingTest {
   }
 
   @Test
-  void onlyALastingDifferenceOfChecksumsIsRepaired() {
+  void aDifferenceOfChecksumsThatStaysTheSameIsRepaired() {
     know(offer(30, 1), LEASE_MS);
-    for (int second = 0; second < 100; second++) {
+
+    runForSeconds(25);
+
+    assertThat(pushes).hasSize(NEIGHBOURS);
+  }
+
+  @Test
+  void aDifferenceThatKeepsChangingIsRepairedOnlyAfterAWhile() {
+    know(offer(30, 1), LEASE_MS);
+    for (int second = 0; second < 105; second++) {
+      assertThat(pushes).isEmpty();
       checksum++;
       runForSeconds(1);
     }
-    assertThat(pushes).isEmpty();
-
-    runForSeconds(40);
 
     assertThat(pushes).hasSize(NEIGHBOURS);
   }
