@@ -30,6 +30,9 @@ final class TimeSlots {
   /** How long further changes can delay the announcement of a slot. */
   private static final long MAX_DELAY_MS = 1_500;
 
+  /** How long the batches of a slot may be arriving. A publisher could otherwise hide a loss. */
+  private static final long MAX_ARRIVAL_MS = 5_000;
+
   /** How long a slot is kept after it has ceased to hold the head of a stream. */
   private static final long KEEP_MS = 10_000;
 
@@ -40,6 +43,7 @@ final class TimeSlots {
   /** The batches of one topic whose time lies in one interval. */
   static final class Slot {
     final long number;
+    private final long createdMs;
     private long sum;
     private long changedMs;
     private long usedMs;
@@ -49,8 +53,13 @@ final class TimeSlots {
 
     private long pendingSinceMs;
 
-    private Slot(long number) {
+    private Slot(long number, long nowMs) {
       this.number = number;
+      this.createdMs = nowMs;
+    }
+
+    private boolean isArriving(long nowMs) {
+      return nowMs - changedMs < SETTLE_MS && nowMs - createdMs < MAX_ARRIVAL_MS;
     }
 
     boolean isPending() {
@@ -81,7 +90,7 @@ final class TimeSlots {
       if (size == maxSlots) {
         return;
       }
-      slot = new Slot(number);
+      slot = new Slot(number, nowMs);
       slots.put(number, slot);
       size++;
     }
@@ -102,7 +111,7 @@ final class TimeSlots {
    */
   boolean differs(String topic, SlotDigest digest, long nowMs) {
     Slot slot = slotsOf(topic).get(digest.slot());
-    return slot == null || (slot.sum != digest.sum() && nowMs - slot.changedMs >= SETTLE_MS);
+    return slot == null || (slot.sum != digest.sum() && !slot.isArriving(nowMs));
   }
 
   /** Returns the changed slots that are due to be announced, and marks them as announced. */

@@ -10,7 +10,7 @@ public record PeerExchangeConfig(int targetDegree, int maxKnown) {
   /** The interval of the periodic announcement to each neighbour. */
   static final long ANNOUNCE_INTERVAL_MS = 30_000;
 
-  /** The number of entries that an announcement repeats, so that they do not expire. */
+  /** The number of entries that an announcement repeats, which renews them at the receiver. */
   static final int REPEATED_ENTRIES = 4;
 
   /** How long a disconnected peer is remembered after it was last advertised. */
