@@ -238,6 +238,10 @@ final class ScenarioPeer implements NetworkStatus {
   }
 
   private void up(int other, Direction direction) {
+    if (offline && direction == Direction.OUTBOUND) {
+      // The other side has the connection, and would ignore later dials until it is closed.
+      post(other, nowMicros + 1_000 * scenario.detectionMs, Signal.CLOSED);
+    }
     if (offline || scenario.isPartitioned(self, other, nowMs()) || !connected.add(other)) {
       return;
     }

@@ -62,6 +62,15 @@ class ScenariosSimTest {
   }
 
   @Test
+  void aPeerThatFailsWhileItDialsCanConnectAgain() {
+    String overrides =
+        "peers = 300, churn = 1, outages = 1, faults-from = 0s, latency { min = 150ms, max = 200ms"
+            + " }";
+
+    assertThat(run("streams-churn", overrides, 1).streamFaults().values()).containsOnly(0L);
+  }
+
+  @Test
   void orderedStreamsAreRepairedAfterHeavyLoss() {
     ScenarioReport report =
         run("streams", "peers = 40, messages = 20, loss = 0.5, megabits = [10], drain = 60s", 1);
