@@ -206,7 +206,7 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
     }
   }
 
-  /** Hides a neighbour's support for digests, which an earlier release does not notice. */
+  /** Hides a neighbour's support for digests, so that this peer acts like one without them. */
   private static In<GossipsubCommand, Rpc, GossipsubTimer> withoutDigests(
       In<GossipsubCommand, Rpc, GossipsubTimer> in) {
     if (in instanceof In.Received(var from, Rpc rpc)

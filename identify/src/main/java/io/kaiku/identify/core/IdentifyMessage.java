@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param protocols the protocol IDs that the sender supports
  * @param observedAddress the receiver's address as the sender sees it
  * @param protocolVersion the protocol family, such as {@code ipfs/0.1.0}
- * @param agentVersion the implementation, such as {@code kaiku/0.1.0}
+ * @param agentVersion the implementation, such as {@code kaiku/1.0.0}
  * @param signedPeerRecord an encoded envelope that contains a peer record
  */
 public record IdentifyMessage(

@@ -101,7 +101,7 @@ public record Overlay(
    * @param id its peer ID
    * @param name its display name, or the end of its ID if it has none
    * @param dataCentre its data centre
-   * @param version its implementation, such as {@code kaiku/0.1.0}
+   * @param version its implementation, such as {@code kaiku/1.0.0}
    * @param reports whether it sends reports. If not, the values come from its neighbours, and its
    *     event counts are zero.
    * @param startedMs when it started

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param lookup the protocol ID whose offers the response should have; empty for none
  * @param checksum the {@link OfferTable#checksum} of a responder. It is null in requests, and in
- *     the responses of earlier releases
+ *     the responses of peers that do not support long leases
  */
 public record DirectoryMessage(List<LeasedOffer> offers, String lookup, @Nullable Long checksum) {
   /** The size limit of a message. */

@@ -13,7 +13,7 @@ final class Leases {
   /** How long an offer outlasts the time at which its renewal is due. */
   static final long GRACE_MS = 40_000;
 
-  /** The lifetime in a small network, and the only one that earlier releases know. */
+  /** The lifetime in a small network, which every peer supports. */
   static final long SHORT_MS = MIN_RENEWAL_MS + GRACE_MS;
 
   private static final long RENEWAL_PER_OFFER_MS = 2_500;

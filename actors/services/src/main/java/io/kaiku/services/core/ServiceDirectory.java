@@ -135,7 +135,7 @@ public final class ServiceDirectory
     /** The latest token whose offer the neighbour has received, or has failed to. */
     long confirmed;
 
-    /** Whether it runs an earlier release, which keeps no offer for longer than a short lease. */
+    /** Whether it sends no checksums, and so keeps no offer for longer than a short lease. */
     boolean needsShortLeases;
 
     long compareAtMs;

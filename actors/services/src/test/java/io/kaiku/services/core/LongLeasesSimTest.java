@@ -285,7 +285,7 @@ class LongLeasesSimTest {
   }
 
   @Test
-  void aPeerOfAnEarlierReleaseGetsTheOfferAtOnceAndNeverLosesIt() {
+  void aPeerWithoutLongLeasesGetsTheOfferAtOnceAndNeverLosesIt() {
     World world = lineInALargeNetwork();
     Member older = world.add();
     older.filter =
