@@ -61,7 +61,7 @@ public final class QueueGroup<E> {
     boolean running;
     long startedMs;
 
-    /** The counter of the status that the last call has carried. */
+    /** The counter of the group status that was last sent to the remote member. */
     long counter;
   }
 

@@ -365,8 +365,9 @@ public final class GroupMember<E> {
     } else if (claim.term() != entry.term || claim.owner() != entry.owner || entry.owner == id) {
       return;
     }
-    // The successor's position does not cover the events before its first one. The previous
-    // owner handles those, so it accepts positions only from the successor itself.
+    // The position of a bucket's new owner does not cover the events before the first one that it
+    // received, which the previous owner must handle. After a hand-over, the previous owner thus
+    // accepts positions only from the new owner, whose status shows where each stream began.
     boolean checksSuccessor = entry.succeededThis && clockMs - entry.sinceMs < SUCCESSION_MS;
     if (checksSuccessor && sender.id != entry.owner) {
       return;

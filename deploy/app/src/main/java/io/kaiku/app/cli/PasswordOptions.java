@@ -107,7 +107,7 @@ public final class PasswordOptions {
     }
   }
 
-  @SuppressWarnings("SystemConsoleNull") // it is null on JDK 21
+  @SuppressWarnings("SystemConsoleNull") // JDK 21 returns null without a terminal
   private static char[] readFromTerminal() {
     Console console = System.console();
     char[] password = console == null ? null : console.readPassword("Password of the key file: ");

@@ -140,7 +140,7 @@ public final class PersonaCommand implements Runnable {
         .put("expires", card.expires().toString());
   }
 
-  /** What the two sides of a call have in common. */
+  /** The base class of the commands that make or accept a call. */
   abstract static class Side implements Callable<Integer>, ErrorReporter.BytesOnStdout {
     @Mixin final PersonaOptions options = new PersonaOptions();
 

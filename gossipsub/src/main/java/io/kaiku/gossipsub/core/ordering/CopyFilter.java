@@ -42,7 +42,10 @@ final class CopyFilter {
   /** The part of the filter that outlives the router. */
   static final class State {
 
-    /** The delivered messages that may be copies, with the least recently used author first. */
+    /**
+     * The delivered plain messages that may duplicate an event of a later batch. The least recently
+     * used entry comes first.
+     */
     private final LinkedHashMap<Author, DeliveredCopies> delivered =
         new LinkedHashMap<>(16, 0.75f, true);
 

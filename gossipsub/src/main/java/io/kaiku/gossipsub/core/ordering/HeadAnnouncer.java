@@ -58,7 +58,10 @@ final class HeadAnnouncer {
 
   private record Request(String topic, PeerId peer, boolean repeated) {}
 
-  /** Digests, together with this peer's own heads and those that no digest covers. */
+  /**
+   * A compact announcement of stream heads: digests, and in full the heads of the local peer's
+   * streams and of those that no digest covers.
+   */
   private record Summary(List<Head> heads, List<Digests> digests) {}
 
   HeadAnnouncer(OrderingContext context) {

@@ -137,7 +137,7 @@ public final class GatewaySession {
     }
     YamuxStream stream = yamux.open(nanos(nowMs));
     if (stream == null) {
-      throw new IOException("it accepts no further substream");
+      throw new IOException("it accepts no more substreams on this connection");
     }
     var negotiation = new MultistreamInitiator(List.of(protocol));
     // A keeper responds on a substream of its own.

@@ -97,7 +97,10 @@ public final class PeerExchange
   /** Counts the changes of what this peer announces. */
   private long version;
 
-  /** The version at which the local entry, or that of a neighbour, was last replaced. */
+  /**
+   * The value of {@link #version} when the local entry or a neighbour's existing entry last
+   * changed. Such a change is sent without waiting for the periodic announcement.
+   */
   private long replacedVersion;
 
   private PexEntry selfEntry;

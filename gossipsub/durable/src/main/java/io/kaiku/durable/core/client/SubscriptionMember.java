@@ -315,7 +315,8 @@ public final class SubscriptionMember
       usedMs = Math.max(usedMs, progress.usedMs());
       dispatcher.onProgress(progress.offsets());
     } else if (nowMs - confirmedMs > RESPONSE_MS) {
-      // The keepers have lost this generation with their stores, and grant no lease without it.
+      // No keeper reports this generation of the subscription, so their stores have lost its
+      // definition. They grant no lease until it is sent again.
       out.send(from, new Define(view.client, lastRequest, definition));
     }
     long gained =

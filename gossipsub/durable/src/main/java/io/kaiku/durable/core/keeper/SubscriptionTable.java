@@ -254,8 +254,9 @@ final class SubscriptionTable {
     }
     Generation generation = entry.definition.generation();
     boolean isCurrent = generation.equals(heartbeat.generation()) && !entry.definition.deleted();
-    // The horizon stands in for the time, so one wrong clock has no effect. It is coarse to save
-    // writes. A mailbox goes on after an absence of any length.
+    // The time of last use is derived from the retention horizon, so one wrong clock has no effect.
+    // It advances in coarse steps to save writes. In a postbox, every heartbeat counts as use, so a
+    // recipient resumes however long it was offline.
     long ageMs = context.manifest.retention().maxAgeMs();
     long usedMs =
         (heartbeat.reading() || context.isPostbox)
