@@ -73,7 +73,7 @@ final class Switchboard implements SignallingModule.Listener {
   /** The senders of the calls that this persona makes through doors. */
   private final Map<Bytes, Consumer<Bytes>> visits = new ConcurrentHashMap<>();
 
-  private final OfferBoard offers = new OfferBoard(this::tell);
+  private final OfferRegistry offers = new OfferRegistry(this::tell);
   private final LogThrottle failureLog = new LogThrottle();
   private final CountDownLatch hasPolicy = new CountDownLatch(1);
   private final CountDownLatch closing = new CountDownLatch(1);
@@ -138,7 +138,7 @@ final class Switchboard implements SignallingModule.Listener {
     return table;
   }
 
-  OfferBoard offers() {
+  OfferRegistry offers() {
     return offers;
   }
 

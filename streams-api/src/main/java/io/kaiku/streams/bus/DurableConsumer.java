@@ -1,6 +1,6 @@
 package io.kaiku.streams.bus;
 
-import io.kaiku.durable.actor.TopicMember;
+import io.kaiku.durable.actor.SubscriptionClient;
 import io.kaiku.streams.internal.flow.Blocking;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -14,9 +14,9 @@ import org.apache.pekko.Done;
 public final class DurableConsumer implements AutoCloseable {
   private final EventLog<?> log;
   private final String operation;
-  private final TopicMember member;
+  private final SubscriptionClient member;
 
-  DurableConsumer(EventLog<?> log, String operation, TopicMember member) {
+  DurableConsumer(EventLog<?> log, String operation, SubscriptionClient member) {
     this.log = log;
     this.operation = operation;
     this.member = member;

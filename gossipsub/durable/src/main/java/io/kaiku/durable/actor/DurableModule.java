@@ -201,9 +201,9 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   }
 
   /** Joins a named subscription. */
-  public TopicMember join(
+  public SubscriptionClient join(
       String topic, SubscriptionMember.Options options, HandlerRunner runner, PubSub pubSub) {
-    return start(new TopicMember(this, topic, options, runner, pubSub));
+    return start(new SubscriptionClient(this, topic, options, runner, pubSub));
   }
 
   /** Starts a replay; see {@link Replay#Replay}. */
@@ -278,7 +278,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   public CompletableFuture<Void> stopMembers(@Nullable Thread caller) {
     List<CompletableFuture<?>> awaited = new ArrayList<>();
     for (Client<?, ?, ?> client : clients) {
-      if (client instanceof TopicMember member) {
+      if (client instanceof SubscriptionClient member) {
         member.stop();
         if (caller == null || !member.runsOn(caller)) {
           awaited.add(member.ended().handle((done, failure) -> true).toCompletableFuture());

@@ -26,9 +26,9 @@ import org.slf4j.LoggerFactory;
  * One member of a named subscription, which passes its tasks to the application. After a crash it
  * joins again as a new member. Thread-safe.
  */
-public final class TopicMember
+public final class SubscriptionClient
     extends Client<SubscriptionMember.Command, SubscriptionMember.Timer, MemberEvent> {
-  private static final Logger LOG = LoggerFactory.getLogger(TopicMember.class);
+  private static final Logger LOG = LoggerFactory.getLogger(SubscriptionClient.class);
 
   private final SubscriptionMember.Options options;
   private final HandlerRunner runner;
@@ -43,7 +43,7 @@ public final class TopicMember
   /** The machine of the current incarnation. It is used only in the actor. */
   private @Nullable SubscriptionMember machine;
 
-  TopicMember(
+  SubscriptionClient(
       DurableModule module,
       String topic,
       SubscriptionMember.Options options,

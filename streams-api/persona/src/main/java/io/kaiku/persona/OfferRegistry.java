@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
  * Holds a persona's own offers across restarts of its actor, and passes remote offers to listeners.
  * Thread-safe.
  */
-final class OfferBoard {
-  private static final Logger LOG = LoggerFactory.getLogger(OfferBoard.class);
+final class OfferRegistry {
+  private static final Logger LOG = LoggerFactory.getLogger(OfferRegistry.class);
   private static final int MAX_OWN = 64;
 
   /**
@@ -41,7 +41,7 @@ final class OfferBoard {
   private final SerialExecutor callbacks =
       SerialExecutor.onVirtualThreads("kaiku-offers", this::notifyListeners);
 
-  OfferBoard(Consumer<SignalCommand> machine) {
+  OfferRegistry(Consumer<SignalCommand> machine) {
     this.machine = machine;
   }
 
