@@ -205,11 +205,11 @@ public record NettyConfig(
     }
 
     /**
-     * Returns the defaults: 128 concurrent negotiations, 4,096 waiting opens, and a budget of 128
+     * Returns the defaults: 128 concurrent negotiations, 16,384 waiting opens, and a budget of 128
      * MiB.
      */
     public static SubstreamConfig defaults() {
-      return new SubstreamConfig(128, 4_096, maxBufferedBytesFor(512L * 1024 * 1024));
+      return new SubstreamConfig(128, 16_384, maxBufferedBytesFor(512L * 1024 * 1024));
     }
 
     /** Validates the limits. */
