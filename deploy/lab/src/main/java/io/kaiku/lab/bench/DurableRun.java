@@ -31,8 +31,11 @@ import org.jspecify.annotations.Nullable;
 final class DurableRun implements AutoCloseable {
   private static final int EVENTS_PER_MIB = (1 << 20) / AcknowledgedLoad.EVENT_BYTES;
 
-  /** The heap of a keeper and of a subscriber. */
+  /** The heap of a subscriber. */
   private static final List<String> SMALL_HEAP = List.of("-Xmx256m");
+
+  /** Keepers get the JIT option of the launcher, as Kafka's brokers get those of its script. */
+  private static final List<String> KEEPER_JVM = List.of("-Xmx256m", "-XX:FreqInlineSize=80");
 
   /**
    * The rate of the warm-up for latency. At the measured rate, the JIT compiler would need minutes.
@@ -124,7 +127,7 @@ final class DurableRun implements AutoCloseable {
     String address = addresses.get(index);
     return startWorker(
         "keeper" + (index + 1),
-        SMALL_HEAP,
+        KEEPER_JVM,
         address.substring(0, address.indexOf("/p2p/")),
         directoryOf(index).toString());
   }
