@@ -35,11 +35,6 @@
       <artifactId>kaiku-simkit</artifactId>
       <scope>test</scope>
     </dependency>
-    <dependency>
-      <groupId>org.apache.pekko</groupId>
-      <artifactId>pekko-actor-testkit-typed_2.13</artifactId>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
 
   <build>

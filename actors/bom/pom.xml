@@ -241,6 +241,7 @@
         <artifactId>pekko-protobuf-v3_2.13</artifactId>
         <version>${pekko.version}</version>
       </dependency>
+      <!-- Not used here; applications that import this BOM may rely on its version. -->
       <dependency>
         <groupId>org.apache.pekko</groupId>
         <artifactId>pekko-stream-testkit_2.13</artifactId>
@@ -287,6 +288,7 @@
         <artifactId>opentelemetry-sdk-extension-autoconfigure</artifactId>
         <version>${opentelemetry.version}</version>
       </dependency>
+      <!-- Not used here; applications that import this BOM may rely on its version. -->
       <dependency>
         <groupId>io.kamon</groupId>
         <artifactId>kamon-testkit_2.13</artifactId>

@@ -116,11 +116,6 @@ public final class NettyTransports {
     return new NettyTransports(config, dns, observer);
   }
 
-  /** Returns the selected I/O engine. */
-  public IoEngine engine() {
-    return engine;
-  }
-
   /**
    * Creates the TCP and WebSocket transport of a peer.
    *

@@ -32,10 +32,6 @@ public final class ManualPeerServices {
         Notes.NONE);
   }
 
-  public long nowMs() {
-    return nowMs;
-  }
-
   /** Advances the clock and runs the timers that are due. */
   public void advanceTo(long atMs) {
     nowMs = atMs;

@@ -294,8 +294,8 @@ class MessageForwarderTest {
     var codec = new RpcCodec(1_024);
     for (Extension one :
         List.of(
-            new Extension.Hello(true, false, ""),
-            new Extension.Hello(false, true, null),
+            new Extension.Hello(true, false, "", false),
+            new Extension.Hello(false, true, null, false),
             new Extension.TestExtension(),
             new Extension.Partial("t", some, Bytes.EMPTY, some),
             new Extension.Feed("t", PushMode.ALL),

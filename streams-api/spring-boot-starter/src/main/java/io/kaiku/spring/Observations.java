@@ -1,6 +1,7 @@
 package io.kaiku.spring;
 
 import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.rpc.CallOptions;
 import io.micrometer.observation.Observation;
@@ -11,7 +12,6 @@ import io.micrometer.observation.transport.SenderContext;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -190,10 +190,7 @@ final class Observations {
 
   private static void stop(Observation observation, @Nullable Throwable failure) {
     if (failure != null) {
-      observation.error(
-          failure instanceof CompletionException && failure.getCause() != null
-              ? failure.getCause()
-              : failure);
+      observation.error(ApiFutures.cause(failure));
     }
     observation.stop();
   }

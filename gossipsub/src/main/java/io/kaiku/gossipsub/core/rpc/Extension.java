@@ -39,11 +39,6 @@ public sealed interface Extension
         boolean partialMessages, boolean test, @Nullable String dataCentre, boolean streams) {
       this(partialMessages, test, dataCentre, streams, streams);
     }
-
-    /** Creates the announcement of a peer without ordered streams. */
-    public Hello(boolean partialMessages, boolean test, @Nullable String dataCentre) {
-      this(partialMessages, test, dataCentre, false);
-    }
   }
 
   /**

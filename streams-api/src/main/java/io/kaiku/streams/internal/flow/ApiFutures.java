@@ -1,8 +1,8 @@
 package io.kaiku.streams.internal.flow;
 
+import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.streams.KaikuException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
@@ -58,10 +58,8 @@ public final class ApiFutures {
     var unused = Thread.ofVirtual().name("kaiku-callback").start(task);
   }
 
-  /** Unwraps a {@link CompletionException}. */
+  /** Unwraps a {@code CompletionException}. */
   public static Throwable cause(Throwable failure) {
-    return failure instanceof CompletionException && failure.getCause() != null
-        ? failure.getCause()
-        : failure;
+    return SwarmException.causeOf(failure);
   }
 }

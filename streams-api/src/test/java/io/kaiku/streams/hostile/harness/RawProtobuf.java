@@ -1,7 +1,6 @@
 package io.kaiku.streams.hostile.harness;
 
 import java.io.ByteArrayOutputStream;
-import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -70,18 +69,9 @@ public final class RawProtobuf {
   }
 
   /**
-   * Returns the first length-delimited field with this number. The message may contain only varint
-   * and length-delimited fields.
+   * Returns all length-delimited fields with this number. The message may contain only varint and
+   * length-delimited fields.
    */
-  public static byte[] field(byte[] message, int number) throws IOException {
-    List<byte[]> found = fields(message, number);
-    if (found.isEmpty()) {
-      throw new IOException("no field " + number);
-    }
-    return found.getFirst();
-  }
-
-  /** Returns all length-delimited fields with this number. */
   public static List<byte[]> fields(byte[] message, int number) {
     List<byte[]> found = new ArrayList<>();
     int[] at = {0};

@@ -1,6 +1,7 @@
 package io.kaiku.lab.bench.soak;
 
 import io.kaiku.lab.bench.soak.HistoryEntry.Kind;
+import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.DurableTopic;
@@ -17,7 +18,6 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -210,7 +210,7 @@ final class Participant implements AutoCloseable {
               .request(event.content())
               .exceptionallyCompose(
                   failure ->
-                      causeOf(failure) instanceof CallException error
+                      SwarmException.causeOf(failure) instanceof CallException error
                               && error.code() == CallException.Code.NOT_FOUND
                           ? CompletableFuture.completedStage(error.description())
                           : CompletableFuture.failedStage(failure))
@@ -248,7 +248,7 @@ final class Participant implements AutoCloseable {
       }
       return;
     }
-    Throwable cause = causeOf(failure);
+    Throwable cause = SwarmException.causeOf(failure);
     if (cause instanceof DurableException.NotStored
         || (cause instanceof CallException error && !error.mayHaveRun())) {
       record(Kind.REFUSED, traffic, event, 0);
@@ -267,11 +267,5 @@ final class Participant implements AutoCloseable {
 
   private void record(Kind kind, Traffic traffic, SoakEvent event, long value) {
     history.accept(new HistoryEntry(name, kind, traffic, event, value));
-  }
-
-  private static Throwable causeOf(Throwable failure) {
-    return failure instanceof CompletionException && failure.getCause() != null
-        ? failure.getCause()
-        : failure;
   }
 }

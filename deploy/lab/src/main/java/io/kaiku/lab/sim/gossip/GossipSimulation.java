@@ -65,13 +65,8 @@ final class GossipSimulation {
     }
   }
 
-  /** Runs the scenario to its end, and returns the counters summed over all processes. */
-  ScenarioCounters run() {
-    return run(share -> {});
-  }
-
   /**
-   * Runs the scenario like {@link #run()}.
+   * Runs the scenario to its end, and returns the counters summed over all processes.
    *
    * @param progress receives the share of the virtual time that has passed, after each window
    */

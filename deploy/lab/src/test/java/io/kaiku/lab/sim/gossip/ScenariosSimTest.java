@@ -24,7 +24,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ScenariosSimTest {
   private static ScenarioReport run(String name, String overrides, int threads) {
     var scenario = new Scenario(name, ScenarioOptions.read(name, overrides), 1);
-    return new ScenarioReport(scenario, new GossipSimulation(scenario, threads, null).run());
+    return new ScenarioReport(
+        scenario, new GossipSimulation(scenario, threads, null).run(share -> {}));
   }
 
   private static ScenarioReport passed(String name, String overrides) {
