@@ -6,6 +6,7 @@ check_clone() {
   local jar released
   empty_repository "$PWD/repository"
   export MAVEN_OPTS="-Dmaven.repo.local=$repository ${MAVEN_OPTS:-}"
+  export JAVA_HOME=${java%/bin/java} # as for the release, because a manifest names the JDK that Maven ran on
   logged git clone -q "file://$root" kaiku \
     && follow README.md './deploy/kaiku demo' --seconds 3 \
     && follow deploy/docs/getting-started.md 'mvn install -DskipTests' -B \
