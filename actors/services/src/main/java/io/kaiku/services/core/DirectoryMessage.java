@@ -12,8 +12,7 @@ import org.jspecify.annotations.Nullable;
  * A request or response of the {@link ServiceDirectory}.
  *
  * @param lookup the protocol ID whose offers the response should have; empty for none
- * @param checksum the {@link OfferTable#checksum} of a responder. It is null in requests, and in
- *     the responses of peers that do not support long leases
+ * @param checksum the {@link OfferTable#checksum} of a responder; null in requests
  */
 public record DirectoryMessage(List<LeasedOffer> offers, String lookup, @Nullable Long checksum) {
   /** The size limit of a message. */

@@ -135,9 +135,6 @@ public final class ServiceDirectory
     /** The latest token whose offer the neighbour has received, or has failed to. */
     long confirmed;
 
-    /** Whether it sends no checksums, and so keeps no offer for longer than a short lease. */
-    boolean needsShortLeases;
-
     long compareAtMs;
 
     /** Its checksum minus the local one, in the last comparison. */
@@ -313,7 +310,6 @@ public final class ServiceDirectory
     Neighbour from = request.to;
     if (response != null) {
       merge(from.id, response);
-      from.needsShortLeases = response.checksum() == null;
     }
     if (request.compares) {
       onChecksum(from, response == null ? null : response.checksum());
@@ -531,13 +527,11 @@ public final class ServiceDirectory
   }
 
   /**
-   * Returns whether long leases do harm here: a neighbour would drop the offers too early, invented
-   * offers could keep the table full, or this peer is cut off and misses the withdrawals.
+   * Returns whether long leases do harm here: invented offers could keep the table full, or this
+   * peer is cut off and misses the withdrawals.
    */
   private boolean needsShortLeases() {
-    return overflowed
-        || neighbours.values().stream().anyMatch(neighbour -> neighbour.needsShortLeases)
-        || (neighbours.isEmpty() && nowMs - lastPeerDownMs >= Leases.MIN_RENEWAL_MS);
+    return overflowed || (neighbours.isEmpty() && nowMs - lastPeerDownMs >= Leases.MIN_RENEWAL_MS);
   }
 
   private void compareIfDue(Neighbour with) {

@@ -285,31 +285,6 @@ class LongLeasesSimTest {
   }
 
   @Test
-  void aPeerWithoutLongLeasesGetsTheOfferAtOnceAndNeverLosesIt() {
-    World world = lineInALargeNetwork();
-    Member older = world.add();
-    older.filter =
-        message ->
-            new DirectoryMessage(
-                message.offers().stream()
-                    .map(
-                        offer ->
-                            new LeasedOffer(
-                                offer.envelope(), Math.min(offer.remainingMs(), Leases.SHORT_MS)))
-                    .toList(),
-                message.lookup(),
-                null);
-
-    world.net.connect(world.net.peer(4), world.net.peer(3));
-    world.net.runForMs(10);
-    assertThat(world.knownTo(4)).isOne();
-
-    world.net.runForMs(4 * Leases.SHORT_MS);
-    assertThat(world.knownTo(4)).isOne();
-    assertThat(older.removals).isZero();
-  }
-
-  @Test
   void aRestartedDirectoryIsRefilledLongBeforeTheNextRenewal() {
     World world = lineInALargeNetwork();
 
