@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # What .ci/run and .ci/full share: installation, timed steps, and the summary. They source it in the repository's root.
 
-summary=()
+summary=() beside_pids=() beside_logs=()
 
 # Lets every clone reuse the compiled dependencies of the rust peer, as Go and Maven do by default.
 export CARGO_BUILD_BUILD_DIR=${CARGO_BUILD_BUILD_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/kaiku/cargo}
@@ -40,12 +40,11 @@ in_background() {
   nice -n 19 "$@" > /dev/null 2>&1 &
 }
 
-# start_beside NICENESS FUNCTION: runs a function with steps beside those that follow, at a lower priority. `await_beside` waits for
-# it, prints its output and returns its status.
+# start_beside NICENESS FUNCTION: runs a function with steps beside those that follow, at a lower priority.
 start_beside() {
-  beside_log=$(mktemp)
-  run_beside "$@" > "$beside_log" 2>&1 &
-  beside_pid=$!
+  beside_logs+=("$(mktemp)")
+  run_beside "$@" > "${beside_logs[-1]}" 2>&1 &
+  beside_pids+=($!)
 }
 
 # Runs in a subshell, which has a summary of its own.
@@ -56,11 +55,15 @@ run_beside() {
   "$2"
 }
 
+# Waits for the functions that start_beside has started, and prints their output. Fails if any of them has failed.
 await_beside() {
-  local status=0
-  wait "$beside_pid" || status=$?
-  cat "$beside_log"
-  rm "$beside_log"
+  local i status=0
+  for i in "${!beside_pids[@]}"; do
+    wait "${beside_pids[i]}" || status=1
+    cat "${beside_logs[i]}"
+    rm "${beside_logs[i]}"
+  done
+  beside_pids=() beside_logs=()
   return "$status"
 }
 
