@@ -50,21 +50,28 @@ start_beside() {
 # Runs in a subshell, which has a summary of its own.
 run_beside() {
   renice -n "$1" -p "$BASHPID" > /dev/null
-  summary=() SECONDS=0
+  summary=() beside_pids=() beside_logs=() SECONDS=0
   trap finish EXIT
   "$2"
 }
 
 # Waits for the functions that start_beside has started, and prints their output. Fails if any of them has failed.
 await_beside() {
-  local i status=0
-  for i in "${!beside_pids[@]}"; do
-    wait "${beside_pids[i]}" || status=1
-    cat "${beside_logs[i]}"
-    rm "${beside_logs[i]}"
+  local pid status=0
+  for pid in "${beside_pids[@]}"; do
+    wait "$pid" || status=1
+  done
+  print_beside
+  return "$status"
+}
+
+print_beside() {
+  local log
+  for log in "${beside_logs[@]}"; do
+    cat "$log"
+    rm "$log"
   done
   beside_pids=() beside_logs=()
-  return "$status"
 }
 
 # Runs Maven on the JDK that it builds with, where it needs no other process to compile.
@@ -112,6 +119,7 @@ with_docker() {
 finish() {
   # shellcheck disable=SC2046 # one word for each process
   kill $(jobs -p) 2> /dev/null || true
+  print_beside
   printf '\n=== Summary\n'
   printf '%s\n' "${summary[@]}"
   printf '%5d s  in total\n' "$SECONDS"
