@@ -172,6 +172,16 @@ class PeerTest {
     Peer closed = peer();
     await(alice.connect(closed.addresses().getFirst()));
     closed.close();
+    // Until Alice has read the close, an open fails on the old connection instead of at a dial.
+    assertThatThrownBy(() -> await(alice.open(closed.id(), "/test/any")))
+        .cause()
+        .isInstanceOf(KaikuException.SubstreamFailed.class)
+        .hasMessageNotContaining("serves");
+    Poll.until(
+        "Alice has lost the connection",
+        () ->
+            await(alice.peers()).stream()
+                .noneMatch(remote -> remote.id().equals(closed.id()) && remote.connected()));
     assertThatThrownBy(() -> await(alice.open(closed.id(), "/test/any")))
         .cause()
         .isInstanceOf(KaikuException.SubstreamFailed.class)
