@@ -47,7 +47,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: kaiku
-          image: kaiku:1.0.0
+          image: kaiku:1.1.0-SNAPSHOT
           env:
             - {name: KAIKU_DATA_CENTRE, value: eu}
             - {name: KAIKU_CONFIG, value: /etc/kaiku/keeper.conf}
