@@ -235,7 +235,8 @@ final class KeeperActor
                         + " with the same version; give all keepers one manifest with a higher"
                         + " version");
       }
-      case KeeperEvent.Retired(long version) ->
+      case KeeperEvent.Warning(String text) -> LOG.warn("the keeper of topic {}: {}", topic, text);
+case KeeperEvent.Retired(long version) ->
           LOG.info("version {} of the manifest of topic {} retires this keeper", version, topic);
     }
   }

@@ -196,7 +196,9 @@ final class PostgresTopic implements TopicStore {
     return streams.bytes();
   }
 
-  @Override
+  @Override public long stateBytes() {session.check(); return state.values().bytes();}
+
+@Override
   public SortedMap<Bytes, Bytes> state() {
     session.check();
     return state.values().snapshot();

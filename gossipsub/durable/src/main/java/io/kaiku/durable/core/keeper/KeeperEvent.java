@@ -16,7 +16,10 @@ public sealed interface KeeperEvent {
   /** The store has failed, and the keeper refuses all requests until it is restarted. */
   record Failed(String cause) implements KeeperEvent {}
 
-  /** A batch was refused. */
+  /** A condition that the operator should act on. The keeper limits how often it repeats one. */
+record Warning(String text) implements KeeperEvent {}
+
+/** A batch was refused. */
   record Rejected(PeerId from, Refusal refusal) implements KeeperEvent {}
 
   /** Another keeper has a different manifest with the same version. */

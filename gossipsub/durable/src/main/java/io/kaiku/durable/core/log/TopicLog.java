@@ -103,7 +103,9 @@ final class TopicLog implements TopicStore {
     return volume.call(batches::bytes);
   }
 
-  @Override
+  @Override public long stateBytes() {volume.check(); return state.values().bytes();}
+
+@Override
   public SortedMap<Bytes, Bytes> state() {
     return volume.call(() -> state.values().snapshot());
   }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 public final class StateMap {
 
   /** The most bytes of state in a topic, counting {@value #ENTRY_BYTES} more for each entry. */
-  public static final int MAX_BYTES = 64 << 20;
+  public static final int MAX_BYTES = 80 << 20;
 
   private static final int ENTRY_BYTES = 128;
 

@@ -106,6 +106,9 @@ public interface TopicStore {
   /** Returns an unmodifiable copy of all state, including unsynced changes. */
   SortedMap<Bytes, Bytes> state();
 
+/** Returns the size of the state as {@link StateMap} counts it, without I/O. */
+long stateBytes();
+
   /**
    * Sets a value of the state, or removes it if it is null. This keeps working for a long time when
    * there is no space left for batches. It throws {@link StoreException.Full} if the state would

@@ -211,12 +211,12 @@ class LogStoreTest extends EventStoreContract {
   void theStateHasALimit() {
     var state = new StateMap();
     Bytes value = Bytes.wrap(new byte[TopicStore.MAX_STATE_BYTES]);
-    for (int i = 0; i < 31; i++) {
+    for (int i = 0; i < 39; i++) {
       state.put(noise(i, 8), value);
     }
     assertThatThrownBy(() -> state.checkRoom(KEY, value, TOPIC))
         .isInstanceOf(StoreException.Full.class)
-        .hasMessageContaining("64 MiB");
+        .hasMessageContaining("80 MiB");
     state.checkRoom(noise(0, 8), value, TOPIC);
     state.put(noise(0, 8), null);
     state.checkRoom(KEY, value, TOPIC);
