@@ -1,5 +1,6 @@
 package io.kaiku.streams;
 
+import io.kaiku.streams.internal.AssumedNames;
 import io.kaiku.identify.actor.PingModule;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
@@ -91,13 +92,14 @@ public final class Peer implements AutoCloseable {
       Attributes.apply(Attributes.nestedMaterializationCancellationPolicyPropagateToNested());
 
   static {
-    PeerAccess.install(peer -> ((Peer) peer).runtime, PeerSubstream::new);
+    PeerAccess.install(peer -> ((Peer) peer).runtime, peer -> ((Peer) peer).assumedNames, PeerSubstream::new);
   }
 
   private final PeerRuntime runtime;
 
   private final PeerHandle handle;
   private final ReloadableSettings settings;
+private final AssumedNames assumedNames;
   private final SortedMap<String, Dht> dhts = new TreeMap<>();
   private final PeerFinder finder;
   private final PeerConnector connector;
@@ -108,6 +110,7 @@ public final class Peer implements AutoCloseable {
     this.runtime = runtime;
     this.handle = runtime.handle();
     this.settings = settings;
+this.assumedNames = new AssumedNames(settings.initial().getConfig("kaiku"));
     runtime.protocols().dhts().forEach((name, module) -> dhts.put(name, new Dht(module, handle)));
     this.finder = new PeerFinder(runtime, dhts.values(), routing);
     this.connector = new PeerConnector(runtime, finder.routing());
@@ -479,7 +482,8 @@ public final class Peer implements AutoCloseable {
    * @throws KaikuException.TopicRefused if the name is empty or too long
    */
   public Topic topic(String name) {
-    return runtime.topics().get(name);
+    assumedNames.checkTopic(name);
+return runtime.topics().get(name);
   }
 
   /**
@@ -494,7 +498,8 @@ public final class Peer implements AutoCloseable {
    *     has different rules
    */
   public Topic topic(String name, TopicRules rules) {
-    return runtime.topics().get(name, rules);
+    assumedNames.checkTopic(name);
+return runtime.topics().get(name, rules);
   }
 
   /**

@@ -17,7 +17,7 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
-import org.springframework.core.env.Environment;
+import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
@@ -33,14 +33,9 @@ public class KaikuAutoConfiguration {
   @ConditionalOnMissingBean
   EventBus kaikuEventBus(
       KaikuProperties properties,
-      Environment environment,
+      ConfigurableEnvironment environment,
       ObjectProvider<EventBusCustomizer> customizers) {
-    MisplacedProperties.reject(environment);
-    EventBusBuilder builder = properties.toBuilder();
-    Optional.ofNullable(environment.getProperty("spring.application.name"))
-        .ifPresent(builder.peer()::name);
-    customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
-    return builder.startBlocking();
+return new BusFactory(properties, environment).start(customizers.orderedStream().toList());
   }
 
   @Bean

@@ -50,7 +50,7 @@ public class KaikuProperties {
 
   /**
    * Further settings by their key below "kaiku" in reference.conf, such as services.timeout. The
-   * values are HOCON.
+   * values are text, lists or HOCON.
    */
   private Map<String, String> settings = new LinkedHashMap<>();
 
@@ -140,7 +140,7 @@ public class KaikuProperties {
     return durable;
   }
 
-  /** Returns a builder with these properties. */
+  /** Returns a builder with these properties, except those that {@link SettingsBinder} reads. */
   EventBusBuilder toBuilder() {
     EventBusBuilder builder = EventBus.builder().seeds(seeds.toArray(String[]::new));
     if (!listen.isEmpty()) {
@@ -154,7 +154,6 @@ public class KaikuProperties {
     given(membersFile).map(Path::of).ifPresent(builder::membersFile);
     given(proxy).ifPresent(builder::proxy);
     durable.applyTo(builder);
-    settings.forEach((key, value) -> builder.config("kaiku." + key + " = " + value));
     return builder;
   }
 

@@ -1,9 +1,13 @@
 package io.kaiku.spring;
 
-import com.typesafe.config.ConfigFactory;
+import static io.kaiku.streams.internal.AssumedNames.uniform;
+
 import io.kaiku.streams.KaikuException;
+import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Set;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.springframework.beans.BeanUtils;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName.Form;
@@ -12,53 +16,82 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyS
 import org.springframework.boot.context.properties.source.IterableConfigurationPropertySource;
 import org.springframework.boot.context.properties.source.UnboundElementsSourceFilter;
 import org.springframework.core.env.Environment;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
 
-/**
- * Rejects properties that are meant for Kaiku but are not below {@code kaiku.bus}, where they would
- * have no effect. An application may keep other properties below {@code kaiku}.
- */
+/** Finds the properties below {@code kaiku} that have no effect on the bus. */
 final class MisplacedProperties {
   private static final ConfigurationPropertyName KAIKU = ConfigurationPropertyName.of("kaiku");
+
+  /** The names of the properties below {@code kaiku.bus}, without case and punctuation. */
+  private static final List<String> BUS_PROPERTIES = propertiesOf(KaikuProperties.class).toList();
 
   private MisplacedProperties() {}
 
   /**
-   * Checks all sources except system properties, which the library reads itself, and environment
-   * variables, which may be meant for the {@code kaiku} command.
+   * Rejects the properties that are certainly misplaced, and returns warnings about the others. An
+   * application may keep its own properties below {@code kaiku}, and environment variables may be
+   * meant for the {@code kaiku} command.
    *
    * @throws KaikuException.Misconfigured with the correct name of the first misplaced property
    */
-  static void reject(Environment environment) {
-    // Unlike defaultReference, this leaves out the system properties, which may set kaiku.bus.
-    Set<String> sections =
-        ConfigFactory.defaultReferenceUnresolved(KaikuException.class.getClassLoader())
-            .getObject("kaiku")
-            .keySet();
-    var checked = new UnboundElementsSourceFilter();
+  static List<String> reject(Environment environment) {
+    List<String> ignored = new ArrayList<>();
+    var strict = new UnboundElementsSourceFilter();
     for (ConfigurationPropertySource source : ConfigurationPropertySources.get(environment)) {
-      if (source instanceof IterableConfigurationPropertySource names && checked.apply(source)) {
-        names.stream().filter(KAIKU::isAncestorOf).forEach(name -> check(name, sections));
+      if (source instanceof IterableConfigurationPropertySource names) {
+        boolean variables = source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource;
+        for (ConfigurationPropertyName name : names.filter(KAIKU::isAncestorOf)) {
+          String correct = correctNameOf(name);
+          if (correct != null && strict.apply(source)) {
+            throw new KaikuException.Misconfigured(
+                name.toString(),
+                "the property " + name + " has no effect in Spring's configuration",
+                "rename it to " + correct);
+          }
+          // The library reads its settings from the system properties itself.
+          if (!isBound(name) && (variables || !isSetting(name))) {
+            ignored.add(variables ? SettingProperty.variableOf(name) : name.toString());
+          }
+        }
       }
     }
+    return ignored.isEmpty()
+        ? List.of()
+        : List.of("Kaiku ignores " + ignored.stream().distinct().sorted().toList()
+                + "; check the spelling, and that properties are below kaiku.bus and settings below kaiku.bus.settings");
   }
 
-  private static void check(ConfigurationPropertyName name, Set<String> sections) {
+  private static @Nullable String correctNameOf(ConfigurationPropertyName name) {
+    if (isSetting(name)) {
+      return (isBusProperty(name.subName(1)) ? "kaiku.bus." : "kaiku.bus.settings.") + name.subName(1);
+    }
+    return BUS_PROPERTIES.contains(name.getElement(1, Form.UNIFORM)) ? "kaiku.bus." + name.subName(1) : null;
+  }
+
+  private static boolean isSetting(ConfigurationPropertyName name) {
     String first = name.getElement(1, Form.UNIFORM);
     // The name "proxy" is both a section of the settings and a property of the bus.
-    boolean isSetting =
-        sections.contains(first) && (name.getNumberOfElements() > 2 || !isBusProperty(first));
-    if (isSetting || isBusProperty(first)) {
-      throw new KaikuException.Misconfigured(
-          name.toString(),
-          "the property " + name + " has no effect in Spring's configuration",
-          "rename it to kaiku.bus." + (isSetting ? "settings." : "") + name.subName(1));
-    }
+    return SettingKeys.sections().contains(first) && (name.getNumberOfElements() > 2 || !BUS_PROPERTIES.contains(first));
   }
 
-  private static boolean isBusProperty(String name) {
-    return Arrays.stream(BeanUtils.getPropertyDescriptors(KaikuProperties.class))
-        .anyMatch(
-            property ->
-                property.getWriteMethod() != null && property.getName().equalsIgnoreCase(name));
+  private static boolean isBound(ConfigurationPropertyName name) {
+    return name.getElement(1, Form.UNIFORM).equals("bus") && isBusProperty(name.subName(2));
+  }
+
+  private static boolean isBusProperty(ConfigurationPropertyName name) {
+    String text = uniform(name.toString());
+    return BUS_PROPERTIES.contains(text.replaceFirst("\\d+$", "")) || text.startsWith("settings") || text.startsWith("durablekeepers");
+  }
+
+  private static Stream<String> propertiesOf(Class<?> type) {
+    return Arrays.stream(BeanUtils.getPropertyDescriptors(type))
+        .flatMap(
+            property -> {
+              String name = uniform(property.getName());
+              if (property.getWriteMethod() != null) {
+                return Stream.of(name);
+              }
+              return property.getPropertyType().getEnclosingClass() == type ? propertiesOf(property.getPropertyType()).map(name::concat) : Stream.empty();
+            });
   }
 }

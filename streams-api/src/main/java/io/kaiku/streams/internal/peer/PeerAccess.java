@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.peer;
 
+import io.kaiku.streams.internal.AssumedNames;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.resume.PeerResumption;
 import io.kaiku.services.Services;
@@ -10,14 +11,16 @@ import org.jspecify.annotations.Nullable;
 /** Gives other packages of this module what {@code Peer} does not make public. */
 public final class PeerAccess {
   private static volatile @Nullable Function<Object, PeerRuntime> runtimes;
+  private static volatile @Nullable Function<Object, AssumedNames> names;
   private static volatile @Nullable Function<Substream, Object> substreams;
 
   private PeerAccess() {}
 
   /** Sets the accessors. {@code Peer} calls this when it is loaded. */
   public static void install(
-      Function<Object, PeerRuntime> accessor, Function<Substream, Object> wrapper) {
+      Function<Object, PeerRuntime> accessor, Function<Object, AssumedNames> namesAccessor, Function<Substream, Object> wrapper) {
     runtimes = accessor;
+ names = namesAccessor;
     substreams = wrapper;
   }
 
@@ -29,6 +32,11 @@ public final class PeerAccess {
   /** Returns the running parts of a {@code Peer}. */
   public static PeerRuntime runtimeOf(Object peer) {
     return Objects.requireNonNull(runtimes).apply(peer);
+  }
+
+  /** Returns the assumed names of a {@code Peer}. */
+  public static AssumedNames assumedNamesOf(Object peer) {
+    return Objects.requireNonNull(names).apply(peer);
   }
 
   /** Returns the services of a {@code Peer}. */

@@ -1,0 +1,86 @@
+package io.kaiku.streams.internal;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.streams.KaikuException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
+
+/**
+ * The names of topics, services and groups in the settings whose spelling is assumed, because an
+ * environment variable has neither case nor punctuation. If the application uses another spelling,
+ * the variable's access list would not apply, so that use is refused. Thread-safe.
+ */
+public final class AssumedNames {
+  private static final Pattern PUNCTUATION = Pattern.compile("[^\\p{L}\\p{N}]");
+
+  private record Assumption(List<String> path, String variable) {}
+
+  private final Config kaiku;
+  private final Map<List<String>, Assumption> assumptions = new ConcurrentHashMap<>();
+
+  public AssumedNames(Config kaiku) {
+    this.kaiku = kaiku;
+  }
+
+  /** Returns a name in lower case and without punctuation. */
+  public static String uniform(String name) {
+    return PUNCTUATION.matcher(name).replaceAll("").toLowerCase(Locale.ROOT);
+  }
+
+  /**
+   * Records an assumption, and checks it against the other names in its section.
+   *
+   * @param path the keys below {@code kaiku}, of which the last is the name
+   */
+  public void add(List<String> path, String variable) {
+    assumptions.put(uniformPath(path), new Assumption(List.copyOf(path), variable));
+    String[] sibling = path.toArray(String[]::new);
+    String section = ConfigUtil.joinPath(path.subList(0, path.size() - 1));
+    if (kaiku.getAnyRef(section) instanceof Map<?, ?> entries) {
+      for (Object name : entries.keySet()) {
+        sibling[sibling.length - 1] = name.toString();
+        check(sibling);
+      }
+    }
+  }
+
+  /** Calls {@link #check} for each section that has settings by topic. */
+  public void checkTopic(String topic) {
+    check("streams", "topics", topic);
+    check("durable", "topics", topic);
+    check("services", "groups", topic);
+  }
+
+  /** Throws if the name at the end of a path is another spelling of an assumed one. */
+  public void check(String... keys) {
+    if (assumptions.isEmpty()) {
+      return;
+    }
+    List<String> path = List.of(keys);
+    Assumption assumed = assumptions.get(uniformPath(path));
+    if (assumed != null && !assumed.path.equals(path)) {
+      throw new KaikuException.Misconfigured(
+          assumed.variable,
+          "the environment variable "
+              + assumed.variable
+              + " applies to \""
+              + assumed.path.getLast()
+              + "\", but the application uses \""
+              + path.getLast()
+              + "\"",
+          "set kaiku.bus.settings."
+              + String.join(".", path.subList(0, path.size() - 1))
+              + "["
+              + path.getLast()
+              + "] in a file, where a placeholder can read the value from the environment");
+    }
+  }
+
+  private static List<String> uniformPath(List<String> path) {
+    return path.stream().map(AssumedNames::uniform).toList();
+  }
+}
