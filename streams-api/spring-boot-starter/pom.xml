@@ -56,6 +56,13 @@
       <version>${spring.version}</version>
       <optional>true</optional>
     </dependency>
+    <!-- The JSON mapper of Spring Boot 4. -->
+    <dependency>
+      <groupId>tools.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+      <version>3.1.9</version>
+      <optional>true</optional>
+    </dependency>
     <dependency>
       <groupId>io.micrometer</groupId>
       <artifactId>micrometer-core</artifactId>

@@ -40,8 +40,13 @@ return new BusFactory(properties, environment).start(customizers.orderedStream()
 
   @Bean
   @ConditionalOnMissingBean
-  CodecResolver kaikuCodecResolver() {
-    return CodecResolver.defaults();
+  CodecResolver kaikuCodecResolver(PayloadCodecs codecs) {
+    return codecs.defaults();
+  }
+
+  @Bean
+  PayloadCodecs kaikuPayloadCodecs(ConfigurableApplicationContext context, KaikuProperties properties) {
+    return new PayloadCodecs(context, properties.getCodecs());
   }
 
   @Bean
@@ -53,7 +58,7 @@ return new BusFactory(properties, environment).start(customizers.orderedStream()
 
   @Bean
   @ConditionalOnMissingBean
-  KaikuTemplate kaikuTemplate(EventBus bus, CodecResolver codecs, Observations observations) {
+  KaikuTemplate kaikuTemplate(EventBus bus, PayloadCodecs codecs, Observations observations) {
     return new KaikuTemplate(bus, codecs, observations);
   }
 
@@ -66,7 +71,7 @@ return new BusFactory(properties, environment).start(customizers.orderedStream()
   KaikuLifecycle kaikuLifecycle(
       ConfigurableApplicationContext context,
       EventBus bus,
-      CodecResolver codecs,
+      PayloadCodecs codecs,
       Observations observations,
       DurableConsumers consumers) {
     return new KaikuLifecycle(context, bus, codecs, observations, consumers);
@@ -121,7 +126,7 @@ return new BusFactory(properties, environment).start(customizers.orderedStream()
         KaikuProperties properties,
         BeanFactory beans,
         EventBus bus,
-        CodecResolver codecs,
+        PayloadCodecs codecs,
         Observations observations) {
       return new TransactionalOutbox(
           properties.getDurable().getOutbox(), beans, bus, codecs, observations);

@@ -32,7 +32,7 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
 
   private final ConfigurableApplicationContext context;
   private final EventBus bus;
-  private final CodecResolver codecs;
+  private final PayloadCodecs codecs;
   private final Observations observations;
   private final DurableConsumers consumers;
   private final List<Subscription> subscriptions = new ArrayList<>();
@@ -43,7 +43,7 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   KaikuLifecycle(
       ConfigurableApplicationContext context,
       EventBus bus,
-      CodecResolver codecs,
+      PayloadCodecs codecs,
       Observations observations,
       DurableConsumers consumers) {
     this.context = context;
@@ -58,9 +58,9 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
     var found = new HandlerScanner(context.getBeanFactory());
     running = true;
     var starter = new ListenerStarter(bus, codecs, observations, context, consumers);
-    register(found.listeners, listener -> subscriptions.add(starter.startLive(listener)));
-    register(found.responders, responder -> registrations.add(respond(responder)));
-    found.services.forEach((type, bean) -> registrations.add(serve(type, bean)));
+    register(found.listeners, listener -> subscriptions.addAll(starter.startLive(listener)));
+    register(found.responders, responder -> registrations.addAll(starter.respond(responder)));
+    found.services.forEach((type, bean) -> registrations.add(starter.serve(type, bean)));
     // These come last, so that a mistake in another handler fails the start before stored events
     // are handled.
     register(found.deadLetterListeners, starter::startDeadLetters);
@@ -117,36 +117,4 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
     }
   }
 
-  private Registration respond(Annotated<KaikuResponder> responder) {
-    String subject =
-        context.getEnvironment().resolveRequiredPlaceholders(responder.annotation().value());
-    boolean wrapped = responder.takes(Request.class);
-    Type type = responder.payloadType(Request.class);
-    Class<?> wanted = ResolvableType.forType(type).toClass();
-    return bus.requests(
-            subject,
-            KaikuTemplate.codecOf(codecs, type),
-            KaikuTemplate.codecOf(codecs, responder.resultType()))
-        .respond(
-            request -> {
-              if (!ClassUtils.isAssignableValue(wanted, request.value())) {
-                throw new CallException(
-                    CallException.Code.INVALID_ARGUMENT,
-                    subject + " takes only " + wanted.getSimpleName());
-              }
-              return Objects.requireNonNull(
-                  observations.receive(
-                      "respond",
-                      Kind.SERVER,
-                      subject,
-                      request.headers(),
-                      () -> responder.invoke(wrapped ? request : request.value())),
-                  "the responder returned null");
-            });
-  }
-
-  private <S> Registration serve(Class<S> type, Object bean) {
-    ServiceDefinition<S> service = bus.rpc().service(type);
-    return service.serve(ObservedRpc.server(type, service, type.cast(bean), observations));
-  }
 }

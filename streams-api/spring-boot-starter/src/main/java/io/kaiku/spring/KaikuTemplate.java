@@ -32,17 +32,17 @@ public class KaikuTemplate {
 
   private record Destination(String name, Class<?> sent, Class<?> received) {}
 
-  KaikuTemplate(EventBus bus, CodecResolver codecs, Observations observations) {
+  KaikuTemplate(EventBus bus, PayloadCodecs codecs, Observations observations) {
     this.bus = bus;
     this.observations = observations;
     this.topics =
-        new ConcurrentLruCache<>(MAX_CACHED, key -> bus.topic(key.name, codecOf(codecs, key.sent)));
+        new ConcurrentLruCache<>(MAX_CACHED, key -> bus.topic(key.name, codecs.of(key.sent)));
     this.durableTopics = new ConcurrentLruCache<>(MAX_CACHED, key -> topics.get(key).durable());
     this.subjects =
         new ConcurrentLruCache<>(
             MAX_CACHED,
             key ->
-                bus.requests(key.name, codecOf(codecs, key.sent), codecOf(codecs, key.received)));
+                bus.requests(key.name, codecs.of(key.sent), codecs.of(key.received)));
   }
 
   /**
@@ -115,21 +115,4 @@ public class KaikuTemplate {
     return ObservedRpc.client(type, bus.rpc().service(type), options, observations);
   }
 
-  @SuppressWarnings("unchecked") // It is given only values of its type.
-  static Codec<Object> codecOf(CodecResolver codecs, Type type) {
-    return (Codec<Object>) codecs.codecOf(type instanceof Class<?> plain ? rootOf(plain) : type);
-  }
-
-  /**
-   * Returns the application's outermost sealed supertype, because its JSON names the subtype for
-   * the listeners.
-   */
-  private static Class<?> rootOf(Class<?> type) {
-    return Stream.concat(
-            Stream.ofNullable(type.getSuperclass()), Arrays.stream(type.getInterfaces()))
-        .filter(parent -> parent.isSealed() && !parent.getName().startsWith("java."))
-        .findFirst()
-        .<Class<?>>map(KaikuTemplate::rootOf)
-        .orElse(type);
-  }
 }

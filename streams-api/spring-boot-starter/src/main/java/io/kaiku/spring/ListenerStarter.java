@@ -19,6 +19,13 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.lang.reflect.Type;
+import io.kaiku.streams.CallException;
+import io.kaiku.streams.Registration;
+import io.kaiku.streams.rpc.Request;
+import io.kaiku.streams.rpc.ServiceDefinition;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.context.ApplicationContext;
 import org.springframework.core.ResolvableType;
@@ -27,14 +34,14 @@ import org.springframework.util.ClassUtils;
 /** Starts the consumer that the annotation of a listener describes. */
 final class ListenerStarter {
   private final EventBus bus;
-  private final CodecResolver codecs;
+  private final PayloadCodecs codecs;
   private final Observations observations;
   private final ApplicationContext context;
   private final DurableConsumers consumers;
 
   ListenerStarter(
       EventBus bus,
-      CodecResolver codecs,
+      PayloadCodecs codecs,
       Observations observations,
       ApplicationContext context,
       DurableConsumers consumers) {
@@ -45,14 +52,14 @@ final class ListenerStarter {
     this.consumers = consumers;
   }
 
-  Subscription startLive(Annotated<KaikuListener> listener) {
+  List<Subscription> startLive(Annotated<KaikuListener> listener) {
     KaikuListener options = listener.annotation();
     EventTopic<Object> topic = topicOf(listener, options.topic());
     ConsumerBuilder<Object> consumer = topic.consumer().concurrency(options.concurrency());
     Arrays.stream(options.subjects()).map(this::resolve).forEach(consumer::subject);
     String group = resolve(options.group());
-    return (group.isEmpty() ? consumer : consumer.group(group))
-        .start(handlerOf(listener, topic.name()));
+    return List.of((group.isEmpty() ? consumer : consumer.group(group))
+        .start(handlerOf(listener, topic.name())));
   }
 
   void startDurable(Annotated<KaikuDurableListener> listener) {
@@ -86,9 +93,42 @@ final class ListenerStarter {
         topic.deadLetters(), subscription, () -> topic.deadLetters(subscription).start(handler));
   }
 
+  List<Registration> respond(Annotated<KaikuResponder> responder) {
+    String subject =
+        context.getEnvironment().resolveRequiredPlaceholders(responder.annotation().value());
+    boolean wrapped = responder.takes(Request.class);
+    Type type = responder.payloadType(Request.class);
+    Class<?> wanted = ResolvableType.forType(type).toClass();
+    return List.of(bus.requests(
+            subject,
+            codecs.of(type),
+            codecs.of(responder.resultType()))
+        .respond(
+            request -> {
+              if (!ClassUtils.isAssignableValue(wanted, request.value())) {
+                throw new CallException(
+                    CallException.Code.INVALID_ARGUMENT,
+                    subject + " takes only " + wanted.getSimpleName());
+              }
+              return Objects.requireNonNull(
+                  observations.receive(
+                      "respond",
+                      Kind.SERVER,
+                      subject,
+                      request.headers(),
+                      () -> responder.invoke(wrapped ? request : request.value())),
+                  "the responder returned null");
+            }));
+  }
+
+  <S> Registration serve(Class<S> type, Object bean) {
+    ServiceDefinition<S> service = bus.rpc().service(type);
+    return service.serve(ObservedRpc.server(type, service, type.cast(bean), observations));
+  }
+
   private EventTopic<Object> topicOf(Annotated<?> listener, String name) {
     return bus.topic(
-        resolve(name), KaikuTemplate.codecOf(codecs, listener.payloadType(Message.class)));
+        resolve(name), codecs.of(listener.payloadType(Message.class)));
   }
 
   /** Returns a handler that throws whatever the method throws, so that the bus can retry it. */

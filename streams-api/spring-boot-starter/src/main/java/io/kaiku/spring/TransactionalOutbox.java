@@ -48,7 +48,7 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
       List<String> topics,
       BeanFactory beans,
       EventBus bus,
-      CodecResolver resolver,
+      PayloadCodecs resolver,
       Observations observations) {
     this.topics = List.copyOf(topics);
     this.beans = beans;
@@ -56,7 +56,7 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
     this.observations = observations;
     this.codecs =
         new ConcurrentLruCache<>(
-            KaikuTemplate.MAX_CACHED, type -> KaikuTemplate.codecOf(resolver, type));
+            KaikuTemplate.MAX_CACHED, resolver::of);
   }
 
   @Override

@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 
 /** Checks that active observations do not change what the template's stages do. */
 @ExtendWith(KaikuExtension.class)
@@ -24,7 +25,7 @@ class KaikuTemplateTest {
     registry
         .observationConfig()
         .observationHandler(new DefaultMeterObservationHandler(new SimpleMeterRegistry()));
-    return new KaikuTemplate(bus, CodecResolver.defaults(), new Observations(() -> registry));
+    return new KaikuTemplate(bus, new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()), new Observations(() -> registry));
   }
 
   @Test

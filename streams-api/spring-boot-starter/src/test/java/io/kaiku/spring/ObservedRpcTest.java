@@ -24,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 
 @ExtendWith(KaikuExtension.class)
 class ObservedRpcTest {
@@ -79,7 +80,7 @@ class ObservedRpcTest {
     var unused =
         service.serve(ObservedRpc.server(Stock.class, service, new Warehouse(), observations));
     stock =
-        new KaikuTemplate(shop, CodecResolver.defaults(), observations)
+        new KaikuTemplate(shop, new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()), observations)
             .client(
                 Stock.class,
                 CallOptions.defaults()
