@@ -108,7 +108,7 @@ final class SubscriptionReader {
                 1,
                 Integer.MAX_VALUE,
                 0),
-            context.random);
+context.random, read -> pacer.limit(read, Sockets.nowMs()));
   }
 
   /** Returns when all stored events are handled and committed, and otherwise throws the reason. */
@@ -249,13 +249,11 @@ final class SubscriptionReader {
     if (gateway == null) {
       return;
     }
-    DurableMessage paced =
-        message instanceof DurableMessage.Read read ? pacer.limit(read, Sockets.nowMs()) : message;
     try {
       var unused =
           sockets
               .open(gateway, PROTOCOL)
-              .send(PROTOCOL, new Envelope(subscription.topic, paced).encode());
+              .send(PROTOCOL, new Envelope(subscription.topic, message).encode());
     } catch (IOException expected) {
       // The gateway has been given up, which requireKeepers notices.
     }

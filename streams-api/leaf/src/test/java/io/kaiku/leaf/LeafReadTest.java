@@ -71,6 +71,22 @@ class LeafReadTest {
   }
 
   @Test
+  void theEventsOfALaterPublisherFollowThoseOfAnEarlierOne() throws IOException {
+    Peer gateway = backend.start(keeper(directory.resolve("store"), TOPIC));
+    List<String> stored = new ArrayList<>();
+    for (int number = 0; number < 6; number++) {
+      stored.addAll(store(gateway, number, number + 1));
+    }
+    stored.addAll(store(backend.start(Backend.peer().seeds(Backend.address(gateway))), 6, 7));
+
+    try (Leaf leaf = leaf(home(), gateway).subscribe(TOPIC, this::handle).open()) {
+      leaf.sync();
+    }
+
+    assertThat(handled).isEqualTo(stored);
+  }
+
+  @Test
   void aMessageOfThePostboxIsAnsweredInTheSameSync() throws Exception {
     Peer gateway = backend.start(keeper(directory.resolve("store"), "notes.postbox"));
     BlockingQueue<String> replies = Backend.subscribe(gateway, "replies");

@@ -97,7 +97,7 @@ public final class Replay
    */
   public Replay(ClientConfig config, long startMs, boolean follows) {
     this.view = new KeeperView(config);
-    this.reader = new StreamReader(config, view, new Output());
+    this.reader = new StreamReader(config, view, new Output(), null);
     this.startMs = Math.clamp(startMs, SubscriptionChange.BEGINNING, SubscriptionChange.NOW);
     this.follows = follows;
   }

@@ -1,5 +1,7 @@
 package io.kaiku.durable.core.client;
 
+import java.util.Collections;
+import java.util.function.UnaryOperator;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Changes;
 import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
@@ -37,6 +39,9 @@ import org.jspecify.annotations.Nullable;
  * <p>It reads from the nearest keeper, and polls the others once a second. A stream that the
  * nearest one cannot continue is read from one that can, so a keeper that lags or withholds only
  * causes a delay.
+ *
+ * <p>A keeper sorts a page by timestamp, but a page covers only the streams that were requested. A
+ * {@link BatchMerger} therefore holds back the batches that could overtake those of other streams.
  */
 final class StreamReader {
   private static final long WAIT_MS = 2_000;
@@ -50,9 +55,25 @@ final class StreamReader {
    */
   private static final int MAX_ACTIVE_STREAMS = 32;
 
+  /** While this much waits to be merged, only keepers that can end the wait get requests. */
+  private static final long MERGE_PAUSE_BYTES = 2 << 20;
+
+  /** The most that waits to be merged. It leaves room for the largest page. */
+  private static final long MAX_MERGE_BYTES = 8 << 20;
+
+  /**
+   * The limits beyond which a paced reader gives up the order between streams. Its heap is small,
+   * and its link may not last until it has a batch of every stream.
+   */
+  private static final long MAX_PACED_MERGE_BYTES = 1 << 20;
+
+  private static final long MAX_PACED_MERGE_MS = 3_000;
+
   private final ClientConfig config;
   private final KeeperView view;
   private final Destination destination;
+  private final @Nullable UnaryOperator<Read> pacer;
+  private final BatchMerger merger;
   private final Map<PeerId, Source> sources = new LinkedHashMap<>();
   private final SequencedSet<StreamId> active = new LinkedHashSet<>();
   private @Nullable PeerId primary;
@@ -81,6 +102,9 @@ final class StreamReader {
     /** The streams of which it may have something for the destination. */
     final Set<StreamId> ahead = new LinkedHashSet<>();
 
+    /** What the open request wants, without the streams of which a batch has been discarded. */
+    final Map<StreamId, Want> wants = new HashMap<>();
+
     Cursor cursor = Cursor.START;
     boolean complete;
 
@@ -98,7 +122,7 @@ final class StreamReader {
     /** Whether the open request wants events that the keeper has announced. */
     boolean expecting;
 
-    /** Whether a part of the awaited page has moved a position. */
+    /** Whether a part of the awaited page had wanted events. */
     boolean progressed;
 
     /** The size of the parts of the awaited page so far. */
@@ -106,19 +130,44 @@ final class StreamReader {
 
     /** Until when it is not trusted to deliver what it has announced. */
     long suspectUntilMs = Long.MIN_VALUE;
+
+    /** Whether its last request has failed, so that no batch waits for what it has announced. */
+    boolean failing;
+
+    /** Whether it gets no request before the next merge. */
+    boolean paused;
+
+    boolean holds(StreamId stream, long number) {
+      StreamState state = states.get(stream);
+      return state != null && state.held().contains(number);
+    }
+
+    boolean hasAnnounced(Batch batch) {
+      StreamState state = states.get(batch.stream());
+      return state != null && state.stable() >= batch.first();
+    }
   }
 
-  StreamReader(ClientConfig config, KeeperView view, Destination destination) {
+  /**
+   * Creates a reader.
+   *
+   * @param pacer reduces the wants of each request for a small device, or null
+   */
+  StreamReader(ClientConfig config, KeeperView view, Destination destination, @Nullable UnaryOperator<Read> pacer) {
     this.config = config;
     this.view = view;
     this.destination = destination;
+    this.pacer = pacer;
+    this.merger = new BatchMerger(destination);
   }
 
   /** Starts again at the destination's positions, which have moved back. */
   void rewind() {
+    merger.clear();
     for (Source source : sources.values()) {
       source.states.keySet().stream().sorted().forEach(source.ahead::add);
       source.request = 0;
+      source.paused = false;
       source.dueMs = Long.MIN_VALUE;
     }
   }
@@ -137,6 +186,7 @@ final class StreamReader {
         || (nearest != null && view.isRemote(primary) && !view.isRemote(nearest))) {
       primary = nearest;
     }
+    merge(null, nowMs);
     // A keeper that has been away for long takes a live stream for an old one.
     if (view.isMajority(completeKeepers())) {
       sources.values().stream()
@@ -183,6 +233,7 @@ final class StreamReader {
   boolean isCaughtUp() {
     List<PeerId> complete = completeKeepers();
     return view.isMajority(complete)
+        && merger.isEmpty()
         && complete.stream().map(sources::get).noneMatch(this::hasNews);
   }
 
@@ -218,61 +269,86 @@ final class StreamReader {
     primary = primary == null ? view.nearest(nowMs) : primary;
     for (PeerId keeper : view.keepers()) {
       Source source = sources.computeIfAbsent(keeper, same -> new Source());
-      if (nowMs >= source.dueMs && view.isReachable(keeper, nowMs)) {
-        if (source.request != 0) {
-          source.timeoutMs = Math.min(MAX_TIMEOUT_MS, 2 * source.timeoutMs);
-          source.suspectUntilMs = nowMs + source.timeoutMs;
-        }
-        source.sentMs = nowMs;
-        source.progressed = false;
-        source.partBytes = 0;
-        boolean waits = keeper.equals(primary);
-        List<Want> wants = wantsFrom(source, waits ? null : sources.get(primary), nowMs);
-        source.expecting = !wants.isEmpty();
-        hasRead |= source.complete;
-        if (waits && wants.isEmpty() && source.complete) {
-          active.forEach(
-              stream -> wants.add(new Want(stream, destination.next(stream), Batch.MAX_NUMBER)));
-        }
-        source.request = ++lastRequest;
-        source.dueMs =
-            nowMs + (waits ? WAIT_MS : 0) + source.timeoutMs + 2 * view.roundTripMs(keeper);
-        out.send(
-            keeper,
-            new Read(
-                view.client, source.request, 0, false, source.cursor, wants, waits ? WAIT_MS : 0));
+      if (nowMs >= source.dueMs && !source.paused && view.isReachable(keeper, nowMs)) {
+        request(keeper, source, nowMs, out);
       }
     }
   }
 
+  private void request(PeerId keeper, Source source, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    if (source.request != 0) {
+      source.request = 0;
+      source.timeoutMs = Math.min(MAX_TIMEOUT_MS, 2 * source.timeoutMs);
+      source.suspectUntilMs = nowMs + source.timeoutMs;
+      source.failing = true;
+    }
+    boolean waits = keeper.equals(primary);
+    SequencedSet<StreamId> streams = wantedFrom(source, waits ? null : sources.get(primary), nowMs);
+    source.expecting = !streams.isEmpty();
+    source.paused =
+        source.expecting && merger.bytes() > MERGE_PAUSE_BYTES && merger.isAhead(streams.getFirst());
+    if (source.paused) {
+      return;
+    }
+    // A pacer divides its budget among the streams, so those without news would slow the others.
+    if (waits && source.complete && streams.size() <= (pacer == null ? MAX_ACTIVE_STREAMS : 0)) {
+      streams.addAll(active);
+    }
+    List<Want> wants =
+        streams.stream().map(id -> new Want(id, merger.next(id), Batch.MAX_NUMBER)).toList();
+    var full =
+        new Read(view.client, ++lastRequest, 0, false, source.cursor, wants, waits ? WAIT_MS : 0);
+    Read read = pacer == null ? full : pacer.apply(full);
+    hasRead |= source.complete;
+    source.request = read.request();
+    source.wants.clear();
+    read.wants().forEach(want -> source.wants.put(want.stream(), want));
+    source.sentMs = nowMs;
+    source.progressed = false;
+    source.partBytes = 0;
+    source.dueMs = nowMs + read.waitMs() + source.timeoutMs + 2 * view.roundTripMs(keeper);
+    out.send(keeper, read);
+  }
+
   /**
-   * Returns what a keeper can continue and the preferred one cannot. It also passes on the gaps
-   * that it has announced.
+   * Returns the streams that a keeper can continue and the preferred one cannot, first those whose
+   * next batch may be the oldest.
    */
-  private List<Want> wantsFrom(Source source, @Nullable Source preferred, long nowMs) {
-    List<StreamState> behind = new ArrayList<>();
+  private SequencedSet<StreamId> wantedFrom(Source source, @Nullable Source preferred, long nowMs) {
+    return outstandingAt(source).stream()
+        .sorted(
+            Comparator.<StreamState>comparingLong(state -> merger.watermarkMs(state.stream()))
+                .thenComparingLong(StreamState::lastMs))
+        .map(StreamState::stream)
+        .filter(id -> !canContinue(preferred, id, merger.next(id), nowMs))
+        .filter(id -> pacer == null || !merger.hasWaiting(id))
+        .limit(Want.MAX_COUNT)
+        .collect(Collectors.toCollection(LinkedHashSet::new));
+  }
+
+  /** Returns what a keeper can continue. It also passes on the gaps that it has announced. */
+  private List<StreamState> outstandingAt(Source source) {
+    List<StreamState> outstanding = new ArrayList<>();
     for (Iterator<StreamId> ids = source.ahead.iterator(); source.complete && ids.hasNext(); ) {
       StreamId id = ids.next();
       StreamState state = source.states.get(id);
-      if (state == null || isForgotten(state)) {
+      long next = destination.next(id);
+      if (state == null || isForgotten(state) || next > highestOf(state)) {
         ids.remove();
         continue;
       }
-      if (state.gone().contains(destination.next(id))) {
-        destination.onMissed(id, state.gone().runEnd(destination.next(id)));
+      if (state.gone().contains(next) && !merger.hasWaiting(id)) {
+        destination.onMissed(id, state.gone().runEnd(next));
       }
-      long next = destination.next(id);
-      if (next > Math.max(state.held().highest(), state.gone().highest())) {
-        ids.remove();
-      } else if (state.held().contains(next) && !canContinue(preferred, id, next, nowMs)) {
-        behind.add(state);
+      if (state.held().contains(merger.next(id))) {
+        outstanding.add(state);
       }
     }
-    return behind.stream()
-        .sorted(Comparator.comparingLong(StreamState::lastMs))
-        .limit(Want.MAX_COUNT)
-        .map(state -> new Want(state.stream(), destination.next(state.stream()), Batch.MAX_NUMBER))
-        .collect(Collectors.toCollection(ArrayList::new));
+    return outstanding;
+  }
+
+  private static long highestOf(StreamState state) {
+    return Math.max(state.held().highest(), state.gone().highest());
   }
 
   private static boolean canContinue(
@@ -303,9 +379,11 @@ final class StreamReader {
     }
     // Without a limit, a keeper could send parts although the destination has no room.
     source.partBytes += part.batches().stream().mapToLong(Bytes::size).sum();
-    if (source.partBytes <= Envelope.MAX_BYTES && deliver(part.batches())) {
+    if (source.partBytes <= Envelope.MAX_BYTES && receive(source, part.batches(), nowMs)) {
       source.progressed = true;
+      source.failing = false;
       source.dueMs = Math.max(source.dueMs, nowMs + source.timeoutMs);
+      merge(from, nowMs);
     }
   }
 
@@ -314,17 +392,30 @@ final class StreamReader {
     if (source == null) {
       return;
     }
-    Changes changes = page.changes();
-    if (changes.cursor().incarnation() != source.cursor.incarnation()) {
-      source.states.clear();
-    }
     source.request = 0;
     if (!page.batches().isEmpty()) {
       source.timeoutMs = Math.clamp(2 * (nowMs - source.sentMs), TIMEOUT_MS, MAX_TIMEOUT_MS);
     }
+    boolean progressed = receive(source, page.batches(), nowMs) || source.progressed;
+    source.failing = page.batches().isEmpty() ? source.expecting : !progressed;
+    if (source.failing) {
+      source.suspectUntilMs = nowMs + 2 * TIMEOUT_MS;
+    }
+    // The batches that were announced earlier need not wait for the streams that are announced now.
+    merge(from, nowMs);
+    onHorizon(page.changes().horizonMs());
+    onChanges(source, page.changes());
+    merge(from, nowMs);
+    boolean continues = from.equals(primary) ? !source.failing : progressed && page.truncated();
+    source.dueMs = continues || !source.complete ? nowMs : nowMs + POLL_MS;
+  }
+
+  private static void onChanges(Source source, Changes changes) {
+    if (changes.cursor().incarnation() != source.cursor.incarnation()) {
+      source.states.clear();
+    }
     source.cursor = changes.cursor();
     source.complete = changes.complete();
-    onHorizon(changes.horizonMs());
     for (StreamState state : changes.streams()) {
       if (source.states.size() < 2 * DurableMessage.MAX_STREAMS
           || source.states.containsKey(state.stream())) {
@@ -332,33 +423,67 @@ final class StreamReader {
         source.ahead.add(state.stream());
       }
     }
-    boolean progressed = deliver(page.batches()) || source.progressed;
-    boolean withheld = source.expecting && page.batches().isEmpty();
-    boolean useless = withheld || (!progressed && !page.batches().isEmpty());
-    if (useless) {
-      source.suspectUntilMs = nowMs + 2 * TIMEOUT_MS;
-    }
-    boolean continues = from.equals(primary) ? !useless : progressed && page.truncated();
-    source.dueMs = continues || !source.complete ? nowMs : nowMs + POLL_MS;
   }
 
-  /** Returns whether a position has moved. */
-  private boolean deliver(List<Bytes> encoded) {
+  /** Passes batches to the merger, and returns whether the keeper has sent any that was wanted. */
+  private boolean receive(Source source, List<Bytes> encoded, long nowMs) {
     // Keepers apply the publisher list when they accept a batch. It may have changed since.
     List<Batch> batches =
         SignedBatches.verify(config.topic(), encoded, author -> true, config.isSigned());
+    if (batches == null || batches.isEmpty()) {
+      return false;
+    }
     boolean progressed = false;
-    for (Batch batch : batches == null ? List.<Batch>of() : batches) {
-      long next = destination.next(batch.stream());
-      if (batch.first() <= next && next <= batch.last()) {
-        destination.onBatch(batch);
+    for (Batch batch : batches) {
+      Want want = source.wants.get(batch.stream());
+      if (want != null && merger.add(batch, nowMs)) {
         progressed = true;
         active.addLast(batch.stream());
         if (active.size() > MAX_ACTIVE_STREAMS) {
           active.removeFirst();
         }
       }
+      // Another keeper may have been faster, which is no fault of this one.
+      progressed |= want != null && BatchMerger.contains(batch, want.first());
+    }
+    // A page is sorted, so the wanted batches that have not arrived are no older than its last.
+    for (Want want : source.wants.values()) {
+      long next = merger.next(want.stream());
+      if (next <= want.last() && source.holds(want.stream(), next)) {
+        merger.raiseWatermark(want.stream(), batches.getLast().header().timeMs());
+      }
     }
     return progressed;
+  }
+
+  /**
+   * Delivers the batches that no announced batch can precede. Only working keepers count, so that
+   * events without an available copy block no other stream.
+   *
+   * @param sender a keeper that has just responded, or null
+   */
+  private void merge(@Nullable PeerId sender, long nowMs) {
+    if (merger.isEmpty()) {
+      return;
+    }
+    List<Source> working = new ArrayList<>();
+    Set<StreamId> outstanding = new LinkedHashSet<>();
+    sources.forEach(
+        (keeper, source) -> {
+          source.paused = false;
+          if (source.complete
+              && !source.failing
+              && (keeper.equals(sender) || view.isInService(keeper, nowMs))) {
+            working.add(source);
+            outstandingAt(source).forEach(state -> outstanding.add(state.stream()));
+          }
+        });
+    merger.release(
+        outstanding, batch -> working.stream().anyMatch(source -> source.hasAnnounced(batch)));
+    if (pacer == null) {
+      merger.trim(MAX_MERGE_BYTES, id -> sources.values().forEach(one -> one.wants.remove(id)));
+    } else {
+      merger.flush(MAX_PACED_MERGE_BYTES, nowMs - MAX_PACED_MERGE_MS);
+    }
   }
 }

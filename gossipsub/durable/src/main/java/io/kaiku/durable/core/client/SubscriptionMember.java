@@ -1,5 +1,7 @@
 package io.kaiku.durable.core.client;
 
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
+import java.util.function.UnaryOperator;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
@@ -155,11 +157,20 @@ public final class SubscriptionMember
 
   /** Creates a member. */
   public SubscriptionMember(ClientConfig config, Options options, RandomGenerator random) {
+    this(config, options, random, null);
+  }
+
+  /**
+   * Creates a member for a small device.
+   *
+   * @param pacer reduces the wants of each request for a page, and keeps those that come first
+   */
+  public SubscriptionMember(ClientConfig config, Options options, RandomGenerator random, @Nullable UnaryOperator<Read> pacer) {
     this.options = options;
     this.view = new KeeperView(config);
     this.opening = new SubscriptionChange(view, random);
     this.dispatcher = new Dispatcher(options);
-    this.reader = new StreamReader(config, view, dispatcher);
+    this.reader = new StreamReader(config, view, dispatcher, pacer);
     this.leases = new LeaseHolder(view);
   }
 
