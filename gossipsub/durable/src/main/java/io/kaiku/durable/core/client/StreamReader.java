@@ -76,6 +76,10 @@ final class StreamReader {
   private final BatchMerger merger;
   private final Map<PeerId, Source> sources = new LinkedHashMap<>();
   private final SequencedSet<StreamId> active = new LinkedHashSet<>();
+
+  /** The latest horizon of each keeper. It falls when a keeper corrects a wrong clock. */
+  private final Map<PeerId, Long> horizonsMs = new HashMap<>();
+
   private @Nullable PeerId primary;
   private long lastRequest;
   private long horizonMs;
@@ -257,8 +261,15 @@ final class StreamReader {
     return false;
   }
 
-  void onHorizon(long keepersHorizonMs) {
-    horizonMs = Math.max(horizonMs, keepersHorizonMs);
+  void onHorizon(PeerId keeper, long keepersHorizonMs) {
+    horizonsMs.keySet().retainAll(view.keepers());
+    horizonsMs.put(keeper, keepersHorizonMs);
+    horizonMs = Collections.max(horizonsMs.values());
+  }
+
+  /** Returns the time before which events have expired at some keeper. */
+  long horizonMs() {
+    return horizonMs;
   }
 
   /** Sends the requests that are due, if the destination has room. */
@@ -403,7 +414,7 @@ final class StreamReader {
     }
     // The batches that were announced earlier need not wait for the streams that are announced now.
     merge(from, nowMs);
-    onHorizon(page.changes().horizonMs());
+    onHorizon(from, page.changes().horizonMs());
     onChanges(source, page.changes());
     merge(from, nowMs);
     boolean continues = from.equals(primary) ? !source.failing : progressed && page.truncated();

@@ -82,7 +82,6 @@ public final class SubscriptionMember
   private long confirmedMs;
 
   private long usedMs;
-  private long horizonMs;
   private long finalRequest = Long.MAX_VALUE;
   private long waitingSinceMs = Long.MAX_VALUE;
   private boolean stopsWhenCaughtUp;
@@ -220,7 +219,7 @@ public final class SubscriptionMember
    */
   public long expiredMs() {
     Manifest manifest = view.manifest();
-    return manifest == null ? 0 : horizonMs - manifest.retention().maxAgeMs();
+    return manifest == null ? 0 : reader.horizonMs() - manifest.retention().maxAgeMs();
   }
 
   private void reportWaiting(long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
@@ -319,8 +318,7 @@ public final class SubscriptionMember
             isCurrent ? grant.request() : 0,
             votes.containsKey(from) ? Objects.requireNonNull(votes.get(from)).committed : 0);
     votes.put(from, new Vote(nowMs, committed, grant.leases().members(), null));
-    horizonMs = Math.max(horizonMs, grant.horizonMs());
-    reader.onHorizon(horizonMs);
+    reader.onHorizon(from, grant.horizonMs());
     if (isCurrent) {
       confirmedMs = nowMs;
       usedMs = Math.max(usedMs, progress.usedMs());
@@ -332,7 +330,7 @@ public final class SubscriptionMember
     }
     long gained =
         leases.onGrant(from, grant.leases(), grant.request(), requestMs, lastRequest + 1, nowMs);
-    if (leases.owned() != 0 && isCurrent && usedMs < horizonMs - manifest.retention().maxAgeMs()) {
+    if (leases.owned() != 0 && isCurrent && usedMs < expiredMs()) {
       end(
           new MemberEvent.Failed(
               "the subscription "
