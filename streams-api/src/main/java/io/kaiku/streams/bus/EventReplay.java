@@ -1,5 +1,8 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.node.metrics.LogThrottle;
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.TopicReplay;
 import io.kaiku.durable.core.client.Replay;
@@ -31,14 +34,15 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  *
  * <p>The events of each publisher are in order, and those of different publishers are merged by
- * their timestamps as far as the keeper can. A replay needs only one keeper. It completes after the
- * events that were stored when it began, and possibly some later ones. It fails with a {@link
- * io.kaiku.streams.DurableException} if no keeper responds for ten seconds at its start, or if its
- * next event is unavailable for a minute.
+ * their timestamps. A replay completes after the events that were stored when it began, and
+ * possibly some later ones. It fails with a {@link io.kaiku.streams.DurableException} if no keeper responds for ten seconds at its start, or if its
+ * next event is unavailable for a minute. If the unreachable keepers could have acknowledged events on their own, it delivers what the others hold and then fails.
  *
  * @param <T> the event type
  */
 public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
+  private static final Logger LOG = LoggerFactory.getLogger(EventReplay.class);
+
   private final EventLog<T> log;
   private final Start start;
   private final boolean follows;
@@ -89,8 +93,8 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
   }
 
   /**
-   * Returns a replay with a callback for events that have expired while it ran, or were given up.
-   * They also count in {@link Message#missed}.
+   * Returns a replay with a callback for events that have expired while it ran, were given up, or are missing from the end of a stream at all keepers.
+   * They are also logged, and count in {@link Message#missed}.
    */
   public EventReplay<T> onMissed(LongConsumer callback) {
     return new EventReplay<>(log, start, follows, subjects, callback, onUnreadable);
@@ -152,6 +156,7 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
   private final class Reader implements PullSubscription.Source<Message<T>> {
     private final TopicReplay replay;
     private final StoredEventDecoder<T> decoder = log.newDecoder();
+    private final LogThrottle missedLog = new LogThrottle();
     private @Nullable Batch batch;
     private int index;
 
@@ -183,10 +188,7 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
             batch = next;
             index = fromIndex;
           }
-          case Replay.Missed(StreamId stream, long first, long last) -> {
-            decoder.onMissed(last - first + 1);
-            onMissed.accept(last - first + 1);
-          }
+          case Replay.Missed(StreamId stream, long first, long last) -> reportMissed(stream, last - first + 1);
           case Replay.Failed(String cause, boolean isDenied) ->
               throw log.unavailable("a replay", cause, isDenied);
           case Replay.Completed() -> {
@@ -195,6 +197,17 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
         }
       }
       return batch;
+    }
+
+    private void reportMissed(StreamId stream, long count) {
+      long total = missedLog.record(count, log.runtime.tools().clock().nowMs());
+      if (total > 0) {
+        LOG.atWarn()
+            .addKeyValue("topic", log.name())
+            .log("a replay of topic {} omits {} events, because they have expired or no keeper has a copy; latest publisher: {}", log.name(), total, stream.author());
+      }
+      decoder.onMissed(count);
+      onMissed.accept(count);
     }
 
     private Replay.Event take() {

@@ -1,5 +1,7 @@
 package io.kaiku.durable.core.client;
 
+import java.util.LinkedHashMap;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
@@ -22,12 +24,12 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Reads a topic from a time onwards. It needs only one keeper, and leaves no state there. */
+/** Reads a topic from a time onwards. It leaves no state at the keepers. One keeper is enough to read, but the end is confirmed only when the keepers that have not reported it could not have acknowledged an event on their own. */
 public final class Replay
     implements Machine<Replay.Demand, DurableMessage, Replay.Timer, Replay.Event> {
   private static final long TICK_MS = 250;
 
-  /** How long it waits for a majority to report the end, if one keeper has. */
+  /** How long it waits for a majority to report the end, if fewer keepers confirm it. */
   private static final long END_WAIT_MS = 2_000;
 
   /** How long a replay that has an end waits for its next event. */
@@ -43,17 +45,21 @@ public final class Replay
   private final Map<StreamId, Long> position = new HashMap<>();
 
   /** The last event of each stream whose end has not been reached. */
-  private final Map<StreamId, Long> end = new HashMap<>();
+  private final Map<StreamId, Long> end = new LinkedHashMap<>();
 
   private final Set<PeerId> reportedEnd = new HashSet<>();
   private final Set<PeerId> denying = new HashSet<>();
   private final List<Event> events = new ArrayList<>();
   private long demand;
   private long progressMs;
+  private long startedMs;
   private long endKnownMs = Long.MAX_VALUE;
   private boolean started;
   private boolean located;
   private boolean ended;
+
+  /** Whether this step has come closer to the end. */
+  private boolean progressed;
 
   /**
    * Allows this many more bytes of batches, and starts the replay the first time. A page from each
@@ -73,7 +79,7 @@ public final class Replay
   public record Events(Batch batch, int fromIndex) implements Event {}
 
   /**
-   * Events that have expired or were given up. Those that expired before the replay found its start
+   * Events that have expired, were given up, or exist only in the claim of their publisher. Those that expired before the replay found its start
    * are not reported.
    */
   public record Missed(StreamId stream, long first, long last) implements Event {}
@@ -132,9 +138,10 @@ public final class Replay
     if (located) {
       reader.request(nowMs, out);
     }
-    if (located && (!events.isEmpty() || demand <= 0)) {
+    if (located && (progressed || demand <= 0)) {
       progressMs = nowMs;
     }
+    progressed = false;
     events.forEach(out::emit);
     events.clear();
     Event last = conclusion(nowMs);
@@ -154,9 +161,40 @@ public final class Replay
           end.remove(stream);
         });
     if (!started) {
+      startedMs = nowMs;
       progressMs = nowMs;
     }
     started = true;
+    if (located && nowMs >= endKnownMs) {
+      skipUnsubstantiated();
+    }
+  }
+
+  /**
+   * Keepers accept a publisher's word for how far its stream is stable. A claim beyond its last
+   * event would otherwise fail the replays of all readers.
+   */
+  private void skipUnsubstantiated() {
+    end.forEach(
+        (stream, last) -> {
+          if (nextOf(stream) <= last && reader.isUnsubstantiated(stream, last)) {
+            skip(stream, last);
+          }
+        });
+  }
+
+  private long nextOf(StreamId stream) {
+    return position.getOrDefault(stream, 0L) + 1;
+  }
+
+  private void skip(StreamId stream, long last) {
+    events.add(new Missed(stream, nextOf(stream), last));
+    advance(stream, last);
+  }
+
+  private void advance(StreamId stream, long last) {
+    progressed |= end.containsKey(stream);
+    position.put(stream, last);
   }
 
   /** Asks a keeper that has just responded for the start and the end, until they are known. */
@@ -177,7 +215,10 @@ public final class Replay
       position.putAll(response.position());
     } else if (response.request() == END_REQUEST && nowMs < endKnownMs && reportedEnd.add(from)) {
       response.position().forEach((stream, last) -> end.merge(stream, last, Math::max));
+      Manifest manifest = view.manifest();
+      if (manifest != null && !manifest.canBeMetWithout(reportedEnd)) {
       endKnownMs = view.isMajority(reportedEnd) ? nowMs : Math.min(endKnownMs, nowMs + END_WAIT_MS);
+      }
     }
   }
 
@@ -187,25 +228,43 @@ public final class Replay
       return new Failed("the keepers refuse, because " + Refusal.DENIED.text(), true);
     }
     long silenceMs = started ? nowMs - progressMs : 0;
-    if (located && !follows && silenceMs > MAX_OUTAGE_MS) {
-      return new Failed("its next events are unavailable: " + view.explain(nowMs));
-    }
     if (!located && silenceMs > KeeperView.PATIENCE_MS) {
       return denying.isEmpty()
           ? new Failed(view.explain(nowMs))
           : new Failed("a keeper refuses, because " + Refusal.DENIED.text(), true);
     }
-    if (located && nowMs >= endKnownMs) {
-      end.entrySet().removeIf(last -> position.getOrDefault(last.getKey(), 0L) >= last.getValue());
-      return end.isEmpty() ? new Completed() : null;
+    if (!located || follows) {
+      return null;
     }
-    return null;
+    end.entrySet().removeIf(last -> nextOf(last.getKey()) > last.getValue());
+    if (!end.isEmpty()) {
+      return silenceMs > MAX_OUTAGE_MS ? unavailable(end.keySet().iterator().next(), nowMs) : null;
+    }
+    if (nowMs >= endKnownMs) {
+      return new Completed();
+    }
+    boolean hasWaited = reportedEnd.isEmpty() ? silenceMs > MAX_OUTAGE_MS : nowMs - startedMs > KeeperView.PATIENCE_MS;
+    return endKnownMs == Long.MAX_VALUE && hasWaited
+        ? new Failed(
+            "its end is unconfirmed, because the keepers that have not responded may hold further events: "
+                + view.explain(nowMs))
+        : null;
+  }
+
+  private Failed unavailable(StreamId stream, long nowMs) {
+    return new Failed(
+        "its next events are unavailable, beginning with event "
+            + nextOf(stream)
+            + " of publisher "
+            + stream.author()
+            + " (if no copy is left, kaiku store give-up skips them): "
+            + view.explain(nowMs));
   }
 
   private final class Output implements StreamReader.Destination {
     @Override
     public long next(StreamId stream) {
-      return position.getOrDefault(stream, 0L) + 1;
+      return nextOf(stream);
     }
 
     @Override
@@ -217,13 +276,12 @@ public final class Replay
     public void onBatch(Batch batch) {
       events.add(new Events(batch, (int) (next(batch.stream()) - batch.first())));
       demand -= batch.message().encodedSize();
-      position.put(batch.stream(), batch.last());
+      advance(batch.stream(), batch.last());
     }
 
     @Override
     public void onMissed(StreamId stream, long last) {
-      events.add(new Missed(stream, next(stream), last));
-      position.put(stream, last);
+skip(stream, last);
     }
   }
 }
