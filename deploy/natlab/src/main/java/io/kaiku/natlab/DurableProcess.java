@@ -164,7 +164,8 @@ public final class DurableProcess {
             .whenComplete(
                 (done, failure) -> {
                   recordRun(run.getAndSet(null));
-                  // A keeper that is cut off delivers all that it holds, but cannot confirm the end.
+                  // A keeper that is cut off delivers all that it holds, but cannot confirm the
+                  // end.
                   if (failure == null || failure.toString().contains("its end is unconfirmed")) {
                     replays.incrementAndGet();
                   } else {

@@ -108,7 +108,8 @@ final class SubscriptionReader {
                 1,
                 Integer.MAX_VALUE,
                 0),
-context.random, read -> pacer.limit(read, Sockets.nowMs()));
+            context.random,
+            read -> pacer.limit(read, Sockets.nowMs()));
   }
 
   /** Returns when all stored events are handled and committed, and otherwise throws the reason. */

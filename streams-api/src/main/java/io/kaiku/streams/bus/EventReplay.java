@@ -1,14 +1,12 @@
 package io.kaiku.streams.bus;
 
-import io.kaiku.node.metrics.LogThrottle;
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.TopicReplay;
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.internal.flow.PullSubscription;
@@ -24,6 +22,8 @@ import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The stored events of a topic from some start, obtained from {@link EventLog#replay}. Each
@@ -35,8 +35,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The events of each publisher are in order, and those of different publishers are merged by
  * their timestamps. A replay completes after the events that were stored when it began, and
- * possibly some later ones. It fails with a {@link io.kaiku.streams.DurableException} if no keeper responds for ten seconds at its start, or if its
- * next event is unavailable for a minute. If the unreachable keepers could have acknowledged events on their own, it delivers what the others hold and then fails.
+ * possibly some later ones. It fails with a {@link io.kaiku.streams.DurableException} if no keeper
+ * responds for ten seconds at its start, or if its next event is unavailable for a minute. If the
+ * unreachable keepers could have acknowledged events on their own, it delivers what the others hold
+ * and then fails.
  *
  * @param <T> the event type
  */
@@ -93,8 +95,9 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
   }
 
   /**
-   * Returns a replay with a callback for events that have expired while it ran, were given up, or are missing from the end of a stream at all keepers.
-   * They are also logged, and count in {@link Message#missed}.
+   * Returns a replay with a callback for events that have expired while it ran, were given up, or
+   * are missing from the end of a stream at all keepers. They are also logged, and count in {@link
+   * Message#missed}.
    */
   public EventReplay<T> onMissed(LongConsumer callback) {
     return new EventReplay<>(log, start, follows, subjects, callback, onUnreadable);
@@ -188,7 +191,8 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
             batch = next;
             index = fromIndex;
           }
-          case Replay.Missed(StreamId stream, long first, long last) -> reportMissed(stream, last - first + 1);
+          case Replay.Missed(StreamId stream, long first, long last) ->
+              reportMissed(stream, last - first + 1);
           case Replay.Failed(String cause, boolean isDenied) ->
               throw log.unavailable("a replay", cause, isDenied);
           case Replay.Completed() -> {
@@ -204,7 +208,12 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
       if (total > 0) {
         LOG.atWarn()
             .addKeyValue("topic", log.name())
-            .log("a replay of topic {} omits {} events, because they have expired or no keeper has a copy; latest publisher: {}", log.name(), total, stream.author());
+            .log(
+                "a replay of topic {} omits {} events, because they have expired or no keeper has a"
+                    + " copy; latest publisher: {}",
+                log.name(),
+                total,
+                stream.author());
       }
       decoder.onMissed(count);
       onMissed.accept(count);

@@ -59,9 +59,8 @@ public final class DurablePublisher
   private final Deque<Queued> queue = new ArrayDeque<>();
   private long queuedBytes;
   private int maxBatchBytes;
-  private @Nullable StreamWriter writer;
+  private @Nullable OpenStream stream;
   private @Nullable StreamSender sender;
-  private long sealedMs;
   private long busyMs;
   private boolean ticking;
 
@@ -146,7 +145,7 @@ public final class DurablePublisher
     }
     if (sender != null && sender.isAbandoned()) {
       sender = null;
-      writer = null;
+      stream = null;
     }
     seal(nowMs, out);
     if (sender != null) {
@@ -164,7 +163,7 @@ public final class DurablePublisher
   }
 
   private void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
-    busyMs = queue.isEmpty() && (sender == null || sender.batches() == 0) ? busyMs : nowMs;
+    busyMs = queue.isEmpty() && isAcknowledged() ? busyMs : nowMs;
     ticking = nowMs - busyMs < IDLE_MS;
     if (!ticking) {
       return;
@@ -214,6 +213,17 @@ public final class DurablePublisher
                 && (queuedBytes >= maxBatchBytes || queue.size() >= Batch.MAX_EVENTS)));
   }
 
+  /** Returns whether all sealed batches are stored. */
+  private boolean isAcknowledged() {
+    return sender == null || sender.batches() == 0;
+  }
+
+  private StreamWriter newWriter() {
+    return mailbox == null
+        ? new StreamWriter(config.topic(), author, random)
+        : new StreamWriter(config.topic(), author, mailbox.newEpoch(random));
+  }
+
   private void seal(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
     Manifest manifest = view.manifest();
     if (manifest == null || queue.isEmpty()) {
@@ -226,18 +236,12 @@ public final class DurablePublisher
       return;
     }
     long clockMs = view.clockMs(nowMs);
-    // Keepers forget a stream that has been silent for long, and could not continue it.
-    if (writer == null
-        || (sender != null
-            && sender.batches() == 0
-            && clockMs - sealedMs > manifest.retention().maxAgeMs() / 2)) {
-      writer =
-          mailbox == null
-              ? new StreamWriter(config.topic(), author, random)
-              : new StreamWriter(config.topic(), author, mailbox.newEpoch(random));
+    if (stream != null && isAcknowledged() && stream.mayBeForgotten(manifest, clockMs)) {
+      stream = null;
       sender = null;
     }
-    sealedMs = clockMs;
+    StreamWriter writer = stream == null ? newWriter() : stream.writer();
+    stream = new OpenStream(writer, clockMs, manifest.version(), manifest.retention().maxAgeMs());
     while (mayAddBatch()) {
       List<Long> tokens = new ArrayList<>();
       long deadlineMs = queue.getFirst().deadlineMs;

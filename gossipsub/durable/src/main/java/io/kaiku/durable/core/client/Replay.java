@@ -1,7 +1,5 @@
 package io.kaiku.durable.core.client;
 
-import java.util.LinkedHashMap;
-import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
@@ -9,6 +7,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -19,12 +18,17 @@ import io.kaiku.kernel.machine.Outbox;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Reads a topic from a time onwards. It leaves no state at the keepers. One keeper is enough to read, but the end is confirmed only when the keepers that have not reported it could not have acknowledged an event on their own. */
+/**
+ * Reads a topic from a time onwards. It leaves no state at the keepers. One keeper is enough to
+ * read, but the end is confirmed only when the keepers that have not reported it could not have
+ * acknowledged an event on their own.
+ */
 public final class Replay
     implements Machine<Replay.Demand, DurableMessage, Replay.Timer, Replay.Event> {
   private static final long TICK_MS = 250;
@@ -79,8 +83,8 @@ public final class Replay
   public record Events(Batch batch, int fromIndex) implements Event {}
 
   /**
-   * Events that have expired, were given up, or exist only in the claim of their publisher. Those that expired before the replay found its start
-   * are not reported.
+   * Events that have expired, were given up, or exist only in the claim of their publisher. Those
+   * that expired before the replay found its start are not reported.
    */
   public record Missed(StreamId stream, long first, long last) implements Event {}
 
@@ -217,7 +221,8 @@ public final class Replay
       response.position().forEach((stream, last) -> end.merge(stream, last, Math::max));
       Manifest manifest = view.manifest();
       if (manifest != null && !manifest.canBeMetWithout(reportedEnd)) {
-      endKnownMs = view.isMajority(reportedEnd) ? nowMs : Math.min(endKnownMs, nowMs + END_WAIT_MS);
+        endKnownMs =
+            view.isMajority(reportedEnd) ? nowMs : Math.min(endKnownMs, nowMs + END_WAIT_MS);
       }
     }
   }
@@ -243,10 +248,14 @@ public final class Replay
     if (nowMs >= endKnownMs) {
       return new Completed();
     }
-    boolean hasWaited = reportedEnd.isEmpty() ? silenceMs > MAX_OUTAGE_MS : nowMs - startedMs > KeeperView.PATIENCE_MS;
+    boolean hasWaited =
+        reportedEnd.isEmpty()
+            ? silenceMs > MAX_OUTAGE_MS
+            : nowMs - startedMs > KeeperView.PATIENCE_MS;
     return endKnownMs == Long.MAX_VALUE && hasWaited
         ? new Failed(
-            "its end is unconfirmed, because the keepers that have not responded may hold further events: "
+            "its end is unconfirmed, because the keepers that have not responded may hold further"
+                + " events: "
                 + view.explain(nowMs))
         : null;
   }
@@ -281,7 +290,7 @@ public final class Replay
 
     @Override
     public void onMissed(StreamId stream, long last) {
-skip(stream, last);
+      skip(stream, last);
     }
   }
 }

@@ -1,7 +1,5 @@
 package io.kaiku.durable.core.client;
 
-import java.util.Collections;
-import java.util.function.UnaryOperator;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Changes;
 import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
@@ -19,6 +17,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -29,6 +28,7 @@ import java.util.Map;
 import java.util.SequencedSet;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -157,7 +157,11 @@ final class StreamReader {
    *
    * @param pacer reduces the wants of each request for a small device, or null
    */
-  StreamReader(ClientConfig config, KeeperView view, Destination destination, @Nullable UnaryOperator<Read> pacer) {
+  StreamReader(
+      ClientConfig config,
+      KeeperView view,
+      Destination destination,
+      @Nullable UnaryOperator<Read> pacer) {
     this.config = config;
     this.view = view;
     this.destination = destination;
@@ -272,7 +276,11 @@ final class StreamReader {
         && view.keepers().stream()
             .map(sources::get)
             .map(source -> source == null ? null : source.states.get(stream))
-            .allMatch(state -> state != null && state.stable() >= stable && highestOf(state) < destination.next(stream));
+            .allMatch(
+                state ->
+                    state != null
+                        && state.stable() >= stable
+                        && highestOf(state) < destination.next(stream));
   }
 
   void onHorizon(PeerId keeper, long keepersHorizonMs) {
@@ -311,7 +319,9 @@ final class StreamReader {
     SequencedSet<StreamId> streams = wantedFrom(source, waits ? null : sources.get(primary), nowMs);
     source.expecting = !streams.isEmpty();
     source.paused =
-        source.expecting && merger.bytes() > MERGE_PAUSE_BYTES && merger.isAhead(streams.getFirst());
+        source.expecting
+            && merger.bytes() > MERGE_PAUSE_BYTES
+            && merger.isAhead(streams.getFirst());
     if (source.paused) {
       return;
     }

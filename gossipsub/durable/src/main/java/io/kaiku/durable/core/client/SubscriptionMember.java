@@ -1,7 +1,5 @@
 package io.kaiku.durable.core.client;
 
-import io.kaiku.durable.core.rpc.DurableMessage.Read;
-import java.util.function.UnaryOperator;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
@@ -12,6 +10,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -27,6 +26,7 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -164,7 +164,11 @@ public final class SubscriptionMember
    *
    * @param pacer reduces the wants of each request for a page, and keeps those that come first
    */
-  public SubscriptionMember(ClientConfig config, Options options, RandomGenerator random, @Nullable UnaryOperator<Read> pacer) {
+  public SubscriptionMember(
+      ClientConfig config,
+      Options options,
+      RandomGenerator random,
+      @Nullable UnaryOperator<Read> pacer) {
     this.options = options;
     this.view = new KeeperView(config);
     this.opening = new SubscriptionChange(view, random);

@@ -1,0 +1,56 @@
+package io.kaiku.durable.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.rpc.Manifest;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Checks when a publisher continues its stream after a pause. */
+class IdlePublisherSimTest {
+  private static final Manifest.Retention MINUTE =
+      new Manifest.Retention(60_000, Long.MAX_VALUE, false);
+
+  private static void retain(DurableWorld world, Manifest.Retention retention) {
+    var manifest =
+        new Manifest(
+            world.keeper(0).manifest.version() + 1,
+            DurableWorld.placesOf(world.keepers),
+            List.of(),
+            2,
+            2,
+            retention,
+            Manifest.Access.OPEN);
+    world.keepers.forEach(keeper -> keeper.restart(manifest));
+  }
+
+  private static void assertReadableAfterTheStreamIsForgotten(DurableWorld world) {
+    world.run(120_000);
+    world.runUntil(
+        "the stream is forgotten",
+        () -> world.keepers.stream().allMatch(keeper -> keeper.status().streams() == 0));
+    retain(world.run(2_000), DurableWorld.WEEK);
+
+    world.publishers.getFirst().publish(20);
+
+    assertThat(world.run(3_000).replay(SubscriptionChange.BEGINNING)).hasSize(20);
+  }
+
+  @Test
+  void aLongerRetentionDoesNotReviveAForgottenStream() {
+    var world = new DurableWorld(1, 3, MINUTE, Manifest.Access.OPEN);
+    world.addPublisher().publish(5);
+
+    assertReadableAfterTheStreamIsForgotten(world);
+  }
+
+  @Test
+  void aShorterRetentionThatThePublisherNeverSawDoesNotBlockIt() {
+    var world = new DurableWorld(1, 3);
+    world.addPublisher().publish(5);
+    retain(world.run(65_000), MINUTE);
+
+    assertReadableAfterTheStreamIsForgotten(world);
+  }
+}
