@@ -106,8 +106,7 @@ public final class LogStatus {
 
   /** The state of one keeper. Its numbers are 0 if it has not {@linkplain #reported reported}. */
   public static final class Keeper {
-    private static final KeeperStatus NONE =
-        new KeeperStatus(0, false, null, 0, 0, 0, 0, 0, 0, 0, List.of());
+    private static final KeeperStatus NONE = KeeperStatus.unknown(0, null);
 
     private final PeerId id;
     private final @Nullable String dataCentre;

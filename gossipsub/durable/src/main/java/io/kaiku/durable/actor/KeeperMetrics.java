@@ -38,8 +38,7 @@ final class KeeperMetrics {
   /** A deleted subscription stays at zero, because reporters repeat the last value of a series. */
   private final Set<String> exported = new HashSet<>();
 
-  private volatile KeeperStatus status =
-      new KeeperStatus(0, false, null, 0, 0, 0, 0, 0, 0, 0, List.of());
+  private volatile KeeperStatus status = KeeperStatus.unknown(0, null);
   private volatile Map<String, Backlog> backlogs = Map.of();
 
   private record Backlog(long lag, long oldestMs, int consumers) {

@@ -10,6 +10,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
@@ -17,6 +18,7 @@ import io.kaiku.kernel.machine.Machine;
 import io.kaiku.simkit.SimDisk;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /** A keeper with the real log store on a simulated disk. */
@@ -82,6 +84,22 @@ final class SimKeeper extends SimProcess<Keeper.Start, Keeper.Timer, KeeperEvent
 
   KeeperStatus status() {
     return keeper.status();
+  }
+
+  List<String> warnings() {
+    return events.stream()
+        .filter(KeeperEvent.Warning.class::isInstance)
+        .map(event -> ((KeeperEvent.Warning) event).text())
+        .toList();
+  }
+
+  /** Stops the keeper, changes its store, and starts it. */
+  void restartAfter(Consumer<TopicStore> change) {
+    kill();
+    try (var store = LogStore.open(disk, world.random, SMALL)) {
+      change.accept(store.topic(DurableWorld.TOPIC));
+    }
+    start();
   }
 
   void giveUp() {

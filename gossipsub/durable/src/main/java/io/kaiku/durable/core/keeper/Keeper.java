@@ -408,8 +408,7 @@ public final class Keeper
   /** Returns the state as of the last step. It reads the index of each stream. */
   public KeeperStatus status() {
     if (failed) {
-      return new KeeperStatus(
-          context.manifest.version(), false, Refusal.STORE_FAILED, 0, 0, 0, 0, 0, 0, 0, List.of());
+      return KeeperStatus.unknown(context.manifest.version(), Refusal.STORE_FAILED);
     }
     return new KeeperStatus(
         context.manifest.version(),
@@ -422,7 +421,8 @@ public final class Keeper
         count(stream -> Ranges.of(1, stream.stable).minus(stream.gone).minus(stream.synced)),
         count(streams::unavailable),
         count(streams::underReplicated),
-        subscriptions.status());
+        subscriptions.status(),
+        new KeeperStatus.Health(List.of(), 0, 0));
   }
 
   private long count(Function<StreamIndex.KeptStream, Ranges> events) {

@@ -51,6 +51,8 @@ public sealed interface DurableMessage {
    * @param manifest null if the client has a later one
    * @param clockMs the keeper's time of day
    * @param refusal why the keeper would refuse this client's batches now
+   * @param streamRefusal why it would refuse a new stream of this client, although it continues the
+   *     existing ones
    */
   record Description(
       long client,
@@ -58,8 +60,20 @@ public sealed interface DurableMessage {
       @Nullable Manifest manifest,
       long clockMs,
       Bytes store,
-      @Nullable Refusal refusal)
-      implements Response {}
+      @Nullable Refusal refusal,
+      @Nullable Refusal streamRefusal)
+      implements Response {
+    /** Creates the description of a keeper that has room for new streams. */
+    public Description(
+        long client,
+        long sentMs,
+        @Nullable Manifest manifest,
+        long clockMs,
+        Bytes store,
+        @Nullable Refusal refusal) {
+      this(client, sentMs, manifest, clockMs, store, refusal, null);
+    }
+  }
 
   /**
    * Requests that batches of the sender be stored.
@@ -225,6 +239,8 @@ public sealed interface DurableMessage {
    *
    * @param definition null unless it replaces the member's generation
    * @param progress has offsets only if a new lease was granted
+   * @param commitRefusal why some offsets of the heartbeat were not stored. The leases are valid
+   *     nevertheless.
    */
   record Grant(
       long client,
@@ -233,8 +249,21 @@ public sealed interface DurableMessage {
       long horizonMs,
       @Nullable Definition definition,
       Progress progress,
-      Leases leases)
-      implements Response {}
+      Leases leases,
+      @Nullable Refusal commitRefusal)
+      implements Response {
+    /** Creates the response to a heartbeat whose offsets were not refused. */
+    public Grant(
+        long client,
+        long request,
+        long version,
+        long horizonMs,
+        @Nullable Definition definition,
+        Progress progress,
+        Leases leases) {
+      this(client, request, version, horizonMs, definition, progress, leases, null);
+    }
+  }
 
   /**
    * Requests a {@link Report}.

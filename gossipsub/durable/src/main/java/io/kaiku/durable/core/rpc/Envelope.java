@@ -134,9 +134,9 @@ public record Envelope(String topic, DurableMessage message) {
                       .setEpoch(toByteString(request.epoch()))
                       .setStable(request.stable()));
           case Ack response ->
-              wire.setVersion(response.version())
+              withRefusal(wire, response.refusal())
+                  .setVersion(response.version())
                   .setStore(toByteString(response.store()))
-                  .setRefusal(Refusal.codeOf(response.refusal()))
                   .setAck(
                       Wire.Ack.newBuilder()
                           .setEpoch(toByteString(response.epoch()))
@@ -164,14 +164,14 @@ public record Envelope(String topic, DurableMessage message) {
           case Grant response -> encode(response, wire);
           case Inspect request -> wire.setClient(request.client()).setInspect(request.givesUp());
           case Report response ->
-              wire.setClient(response.client())
+              withRefusal(wire, response.status().refusal())
+                  .setClient(response.client())
                   .setVersion(response.status().version())
-                  .setRefusal(Refusal.codeOf(response.status().refusal()))
                   .setReport(ValueEncoder.report(response.status()));
           case Refused response ->
-              wire.setClient(response.client())
+              withRefusal(wire, response.refusal())
+                  .setClient(response.client())
                   .setRequest(response.request())
-                  .setRefusal(Refusal.codeOf(response.refusal()))
                   .setRefused(true);
         };
     return filled.build();
@@ -179,13 +179,16 @@ public record Envelope(String topic, DurableMessage message) {
 
   private static Wire.Envelope.Builder encode(Description response, Wire.Envelope.Builder wire) {
     var body =
-        Wire.Description.newBuilder().setSentMs(response.sentMs()).setClockMs(response.clockMs());
+        Wire.Description.newBuilder()
+            .setSentMs(response.sentMs())
+            .setClockMs(response.clockMs())
+            .setStreamRefusal(Refusal.codeOf(response.streamRefusal()));
     if (response.manifest() != null) {
       body.setManifest(ValueEncoder.manifest(response.manifest()));
     }
-    return wire.setClient(response.client())
+    return withRefusal(wire, response.refusal())
+        .setClient(response.client())
         .setStore(toByteString(response.store()))
-        .setRefusal(Refusal.codeOf(response.refusal()))
         .setDescription(body);
   }
 
@@ -277,7 +280,8 @@ public record Envelope(String topic, DurableMessage message) {
             .setGranted(leases.granted())
             .setOutbid(leases.outbid())
             .setHighestToken(leases.highestToken())
-            .addAllMembers(leases.members());
+            .addAllMembers(leases.members())
+            .setCommitRefusal(Refusal.codeOf(response.commitRefusal()));
     if (response.definition() != null) {
       body.setDefinition(ValueEncoder.definition(response.definition()));
     }
@@ -305,7 +309,8 @@ public record Envelope(String topic, DurableMessage message) {
                 body.hasManifest() ? ValueDecoder.manifest(body.getManifest()) : null,
                 number(body.getClockMs()),
                 storeOf(wire),
-                Refusal.fromCode(wire.getRefusal()));
+                refusalOf(wire),
+                Refusal.fromCode(body.getStreamRefusal()));
           }
           case APPEND ->
               new Append(
@@ -318,7 +323,7 @@ public record Envelope(String topic, DurableMessage message) {
                   version,
                   storeOf(wire),
                   ValueDecoder.ranges(wire.getAck().getEventsList()),
-                  Refusal.fromCode(wire.getRefusal()));
+                  refusalOf(wire));
           case READ -> {
             Wire.Read body = wire.getRead();
             List<Want> wants =
@@ -397,19 +402,15 @@ public record Envelope(String topic, DurableMessage message) {
                 number(body.getHorizonMs()),
                 body.hasDefinition() ? values.definition(body.getDefinition()) : null,
                 values.progress(body.getProgress()),
-                leases);
+                leases,
+                Refusal.fromCode(body.getCommitRefusal()));
           }
           case REFUSED ->
               new Refused(
-                  client,
-                  request,
-                  Objects.requireNonNullElse(Refusal.fromCode(wire.getRefusal()), Refusal.UNKNOWN));
+                  client, request, Objects.requireNonNullElse(refusalOf(wire), Refusal.UNKNOWN));
           case INSPECT -> new Inspect(client, wire.getInspect());
           case REPORT ->
-              new Report(
-                  client,
-                  ValueDecoder.status(
-                      wire.getReport(), version, Refusal.fromCode(wire.getRefusal())));
+              new Report(client, ValueDecoder.status(wire.getReport(), version, refusalOf(wire)));
           case BODY_NOT_SET -> null;
         };
     return message == null ? null : new Envelope(wire.getTopic(), message);
@@ -470,6 +471,20 @@ public record Envelope(String topic, DurableMessage message) {
       throw new MalformedException("not a message of type Envelope: " + e.getMessage(), e);
     }
     return batches;
+  }
+
+  private static Wire.Envelope.Builder withRefusal(
+      Wire.Envelope.Builder wire, @Nullable Refusal refusal) {
+    Refusal general = refusal == null ? null : refusal.general();
+    return wire.setRefusal(Refusal.codeOf(general))
+        .setSpecificRefusal(refusal == general ? 0 : Refusal.codeOf(refusal));
+  }
+
+  private static @Nullable Refusal refusalOf(Wire.Envelope wire) {
+    Refusal specific = Refusal.fromCode(wire.getSpecificRefusal());
+    return specific == null || specific == Refusal.UNKNOWN
+        ? Refusal.fromCode(wire.getRefusal())
+        : specific;
   }
 
   private static Bytes storeOf(Wire.Envelope wire) {

@@ -76,14 +76,19 @@ final class EnvelopeLimits {
                   .build())
           .build();
 
+  private static final ProtoLimits HEALTH =
+      message("Health", 2, 3)
+          .repeated(1, 64, message("Usage", 1, 2, 3).bytes(4, MAX_TEXT_BYTES).build())
+          .build();
+
   static final ProtoLimits ENVELOPE =
-      message("Envelope", 2, 3, 4, 5, 19, 22, 23, 25)
+      message("Envelope", 2, 3, 4, 5, 8, 19, 22, 23, 25)
           .maxFields(16 * DurableMessage.MAX_STREAMS)
           .bytes(1, MAX_TEXT_BYTES)
           .bytes(6, EventStore.ID_BYTES)
           .repeatedBytes(7, DurableMessage.MAX_BATCHES, StoredBatch.MAX_BYTES)
           .nested(10, message("Describe", 1).build())
-          .nested(11, message("Description", 1, 3).nested(2, MANIFEST).build())
+          .nested(11, message("Description", 1, 3, 4).nested(2, MANIFEST).build())
           .nested(12, message("Append", 2).bytes(1, StreamId.EPOCH_BYTES).build())
           .nested(13, message("Ack").bytes(1, StreamId.EPOCH_BYTES).bytes(2, RANGES_BYTES).build())
           .nested(
@@ -108,7 +113,7 @@ final class EnvelopeLimits {
                   .build())
           .nested(
               21,
-              message("Grant", 1, 4, 5, 6)
+              message("Grant", 1, 4, 5, 6, 8)
                   .nested(2, DEFINITION)
                   .nested(3, PROGRESS)
                   .bytes(7, Leases.MAX_MEMBERS * Long.BYTES)
@@ -116,6 +121,7 @@ final class EnvelopeLimits {
           .nested(
               24,
               message("Report", 1, 2, 3, 4, 5, 6, 7, 8)
+                  .nested(10, HEALTH)
                   .repeated(
                       9,
                       KeeperStatus.MAX_SUBSCRIPTIONS,

@@ -17,7 +17,24 @@ public enum Refusal {
   FUTURE(10, "the events' timestamps are more than five minutes ahead of its clock"),
   FORK(11, "it holds other events with the same numbers; a process may have been cloned"),
   NOT_KEPT(12, "it is not configured to keep the topic"),
-  QUOTA(13, "this peer has reached its quota of events, until some of them expire");
+  QUOTA(13, "this peer has reached its quota of events, until some of them expire"),
+  STREAM_LIMIT(
+      14,
+      "the topic has too many streams; each start of a publisher makes one, which counts for three"
+          + " times max-age"),
+  PUBLISHER_STREAM_LIMIT(
+      15,
+      "this peer has too many streams in the topic; each of its starts makes one, which counts for"
+          + " three times max-age"),
+  SUBSCRIPTION_LIMIT(16, "the topic has too many subscriptions; delete unused ones"),
+  NAME_LIMIT(17, "the topic has too many names of subscriptions; reuse the name of a deleted one"),
+  CONSUMER_LIMIT(18, "the subscription has too many consumers"),
+  RESERVED_STATE_LIMIT(
+      19, "the topic has no room for the position of another subscription; delete unused ones"),
+  STATE_LIMIT(20, "the topic has no room for further positions; delete unused subscriptions"),
+  DEAD_LETTER_QUOTA(
+      21, "this peer has reached its quota of dead letters; raise max-dead-letters-per-consumer"),
+  CLOCK_BEHIND(22, "its clock shows a time whose events have already expired; correct the clock");
 
   private final int code;
   private final String text;
@@ -36,6 +53,23 @@ public enum Refusal {
     return code == 0
         ? null
         : Stream.of(values()).filter(refusal -> refusal.code == code).findFirst().orElse(UNKNOWN);
+  }
+
+  /** Returns the nearest reason that every release knows. Messages carry both. */
+  public Refusal general() {
+    return switch (this) {
+      case STREAM_LIMIT,
+          PUBLISHER_STREAM_LIMIT,
+          SUBSCRIPTION_LIMIT,
+          NAME_LIMIT,
+          CONSUMER_LIMIT,
+          RESERVED_STATE_LIMIT,
+          STATE_LIMIT ->
+          TOO_MANY;
+      case DEAD_LETTER_QUOTA -> QUOTA;
+      case CLOCK_BEHIND -> EXPIRED;
+      default -> this;
+    };
   }
 
   /** Returns whether sending the same batch again cannot help. */

@@ -113,7 +113,22 @@ public final class ValueDecoder {
                     one.getMembers(),
                     one.getLag(),
                     number(one.getOldestMs()),
-                    one.getStreams())));
+                    one.getStreams())),
+        health(wire.getHealth()));
+  }
+
+  /** Omits the limits that a later release has added. */
+  private static KeeperStatus.Health health(Wire.Health wire) {
+    List<Limit.Usage> known = new ArrayList<>();
+    for (Wire.Usage usage : wire.getUsageList()) {
+      for (Limit limit : Limit.values()) {
+        if (Refusal.codeOf(limit.refusal()) == usage.getLimit()) {
+          known.add(new Limit.Usage(limit, usage.getUsed(), usage.getMax(), usage.getHolder()));
+        }
+      }
+    }
+    return new KeeperStatus.Health(
+        List.copyOf(known), wire.getClockLeadMs(), wire.getIgnoredVersion());
   }
 
   Map<StreamId, Long> position(List<Wire.Offsets> wire) throws MalformedException {

@@ -118,6 +118,22 @@ public final class ValueEncoder {
         .build();
   }
 
+  private static Wire.Health health(KeeperStatus.Health health) {
+    var wire =
+        Wire.Health.newBuilder()
+            .setClockLeadMs(health.clockLeadMs())
+            .setIgnoredVersion(health.ignoredVersion());
+    for (Limit.Usage usage : health.usage()) {
+      wire.addUsage(
+          Wire.Usage.newBuilder()
+              .setLimit(Refusal.codeOf(usage.limit().refusal()))
+              .setUsed(usage.used())
+              .setMax(usage.max())
+              .setHolder(usage.holder()));
+    }
+    return wire.build();
+  }
+
   static Wire.Report report(KeeperStatus status) {
     var wire =
         Wire.Report.newBuilder()
@@ -128,7 +144,8 @@ public final class ValueEncoder {
             .setOldestMs(status.oldestMs())
             .setBehind(status.behind())
             .setUnavailable(status.unavailable())
-            .setUnderReplicated(status.underReplicated());
+            .setUnderReplicated(status.underReplicated())
+            .setHealth(health(status.health()));
     for (KeeperStatus.Subscription subscription : status.subscriptions()) {
       wire.addSubscriptions(
           Wire.SubscriptionReport.newBuilder()

@@ -7,9 +7,12 @@ import io.kaiku.durable.core.rpc.DurableMessage.Changes;
 import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
+import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.proto.ProtoBytes;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.IntStream;
@@ -33,6 +36,20 @@ class EnvelopeTest {
             new PagePart(1, 2, batches(300)),
             new Page(1, 2, NONE, batches(10, 20), true));
     assertThat(page.split(430)).containsExactly(page);
+  }
+
+  @Test
+  void aRefusalIsUnderstoodByEarlierAndLaterReleases() throws Exception {
+    for (Refusal refusal : Refusal.values()) {
+      var sent = new Envelope("orders", new Refused(1, 2, refusal));
+      Wire.Envelope wire = Wire.Envelope.parseFrom(ProtoBytes.toByteString(sent.encode()));
+      Bytes later = ProtoBytes.encode(wire.toBuilder().setSpecificRefusal(1_000).build());
+
+      assertThat(Envelope.decode(sent.encode())).isEqualTo(sent);
+      assertThat(wire.getRefusal()).as("a code of release 1.0.0").isBetween(1, 13);
+      assertThat(Envelope.decode(later))
+          .isEqualTo(new Envelope("orders", new Refused(1, 2, refusal.general())));
+    }
   }
 
   @Test
