@@ -54,7 +54,7 @@ final class Appender {
 
   /** Returns why a peer's new batches would be refused now, or null. */
   @Nullable Refusal refusalFor(PeerId publisher) {
-    if (!context.manifest.access().mayPublish(publisher)) {
+    if (!context.access.mayPublish(publisher)) {
       return Refusal.DENIED;
     }
     Refusal common = refusalForAll();
@@ -89,7 +89,7 @@ final class Appender {
       return;
     }
     StreamIndex.KeptStream known = streams.get(id);
-    if (known != null && context.manifest.access().mayPublish(from)) {
+    if (known != null && context.access.mayPublish(from)) {
       onStable(known, request.stable());
     }
     if (request.batches().isEmpty()) {

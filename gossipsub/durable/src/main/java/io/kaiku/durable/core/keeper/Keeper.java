@@ -68,6 +68,7 @@ public final class Keeper
   private final LongUnaryOperator clock;
   private final ManifestGuard manifests;
   private final StreamIndex streams;
+  private final KeeperAccess lists;
   private final Appender appender;
   private final Replicator replicator;
   private final SubscriptionTable subscriptions;
@@ -117,7 +118,25 @@ public final class Keeper
       Succession succession,
       long leaseDelayMs,
       Predicate<GossipMessage> isSigned,
-      LongUnaryOperator clock) {}
+      LongUnaryOperator clock,
+      DeclaredAccess declared) {
+    /** Creates a configuration whose only access lists are those of the manifest. */
+    public Config(
+        String topic,
+        PeerId self,
+        Manifest manifest,
+        Succession succession,
+        long leaseDelayMs,
+        Predicate<GossipMessage> isSigned,
+        LongUnaryOperator clock) {
+      this(topic, self, manifest, succession, leaseDelayMs, isSigned, clock, DeclaredAccess.NONE);
+    }
+
+    /** Returns a copy that also enforces the lists that are set in code. */
+    public Config withDeclared(DeclaredAccess lists) {
+      return new Config(topic, self, manifest, succession, leaseDelayMs, isSigned, clock, lists);
+    }
+  }
 
   /**
    * Opens the topic in a store.
@@ -134,6 +153,7 @@ public final class Keeper
     context.horizonMs = saved.horizonMs;
     manifests = new ManifestGuard(context, saved, config.succession);
     streams = new StreamIndex(context, saved.streams);
+    lists = new KeeperAccess(context, streams, saved, config.declared);
     appender = new Appender(context, streams);
     replicator = new Replicator(context, streams, appender, random.nextLong(1L << 40));
     subscriptions = new SubscriptionTable(context, streams, saved, config.leaseDelayMs);
@@ -152,6 +172,9 @@ public final class Keeper
     context.nowMs = nowMs;
     context.clockMs = clock.applyAsLong(nowMs);
     context.out = out;
+    if (lists.refresh()) {
+      reads.onAccessChanged();
+    }
     if (failed) {
       if (in instanceof In.Received(PeerId from, DurableMessage request)) {
         refuse(from, request, Refusal.STORE_FAILED);
@@ -245,7 +268,7 @@ public final class Keeper
 
   /** In a postbox, each reader manages its own subscription, which must have a key. */
   private boolean mayDefine(PeerId from, Definition definition) {
-    Manifest.Access access = context.manifest.access();
+    Manifest.Access access = context.access;
     if (!context.isPostbox) {
       return access.mayManage(from);
     }
@@ -260,7 +283,7 @@ public final class Keeper
 
   private @Nullable Refusal refusalOf(PeerId from, DurableMessage message) {
     Manifest manifest = context.manifest;
-    Manifest.Access access = manifest.access();
+    Manifest.Access access = context.access;
     boolean isAllowed =
         switch (message) {
           case Read request when request.replica() ->
@@ -318,7 +341,9 @@ public final class Keeper
             manifest == null ? null : manifest.withoutAccessLists(),
             context.clockMs,
             context.storeId,
-            refusal));
+            refusal,
+            null,
+            lists.enforcementFor(to)));
   }
 
   private void inspect(PeerId from, Inspect request) {
@@ -390,6 +415,7 @@ public final class Keeper
 
   private void sync() {
     syncScheduled = false;
+    lists.save();
     context.store.sync();
     for (StreamId stream : context.store.takeDamaged()) {
       context.out.emit(new KeeperEvent.Damaged(stream));

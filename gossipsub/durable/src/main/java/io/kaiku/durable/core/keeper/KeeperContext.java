@@ -28,6 +28,9 @@ final class KeeperContext {
 
   Manifest manifest;
 
+  /** The lists to enforce, which {@link KeeperAccess} maintains. */
+  Manifest.Access access;
+
   /** The time before which events have expired. It never falls. */
   long horizonMs;
 
@@ -56,6 +59,7 @@ final class KeeperContext {
     this.self = self;
     this.isPostbox = Mailbox.isPostbox(topic);
     this.manifest = manifest;
+    this.access = manifest.access();
     this.storeId = store.id();
     this.store = store.topic(topic);
     this.isSigned = isSigned;

@@ -96,6 +96,16 @@ final class ReadServer {
             context.nowMs + waitMs));
   }
 
+  /** Drops the waiting requests of peers that may no longer read. */
+  void onAccessChanged() {
+    waiting
+        .entrySet()
+        .removeIf(
+            entry ->
+                !entry.getValue().request.replica()
+                    && !context.access.mayRead(entry.getKey().peer));
+  }
+
   void onDisconnected(PeerId peer) {
     waiting.keySet().removeIf(client -> client.peer.equals(peer));
   }

@@ -36,6 +36,7 @@ final class SavedState {
   private static final byte PROGRESS = 5;
   private static final byte LEASES = 6;
   private static final byte INCOMPLETE = 7;
+  private static final byte ACCESS = 16;
 
   final List<StreamState> streams = new ArrayList<>();
   final List<Definition> definitions = new ArrayList<>();
@@ -46,6 +47,7 @@ final class SavedState {
   final Map<String, Bytes> leases = new HashMap<>();
   final List<PeerId> confirmed = new ArrayList<>();
   @Nullable Manifest manifest;
+  KeeperAccess.@Nullable Saved access;
   long horizonMs;
 
   /** Reads the state of a topic. */
@@ -70,6 +72,7 @@ final class SavedState {
         manifest = ValueDecoder.manifest(saved.getManifest());
         confirmed.addAll(ValueDecoder.peers(saved.getConfirmedList()));
       }
+      case ACCESS -> access = KeeperAccess.Saved.fromWire(Wire.SavedAccess.parseFrom(encoded));
       case HORIZON -> horizonMs = value.beLong(0);
       case STREAM -> streams.add(decoder.streamState(Wire.StreamState.parseFrom(encoded)));
       case DEFINITION -> definitions.add(decoder.definition(Wire.Definition.parseFrom(encoded)));
@@ -90,6 +93,10 @@ final class SavedState {
                 .setManifest(ValueEncoder.manifest(manifest))
                 .addAllConfirmed(ValueEncoder.peers(confirmed))
                 .build()));
+  }
+
+  static void putAccess(TopicStore store, KeeperAccess.Saved access) {
+    store.put(key(ACCESS), ProtoBytes.encode(access.toWire()));
   }
 
   /** Sets or clears the flag that makes a topic unreadable while it is being copied. */

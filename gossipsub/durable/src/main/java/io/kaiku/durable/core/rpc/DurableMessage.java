@@ -53,6 +53,7 @@ public sealed interface DurableMessage {
    * @param refusal why the keeper would refuse this client's batches now
    * @param streamRefusal why it would refuse a new stream of this client, although it continues the
    *     existing ones
+   * @param enforcement null if the keeper runs release 1.0, or does not serve the topic
    */
   record Description(
       long client,
@@ -61,9 +62,10 @@ public sealed interface DurableMessage {
       long clockMs,
       Bytes store,
       @Nullable Refusal refusal,
-      @Nullable Refusal streamRefusal)
+      @Nullable Refusal streamRefusal,
+      @Nullable Enforcement enforcement)
       implements Response {
-    /** Creates the description of a keeper that has room for new streams. */
+    /** Creates a response without a report on the access lists. */
     public Description(
         long client,
         long sentMs,
@@ -71,7 +73,7 @@ public sealed interface DurableMessage {
         long clockMs,
         Bytes store,
         @Nullable Refusal refusal) {
-      this(client, sentMs, manifest, clockMs, store, refusal, null);
+      this(client, sentMs, manifest, clockMs, store, refusal, null, null);
     }
   }
 

@@ -186,6 +186,9 @@ public record Envelope(String topic, DurableMessage message) {
     if (response.manifest() != null) {
       body.setManifest(ValueEncoder.manifest(response.manifest()));
     }
+    if (response.enforcement() != null) {
+      body.setEnforcement(response.enforcement().toWire());
+    }
     return withRefusal(wire, response.refusal())
         .setClient(response.client())
         .setStore(toByteString(response.store()))
@@ -310,7 +313,8 @@ public record Envelope(String topic, DurableMessage message) {
                 number(body.getClockMs()),
                 storeOf(wire),
                 refusalOf(wire),
-                Refusal.fromCode(body.getStreamRefusal()));
+                Refusal.fromCode(body.getStreamRefusal()),
+                body.hasEnforcement() ? Enforcement.fromWire(body.getEnforcement()) : null);
           }
           case APPEND ->
               new Append(

@@ -33,6 +33,10 @@ final class EnvelopeLimits {
           .nested(11, PEERS)
           .build();
 
+  private static final ProtoLimits ENFORCEMENT =
+      message("Enforcement", 1)
+          .repeatedBytes(2, Enforcement.MAX_FORMER_PUBLISHERS, PEER_BYTES)
+          .build();
   private static final ProtoLimits GENERATION = message("Generation", 1, 2, 3).build();
 
   private static final ProtoLimits OFFSETS =
@@ -88,7 +92,9 @@ final class EnvelopeLimits {
           .bytes(6, EventStore.ID_BYTES)
           .repeatedBytes(7, DurableMessage.MAX_BATCHES, StoredBatch.MAX_BYTES)
           .nested(10, message("Describe", 1).build())
-          .nested(11, message("Description", 1, 3, 4).nested(2, MANIFEST).build())
+          .nested(
+              11,
+              message("Description", 1, 3, 4).nested(2, MANIFEST).nested(9, ENFORCEMENT).build())
           .nested(12, message("Append", 2).bytes(1, StreamId.EPOCH_BYTES).build())
           .nested(13, message("Ack").bytes(1, StreamId.EPOCH_BYTES).bytes(2, RANGES_BYTES).build())
           .nested(

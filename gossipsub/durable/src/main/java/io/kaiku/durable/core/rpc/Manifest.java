@@ -90,6 +90,14 @@ public record Manifest(
           "an access list can have at most " + MAX_ALLOWED + " peers");
     }
 
+    /** Returns these lists, with that of the fallback in place of each missing one. */
+    public Access orElse(Access fallback) {
+      return new Access(
+          publishers != null ? publishers : fallback.publishers,
+          readers != null ? readers : fallback.readers,
+          managers != null ? managers : fallback.managers);
+    }
+
     public boolean mayPublish(PeerId peer) {
       return publishers == null || publishers.contains(peer);
     }

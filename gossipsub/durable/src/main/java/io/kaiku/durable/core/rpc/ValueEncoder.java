@@ -43,7 +43,8 @@ public final class ValueEncoder {
     return wire.build();
   }
 
-  private static void setList(@Nullable List<PeerId> list, Consumer<Wire.PeerList> setter) {
+  /** Sets an access list, unless it allows all peers. */
+  public static void setList(@Nullable List<PeerId> list, Consumer<Wire.PeerList> setter) {
     if (list != null) {
       setter.accept(Wire.PeerList.newBuilder().addAllPeers(peers(list)).build());
     }

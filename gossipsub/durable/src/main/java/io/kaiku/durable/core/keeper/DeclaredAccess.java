@@ -1,0 +1,19 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.Manifest;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The access lists that the application in a keeper's process sets in code. They are not part of
+ * the manifest, because the application opens its topic after the keeper has started.
+ */
+public interface DeclaredAccess {
+  /** The declaration of a process that never opens the topic. */
+  DeclaredAccess NONE = () -> null;
+
+  /** Returns the lists, or null until the application has given the topic its rules. */
+  Manifest.@Nullable Access lists();
+
+  /** Receives the lists of an earlier run, which the keeper enforces until there are new ones. */
+  default void onRestored(Manifest.Access earlier) {}
+}

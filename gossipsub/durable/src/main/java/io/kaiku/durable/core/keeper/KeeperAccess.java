@@ -1,0 +1,130 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.Enforcement;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.ValueDecoder;
+import io.kaiku.durable.core.rpc.ValueEncoder;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.durable.proto.Wire;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Maintains the access lists that a keeper enforces: those of its manifest, and in place of a
+ * missing one the {@linkplain DeclaredAccess declared} list. Declared lists are stored, so that
+ * they also apply between a restart and the application's next declaration.
+ */
+final class KeeperAccess {
+  private final KeeperContext context;
+  private final StreamIndex streams;
+  private final DeclaredAccess declaration;
+  private Manifest.Access configured;
+  private Saved state;
+  private boolean unsaved;
+
+  /**
+   * The stored state.
+   *
+   * @param publishers the enforced list
+   * @param former see {@link Enforcement#formerPublishers}; the latest removal is first
+   */
+  record Saved(Manifest.Access declared, @Nullable List<PeerId> publishers, List<PeerId> former) {
+    static Saved fromWire(Wire.SavedAccess wire) throws MalformedException {
+      return new Saved(
+          new Manifest.Access(
+              listOf(wire.hasDeclaredPublishers(), wire.getDeclaredPublishers()),
+              listOf(wire.hasDeclaredReaders(), wire.getDeclaredReaders()),
+              null),
+          listOf(wire.hasPublishers(), wire.getPublishers()),
+          ValueDecoder.peers(wire.getFormerPublishersList()));
+    }
+
+    private static @Nullable List<PeerId> listOf(boolean isPresent, Wire.PeerList list)
+        throws MalformedException {
+      return isPresent ? ValueDecoder.peers(list.getPeersList()) : null;
+    }
+
+    Wire.SavedAccess toWire() {
+      var wire = Wire.SavedAccess.newBuilder().addAllFormerPublishers(ValueEncoder.peers(former));
+      ValueEncoder.setList(declared.publishers(), wire::setDeclaredPublishers);
+      ValueEncoder.setList(declared.readers(), wire::setDeclaredReaders);
+      ValueEncoder.setList(publishers, wire::setPublishers);
+      return wire.build();
+    }
+  }
+
+  KeeperAccess(
+      KeeperContext context, StreamIndex streams, SavedState saved, DeclaredAccess declaration) {
+    this.context = context;
+    this.streams = streams;
+    this.declaration = declaration;
+    this.configured = context.manifest.access();
+    // Release 1.0 has not recorded its earlier lists, so all authors of a restricted topic count.
+    boolean wasRestricted = saved.manifest != null && saved.manifest.access().publishers() != null;
+    this.state =
+        saved.access != null
+            ? saved.access
+            : new Saved(Manifest.Access.OPEN, null, wasRestricted ? authorsOf(streams) : List.of());
+    declaration.onRestored(state.declared);
+    apply(state.declared);
+  }
+
+  /** Applies a new declaration or manifest, and returns whether there was one. */
+  @SuppressWarnings("ReferenceEquality") // It runs in each step, and the lists can be long.
+  boolean refresh() {
+    Manifest.Access declared = Objects.requireNonNullElse(declaration.lists(), state.declared);
+    if (declared == state.declared && configured == context.manifest.access()) {
+      return false;
+    }
+    configured = context.manifest.access();
+    apply(declared);
+    return true;
+  }
+
+  private void apply(Manifest.Access declared) {
+    context.access = configured.orElse(declared);
+    List<PeerId> publishers = context.access.publishers();
+    Set<PeerId> authors = new HashSet<>(authorsOf(streams));
+    List<PeerId> former =
+        Stream.concat(
+                Stream.ofNullable(state.publishers).flatMap(List::stream), state.former.stream())
+            .filter(
+                peer ->
+                    authors.contains(peer) && (publishers == null || !publishers.contains(peer)))
+            .distinct()
+            .limit(Enforcement.MAX_FORMER_PUBLISHERS)
+            .toList();
+    var next = new Saved(declared, publishers, former);
+    unsaved |= !next.equals(state);
+    state = next;
+  }
+
+  private static List<PeerId> authorsOf(StreamIndex streams) {
+    return streams.all().stream().map(stream -> stream.id.author()).distinct().toList();
+  }
+
+  /** Writes the state if it has changed. If the store is full, the next call tries again. */
+  void save() {
+    if (unsaved) {
+      try {
+        SavedState.putAccess(context.store, state);
+        unsaved = false;
+      } catch (StoreException.Full e) {
+        context.out.emit(new KeeperEvent.Full(String.valueOf(e.getMessage())));
+      }
+    }
+  }
+
+  /** Returns the report for a client. Without a list, a former publisher can still add events. */
+  Enforcement enforcementFor(PeerId client) {
+    return new Enforcement(
+        context.access.readers() != null,
+        state.publishers != null && context.access.mayRead(client) ? state.former : List.of());
+  }
+}
