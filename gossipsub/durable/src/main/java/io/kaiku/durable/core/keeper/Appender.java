@@ -27,12 +27,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class Appender {
 
-  /**
-   * How far a timestamp may be ahead of this keeper's clock. A later one would delay the deletion
-   * of its whole segment.
-   */
-  private static final long MAX_CLOCK_LEAD_MS = 300_000;
-
   /** The most gaps that a publisher can leave in its stream. */
   private static final int MAX_INTERVALS = 1_024;
 
@@ -70,6 +64,9 @@ final class Appender {
   @Nullable Refusal refusalForAll() {
     if (!context.manifest.isKeeper(context.self)) {
       return Refusal.RETIRED;
+    }
+    if (context.isFuture(context.horizonMs)) {
+      return Refusal.CLOCK_BEHIND;
     }
     if (isOverSizeLimit()) {
       return Refusal.SIZE_LIMIT;
@@ -163,7 +160,8 @@ final class Appender {
         || (known != null && known.gone.contains(batch.first()))) {
       return Refusal.EXPIRED;
     }
-    if (batch.header().timeMs() > context.clockMs + MAX_CLOCK_LEAD_MS) {
+    // Such a batch would delay the deletion of its whole segment.
+    if (context.isFuture(batch.header().timeMs())) {
       return Refusal.FUTURE;
     }
     if (!streams.hasRoomFor(id)

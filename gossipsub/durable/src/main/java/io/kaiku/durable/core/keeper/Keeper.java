@@ -72,7 +72,9 @@ public final class Keeper
   private final Appender appender;
   private final Replicator replicator;
   private final SubscriptionTable subscriptions;
+  private final RetentionClock retentionClock;
   private final Expiry expiry;
+  private final WarningLog warnings;
   private final ReadServer reads;
   private final List<Map.Entry<PeerId, DurableMessage>> afterSync = new ArrayList<>();
   private final Map<StreamId, Ranges> givingUp = new LinkedHashMap<>();
@@ -148,6 +150,7 @@ public final class Keeper
     context = new KeeperContext(config.topic, config.self, config.manifest, store, config.isSigned);
     clock = config.clock;
     context.nowMs = nowMs;
+    context.clockMs = clock.applyAsLong(nowMs);
     context.store.sync(); // A keeper that has crashed in this process may have left writes.
     var saved = new SavedState(config.topic, context.store);
     context.horizonMs = saved.horizonMs;
@@ -157,7 +160,9 @@ public final class Keeper
     appender = new Appender(context, streams);
     replicator = new Replicator(context, streams, appender, random.nextLong(1L << 40));
     subscriptions = new SubscriptionTable(context, streams, saved, config.leaseDelayMs);
-    expiry = new Expiry(context, streams);
+    retentionClock = new RetentionClock(context, saved.clock);
+    expiry = new Expiry(context, retentionClock, streams, subscriptions);
+    warnings = new WarningLog(context, this::health);
     reads =
         new ReadServer(context, streams, subscriptions, expiry, random.nextLong(1, Long.MAX_VALUE));
     expiryDueMs = nowMs;
@@ -373,6 +378,7 @@ public final class Keeper
 
   private void tick() {
     context.out.after(TICK_MS, Timer.TICK);
+    warnings.tick();
     replicator.tick();
     completeGiveUp();
     if (context.nowMs >= expiryDueMs) {
@@ -448,7 +454,11 @@ public final class Keeper
         count(streams::unavailable),
         count(streams::underReplicated),
         subscriptions.status(),
-        new KeeperStatus.Health(List.of(), 0, 0));
+        health());
+  }
+
+  private KeeperStatus.Health health() {
+    return new KeeperStatus.Health(List.of(), retentionClock.leadMs(), 0);
   }
 
   private long count(Function<StreamIndex.KeptStream, Ranges> events) {

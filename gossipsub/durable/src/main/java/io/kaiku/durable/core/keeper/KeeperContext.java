@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
 
 /** What the parts of a {@link Keeper} share. */
 final class KeeperContext {
+  /** How far a time from another peer may be ahead of this keeper's clock. */
+  private static final long MAX_CLOCK_LEAD_MS = 300_000;
+
   final String topic;
   final PeerId self;
   final boolean isPostbox;
@@ -31,7 +34,7 @@ final class KeeperContext {
   /** The lists to enforce, which {@link KeeperAccess} maintains. */
   Manifest.Access access;
 
-  /** The time before which events have expired. It never falls. */
+  /** The time before which events have expired. It falls only if it lies in the future. */
   long horizonMs;
 
   // Valid during a step.
@@ -84,6 +87,11 @@ final class KeeperContext {
   boolean isOverseer(PeerId peer) {
     List<PeerId> managers = manifest.access().managers();
     return !isPostbox || manifest.isKeeper(peer) || (managers != null && managers.contains(peer));
+  }
+
+  /** Returns whether a time is further ahead than the clocks of peers may differ. */
+  boolean isFuture(long timeMs) {
+    return timeMs > clockMs + MAX_CLOCK_LEAD_MS;
   }
 
   long forgetBeforeMs() {

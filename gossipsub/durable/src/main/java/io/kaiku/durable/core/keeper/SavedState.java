@@ -36,6 +36,7 @@ final class SavedState {
   private static final byte PROGRESS = 5;
   private static final byte LEASES = 6;
   private static final byte INCOMPLETE = 7;
+  private static final byte CLOCK = 8;
   private static final byte ACCESS = 16;
 
   final List<StreamState> streams = new ArrayList<>();
@@ -49,6 +50,7 @@ final class SavedState {
   @Nullable Manifest manifest;
   KeeperAccess.@Nullable Saved access;
   long horizonMs;
+  RetentionClock.@Nullable Saved clock;
 
   /** Reads the state of a topic. */
   SavedState(String topic, TopicStore store) {
@@ -74,6 +76,7 @@ final class SavedState {
       }
       case ACCESS -> access = KeeperAccess.Saved.fromWire(Wire.SavedAccess.parseFrom(encoded));
       case HORIZON -> horizonMs = value.beLong(0);
+      case CLOCK -> clock = new RetentionClock.Saved(value.beLong(0), value.beLong(Long.BYTES));
       case STREAM -> streams.add(decoder.streamState(Wire.StreamState.parseFrom(encoded)));
       case DEFINITION -> definitions.add(decoder.definition(Wire.Definition.parseFrom(encoded)));
       case PROGRESS -> progress.add(decoder.progress(Wire.Progress.parseFrom(encoded)));
@@ -106,6 +109,12 @@ final class SavedState {
 
   static void putHorizon(TopicStore store, long horizonMs) {
     store.put(key(HORIZON), Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(horizonMs).array()));
+  }
+
+  static void putClock(TopicStore store, RetentionClock.Saved clock) {
+    var value =
+        ByteBuffer.allocate(2 * Long.BYTES).putLong(clock.timeMs()).putLong(clock.differingMs());
+    store.put(key(CLOCK), Bytes.wrap(value.array()));
   }
 
   static void putStream(TopicStore store, StreamState state) {

@@ -185,10 +185,8 @@ final class SubscriptionTable {
     if (entry == null) {
       return;
     }
-    if (progress.usedMs() > entry.usedMs) {
-      entry.usedMs = progress.usedMs();
-      SavedState.putProgress(context.store, entry.progressWith(Collections.emptyMap()));
-      touchProgress(progress.name(), null);
+    if (progress.usedMs() > entry.usedMs && isPlausible(progress.usedMs())) {
+      setUsed(entry, progress.usedMs());
     }
     progress
         .offsets()
@@ -205,6 +203,33 @@ final class SubscriptionTable {
                 touchProgress(progress.name(), stream);
               }
             });
+  }
+
+  /** The time of use is one retention after a horizon, which cannot lie in the future. */
+  private boolean isPlausible(long usedMs) {
+    return !context.isFuture(usedMs - context.manifest.retention().maxAgeMs());
+  }
+
+  private void setUsed(Entry entry, long usedMs) {
+    entry.usedMs = usedMs;
+    SavedState.putProgress(context.store, entry.progressWith(Collections.emptyMap()));
+    touchProgress(entry.definition.name(), null);
+  }
+
+  /**
+   * Moves the times of use with the clock, so that a subscription that has read within the
+   * retention still counts as one.
+   */
+  void onClockStepped() {
+    long earliestMs = Math.max(0, context.clockMs - context.manifest.retention().maxAgeMs());
+    for (Entry entry : entries.values()) {
+      boolean isOvertaken = entry.usedMs >= context.horizonMs && entry.usedMs < earliestMs;
+      if (!entry.definition.deleted()
+          && (isOvertaken
+              || (!isPlausible(entry.usedMs) && !context.isFuture(context.horizonMs)))) {
+        setUsed(entry, earliestMs);
+      }
+    }
   }
 
   private @Nullable Entry currentEntryFor(Progress progress) {
