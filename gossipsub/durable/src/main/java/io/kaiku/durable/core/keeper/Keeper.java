@@ -437,6 +437,11 @@ public final class Keeper
     }
   }
 
+  /** Returns the manifest in effect, which can be later than the configured one. */
+  public Manifest manifest() {
+    return context.manifest;
+  }
+
   /** Returns the state as of the last step. It reads the index of each stream. */
   public KeeperStatus status() {
     if (failed) {
@@ -458,7 +463,7 @@ public final class Keeper
   }
 
   private KeeperStatus.Health health() {
-    return new KeeperStatus.Health(List.of(), retentionClock.leadMs(), 0);
+    return new KeeperStatus.Health(List.of(), retentionClock.leadMs(), manifests.ignoredVersion);
   }
 
   private long count(Function<StreamIndex.KeptStream, Ranges> events) {

@@ -1,10 +1,12 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.kernel.bytes.Bytes;
@@ -23,7 +25,16 @@ import java.util.random.RandomGenerator;
 /** Runs the {@link Keeper}s of all topics in one store, which only one thread may use. */
 public final class KeeperHost
     implements Machine<Keeper.Start, Envelope, KeeperHost.Timer, KeeperHost.Event> {
+  private static final KeeperEvent ABANDONED =
+      new KeeperEvent.Warning(
+          "the topic is in the store but no longer kept, so its events cannot be read and never"
+              + " expire; keep it again, or remove it from the stopped store");
+
   private final Bytes storeId;
+
+  /** The topics that are stored but not kept, without those of their dead letters. */
+  private final List<String> abandoned;
+
   private final Map<String, Keeper> keepers = new LinkedHashMap<>();
   private final Outbox<DurableMessage, Keeper.Timer, KeeperEvent> effects = new Outbox<>();
 
@@ -38,6 +49,12 @@ public final class KeeperHost
       List<Keeper.Config> topics, EventStore store, RandomGenerator random, long nowMs) {
     this.storeId = store.id();
     topics.forEach(config -> keepers.put(config.topic(), new Keeper(config, store, random, nowMs)));
+    this.abandoned =
+        store.topics().stream()
+            .filter(topic -> !keepers.containsKey(topic))
+            .map(DeadLetterRecord::originOf)
+            .distinct()
+            .toList();
   }
 
   @Override
@@ -57,7 +74,10 @@ public final class KeeperHost
         }
       }
       case In.Fired(Timer timer) -> step(timer.topic, new In.Fired<>(timer.timer), nowMs, out);
-      case In.Do(Keeper.Start start) -> stepAll(new In.Do<>(start), nowMs, out);
+      case In.Do(Keeper.Start start) -> {
+        abandoned.forEach(topic -> out.emit(new Event(topic, ABANDONED)));
+        stepAll(new In.Do<>(start), nowMs, out);
+      }
       case In.PeerUp(PeerId peer, PeerLink link) ->
           stepAll(new In.PeerUp<>(peer, link), nowMs, out);
       case In.PeerDown(PeerId peer) -> stepAll(new In.PeerDown<>(peer), nowMs, out);
@@ -68,6 +88,11 @@ public final class KeeperHost
   /** Returns the state of a topic; see {@link Keeper#status}. */
   public KeeperStatus status(String topic) {
     return Objects.requireNonNull(keepers.get(topic)).status();
+  }
+
+  /** Returns the manifest of a topic; see {@link Keeper#manifest}. */
+  public Manifest manifest(String topic) {
+    return Objects.requireNonNull(keepers.get(topic)).manifest();
   }
 
   private void stepAll(

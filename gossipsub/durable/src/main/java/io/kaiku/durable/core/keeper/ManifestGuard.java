@@ -5,6 +5,7 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,8 +20,12 @@ final class ManifestGuard {
 
   private final Manifest configured;
 
+  /** The version in the settings if the stored manifest applies instead, and otherwise 0. */
+  final long ignoredVersion;
+
   /**
-   * Checks the configured manifest against the stored one, and stores it.
+   * Checks the configured manifest against the stored one, and stores it. If it is older, the
+   * stored one applies, so that a rollback of the settings does not stop the keeper.
    *
    * @throws IllegalArgumentException if the manifest cannot follow the stored one
    */
@@ -29,6 +34,12 @@ final class ManifestGuard {
     Manifest previous = saved.manifest;
     if (succession == Keeper.Succession.IMPLICIT && previous != null) {
       context.manifest = implicitSuccessor(previous);
+    }
+    if (previous != null && isRollbackFrom(previous)) {
+      ignoredVersion = context.manifest.version();
+      context.manifest = previous;
+    } else {
+      ignoredVersion = 0;
     }
     this.configured = context.manifest;
     confirmed.add(context.self);
@@ -40,6 +51,19 @@ final class ManifestGuard {
       check(previous, saved.confirmed, succession != Keeper.Succession.CHECKED);
     }
     save();
+  }
+
+  /**
+   * A lone keeper numbers its own versions, so the first list of keepers can have a lower one
+   * although it is newer.
+   */
+  private boolean isRollbackFrom(Manifest previous) {
+    Predicate<PeerId> isListed =
+        peer -> previous.isKeeper(peer) || previous.retired().contains(peer);
+    return context.manifest.version() < previous.version()
+        && isListed.test(context.self)
+        && (previous.keepers().size() > 1
+            || context.manifest.keepers().keySet().stream().allMatch(isListed));
   }
 
   private Manifest implicitSuccessor(Manifest previous) {

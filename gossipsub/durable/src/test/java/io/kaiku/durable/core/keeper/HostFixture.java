@@ -1,0 +1,118 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.log.LogStore;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
+import io.kaiku.durable.core.rpc.DurableMessage.Report;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.gossipsub.core.ordering.StreamWriter;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.MessageAuthor;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Out;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.simkit.SimDisk;
+import io.kaiku.simkit.SimPeer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import java.util.random.RandomGenerator;
+
+/** A lone keeper on a simulated disk, which responds to each request at once. */
+final class HostFixture {
+  static final PeerId SELF = SimPeer.numbered(0);
+  static final long DAY_MS = 86_400_000;
+
+  private final RandomGenerator random = new SplittableRandom(1);
+  final SimDisk disk = new SimDisk(random);
+  final EventStore store = LogStore.open(disk, random, new LogStore.Options(1 << 20, 0, 1 << 20));
+
+  /** The warnings so far, each after the name of its topic. */
+  final List<String> warnings = new ArrayList<>();
+
+  private KeeperHost host;
+  private String topic;
+  private long nowMs = 1;
+
+  static Manifest manifest(long version, Manifest.Retention retention) {
+    return new Manifest(
+        version, new TreeMap<>(Map.of(SELF, "")), List.of(), 1, 1, retention, Manifest.Access.OPEN);
+  }
+
+  /** Starts the keeper, or restarts it on the same store. */
+  void start(String name, Manifest manifest) {
+    start(
+        new Keeper.Config(
+            name, SELF, manifest, Keeper.Succession.CHECKED, 0, message -> true, ms -> ms));
+  }
+
+  void start(Keeper.Config config) {
+    topic = config.topic();
+    host = new KeeperHost(List.of(config), store, random, nowMs);
+    step(new In.Do<>(new Keeper.Start()));
+  }
+
+  void advance(long durationMs) {
+    nowMs += durationMs;
+    step(new In.Fired<>(new KeeperHost.Timer(topic, Keeper.Timer.TICK)));
+  }
+
+  DurableMessage request(PeerId from, DurableMessage request) {
+    return step(new In.Received<>(from, new Envelope(topic, request))).getFirst();
+  }
+
+  KeeperStatus status() {
+    return ((Report) request(SELF, new Inspect(1, false))).status();
+  }
+
+  /** Publishes events in a new stream. */
+  Ack publish(PeerId author, int events) {
+    var writer =
+        new StreamWriter(
+            topic,
+            new MessageAuthor(author.bytes(), Bytes.EMPTY, signed -> Bytes.utf8("signature"), 1),
+            random);
+    for (int i = 0; i < events; i++) {
+      writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.utf8("event")));
+    }
+    Batch batch = writer.seal(SignaturePolicy.STRICT_SIGN, false, nowMs).validBatch();
+    return (Ack)
+        request(author, new Append(batch.stream().epoch(), 0, List.of(batch.message().encoded())));
+  }
+
+  private List<DurableMessage> step(In<Keeper.Start, Envelope, KeeperHost.Timer> in) {
+    var out = new Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event>();
+    host.handle(in, nowMs, out);
+    host.handle(new In.Fired<>(new KeeperHost.Timer(topic, Keeper.Timer.SYNC)), nowMs, out);
+    List<DurableMessage> sent = new ArrayList<>();
+    for (var effect : out.effects()) {
+      if (effect instanceof Out.Send(PeerId to, Envelope envelope)) {
+        sent.add(overTheWire(envelope));
+      } else if (effect
+          instanceof Out.Emit(KeeperHost.Event(String name, KeeperEvent.Warning(String text)))) {
+        warnings.add(name + ": " + text);
+      }
+    }
+    return sent;
+  }
+
+  private static DurableMessage overTheWire(Envelope envelope) {
+    try {
+      return Objects.requireNonNull(Envelope.decode(envelope.encode())).message();
+    } catch (MalformedException e) {
+      throw new AssertionError(e);
+    }
+  }
+}

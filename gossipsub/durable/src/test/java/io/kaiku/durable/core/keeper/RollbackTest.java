@@ -1,0 +1,61 @@
+package io.kaiku.durable.core.keeper;
+
+import static io.kaiku.durable.core.keeper.HostFixture.DAY_MS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.simkit.SimPeer;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+/** Starts a keeper with settings that are older than its store. */
+class RollbackTest {
+  private final HostFixture keeper = new HostFixture();
+
+  private static Manifest manifest(long version, int days) {
+    return HostFixture.manifest(version, new Manifest.Retention(days * DAY_MS, 1 << 20, false));
+  }
+
+  @Test
+  void theStoredManifestAppliesInsteadOfAnOlderOne() {
+    keeper.start("orders", manifest(2, 30));
+    keeper.publish(HostFixture.SELF, 3);
+
+    keeper.start("orders", manifest(1, 1));
+    keeper.advance(2 * DAY_MS);
+
+    assertThat(keeper.status().version()).isEqualTo(2);
+    assertThat(keeper.status().held()).isEqualTo(3);
+    assertThat(keeper.warnings.getFirst()).contains("version 1", "stored version 2");
+
+    keeper.warnings.clear();
+    keeper.start("orders", manifest(2, 30));
+    assertThat(keeper.warnings).isEmpty();
+  }
+
+  @Test
+  void aLoneKeeperDoesNotIgnoreTheKeepersThatAreListedForIt() {
+    Manifest alone = manifest(2, 1);
+    keeper.start("orders", alone);
+    var both = new TreeMap<>(Map.of(HostFixture.SELF, "", SimPeer.numbered(1), ""));
+    var listed = new Manifest(1, both, List.of(), 2, 1, alone.retention(), alone.access());
+
+    assertThatThrownBy(() -> keeper.start("orders", listed))
+        .hasMessageContaining("give it a higher version");
+  }
+
+  @Test
+  void aStoredTopicThatIsNoLongerKeptIsReportedOnce() {
+    keeper.start("payments", manifest(1, 1));
+    keeper.start("payments.dead", manifest(1, 1));
+    keeper.warnings.clear();
+
+    keeper.start("orders", manifest(1, 1));
+    keeper.advance(DAY_MS);
+
+    assertThat(keeper.warnings).singleElement().asString().contains("payments: ", "never expire");
+  }
+}
