@@ -3,6 +3,7 @@ package io.kaiku.durable.actor;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.durable.core.keeper.DeclaredAccess;
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
@@ -42,6 +43,7 @@ record ManifestSettings(
     int copies,
     int dataCentres,
     long leaseDelayMs,
+    int maxDeadLetters,
     Manifest.Retention retention,
     Manifest.Access access) {
   private static final long MIN_AGE_MS = 3_600_000;
@@ -77,6 +79,7 @@ record ManifestSettings(
             count(path, topic, "copies"),
             count(path, topic, "data-centres"),
             topic.getBoolean("delay-leases") ? Leases.DURATION_MS : 0,
+            count(path, topic, "max-dead-letters-per-consumer"),
             new Manifest.Retention(
                 Math.min(maxAgeMs, Batch.MAX_NUMBER),
                 maxBytes == 0 ? Long.MAX_VALUE : maxBytes,
@@ -129,7 +132,9 @@ record ManifestSettings(
         keepers.isEmpty() ? Keeper.Succession.IMPLICIT : listed,
         leaseDelayMs,
         isSigned,
-        nowMs -> System.currentTimeMillis());
+        nowMs -> System.currentTimeMillis(),
+        maxDeadLetters,
+        DeclaredAccess.NONE);
   }
 
   private Manifest.Retention retentionOf(String topic) {

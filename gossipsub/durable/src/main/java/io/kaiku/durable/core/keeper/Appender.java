@@ -3,6 +3,7 @@ package io.kaiku.durable.core.keeper;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -14,6 +15,7 @@ import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -36,14 +38,47 @@ final class Appender {
    */
   private static final long FULL_MS = 5_000;
 
+  // One consumer gives up the events of all publishers, so its default quota is higher than theirs.
+  private static final long DEAD_LETTERS_PER_QUOTA = 10;
+  private static final long MIN_DEAD_LETTER_QUOTA = 100_000;
+
   private final KeeperContext context;
   private final StreamIndex streams;
+  private final Limit quotaLimit;
+
+  /** The most events of one peer, or 0 for no limit. */
+  private final long quota;
+
   private final Map<StreamId, Ranges> unacknowledged = new LinkedHashMap<>();
   private long fullUntilMs = Long.MIN_VALUE;
 
-  Appender(KeeperContext context, StreamIndex streams) {
+  Appender(KeeperContext context, StreamIndex streams, long maxDeadLetters) {
     this.context = context;
     this.streams = streams;
+    long perPublisher = context.manifest.retention().maxEventsPerPublisher();
+    if (DeadLetterRecord.isDeadLetters(context.topic)) {
+      quotaLimit = Limit.DEAD_LETTERS;
+      quota =
+          maxDeadLetters > 0 || perPublisher == 0
+              ? maxDeadLetters
+              : Math.max(MIN_DEAD_LETTER_QUOTA, DEAD_LETTERS_PER_QUOTA * perPublisher);
+    } else {
+      quotaLimit = Limit.PUBLISHER_EVENTS;
+      quota = perPublisher;
+    }
+  }
+
+  /** Returns the usage of the limits at which batches are refused. */
+  List<Limit.Usage> usage() {
+    Manifest.Retention retention = context.manifest.retention();
+    List<Limit.Usage> usage = new ArrayList<>(streams.usage());
+    if (!retention.discardsOldest() && retention.maxBytes() < Long.MAX_VALUE) {
+      usage.add(new Limit.Usage(Limit.SIZE, context.store.bytes(), retention.maxBytes()));
+    }
+    if (quota > 0) {
+      usage.add(streams.highestUsage(quotaLimit, streams::eventsOf, quota));
+    }
+    return usage;
   }
 
   /** Returns why a peer's new batches would be refused now, or null. */
@@ -52,11 +87,17 @@ final class Appender {
       return Refusal.DENIED;
     }
     Refusal common = refusalForAll();
-    return common == null && isOverQuota(publisher) ? Refusal.QUOTA : common;
+    if (common != null) {
+      return common;
+    }
+    if (isOverQuota(publisher)) {
+      return quotaLimit.refusal();
+    }
+    // A publisher of release 1.0 does not read the separate refusal of new streams.
+    return streams.streamsOf(publisher).isEmpty() ? streams.refusalOfNewStream(publisher) : null;
   }
 
   private boolean isOverQuota(PeerId publisher) {
-    long quota = context.manifest.retention().maxEventsPerPublisher();
     return quota > 0 && streams.eventsOf(publisher) >= quota;
   }
 
@@ -164,15 +205,18 @@ final class Appender {
     if (context.isFuture(batch.header().timeMs())) {
       return Refusal.FUTURE;
     }
-    if (!streams.hasRoomFor(id)
-        || held.union(events).size() > Math.max(held.size(), MAX_INTERVALS)) {
+    Refusal noRoom = known == null ? streams.refusalOfNewStream(id.author()) : null;
+    if (noRoom != null) {
+      return noRoom;
+    }
+    if (held.union(events).size() > Math.max(held.size(), MAX_INTERVALS)) {
       return Refusal.TOO_MANY;
     }
     if (isOverSizeLimit()) {
       return Refusal.SIZE_LIMIT;
     }
     if (isOverQuota(id.author())) {
-      return Refusal.QUOTA;
+      return quotaLimit.refusal();
     }
     return write(batch) ? null : Refusal.DISK_FULL;
   }

@@ -39,6 +39,7 @@ import java.util.function.Function;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -112,6 +113,7 @@ public final class Keeper
    *
    * @param leaseDelayMs how long one of several keepers grants no new lease after its start
    * @param clock converts the monotonic time of a step into the time of day
+   * @param maxDeadLetters the quota of each peer in a topic of dead letters, or 0 for the default
    */
   public record Config(
       String topic,
@@ -121,6 +123,7 @@ public final class Keeper
       long leaseDelayMs,
       Predicate<GossipMessage> isSigned,
       LongUnaryOperator clock,
+      long maxDeadLetters,
       DeclaredAccess declared) {
     /** Creates a configuration whose only access lists are those of the manifest. */
     public Config(
@@ -131,12 +134,14 @@ public final class Keeper
         long leaseDelayMs,
         Predicate<GossipMessage> isSigned,
         LongUnaryOperator clock) {
-      this(topic, self, manifest, succession, leaseDelayMs, isSigned, clock, DeclaredAccess.NONE);
+      this(
+          topic, self, manifest, succession, leaseDelayMs, isSigned, clock, 0, DeclaredAccess.NONE);
     }
 
     /** Returns a copy that also enforces the lists that are set in code. */
     public Config withDeclared(DeclaredAccess lists) {
-      return new Config(topic, self, manifest, succession, leaseDelayMs, isSigned, clock, lists);
+      return new Config(
+          topic, self, manifest, succession, leaseDelayMs, isSigned, clock, maxDeadLetters, lists);
     }
   }
 
@@ -157,7 +162,7 @@ public final class Keeper
     manifests = new ManifestGuard(context, saved, config.succession);
     streams = new StreamIndex(context, saved.streams);
     lists = new KeeperAccess(context, streams, saved, config.declared);
-    appender = new Appender(context, streams);
+    appender = new Appender(context, streams, config.maxDeadLetters);
     replicator = new Replicator(context, streams, appender, random.nextLong(1L << 40));
     subscriptions = new SubscriptionTable(context, streams, saved, config.leaseDelayMs);
     retentionClock = new RetentionClock(context, saved.clock);
@@ -313,9 +318,7 @@ public final class Keeper
         && !manifest.isKeeper(context.self)) {
       return Refusal.RETIRED;
     }
-    return message instanceof Define request && !subscriptions.hasRoomFor(request.definition())
-        ? Refusal.TOO_MANY
-        : null;
+    return message instanceof Define request ? subscriptions.refusalOf(request.definition()) : null;
   }
 
   private void refuse(PeerId to, DurableMessage message, Refusal refusal) {
@@ -347,7 +350,7 @@ public final class Keeper
             context.clockMs,
             context.storeId,
             refusal,
-            null,
+            streams.refusalOfNewStream(to),
             lists.enforcementFor(to)));
   }
 
@@ -447,10 +450,12 @@ public final class Keeper
     if (failed) {
       return KeeperStatus.unknown(context.manifest.version(), Refusal.STORE_FAILED);
     }
+    KeeperStatus.Health health = health();
+    Refusal refusal = appender.refusalForAll();
     return new KeeperStatus(
         context.manifest.version(),
         replicator.isUpToDate(),
-        appender.refusalForAll(),
+        refusal == null ? health.refusal() : refusal,
         context.store.bytes(),
         streams.all().size(),
         count(stream -> stream.synced.minus(stream.gone)),
@@ -459,11 +464,14 @@ public final class Keeper
         count(streams::unavailable),
         count(streams::underReplicated),
         subscriptions.status(),
-        health());
+        health);
   }
 
   private KeeperStatus.Health health() {
-    return new KeeperStatus.Health(List.of(), retentionClock.leadMs(), manifests.ignoredVersion);
+    return new KeeperStatus.Health(
+        Stream.concat(appender.usage().stream(), subscriptions.usage().stream()).toList(),
+        retentionClock.leadMs(),
+        manifests.ignoredVersion);
   }
 
   private long count(Function<StreamIndex.KeptStream, Ranges> events) {

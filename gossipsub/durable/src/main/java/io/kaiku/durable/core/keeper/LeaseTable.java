@@ -69,8 +69,13 @@ final class LeaseTable {
 
   /** Returns whether there is room for the member of a heartbeat. */
   boolean hasRoomFor(Heartbeat heartbeat, long nowMs) {
+    return countMembers(nowMs) < Leases.MAX_MEMBERS || members.containsKey(heartbeat.client());
+  }
+
+  /** Forgets the members whose leases have ended, and counts the others. */
+  int countMembers(long nowMs) {
     members.values().removeIf(member -> nowMs - member.heardMs > Leases.DURATION_MS);
-    return members.size() < Leases.MAX_MEMBERS || members.containsKey(heartbeat.client());
+    return members.size();
   }
 
   /** Returns whether a heartbeat has been overtaken, or uses the id of a member at another peer. */

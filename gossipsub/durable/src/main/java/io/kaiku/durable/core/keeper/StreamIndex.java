@@ -1,6 +1,8 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Limit;
+import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -41,7 +43,7 @@ final class StreamIndex {
 
   private final KeeperContext context;
   private final NavigableMap<StreamId, KeptStream> streams = new TreeMap<>();
-  private final Map<PeerId, Set<StreamId>> byAuthor = new HashMap<>();
+  private final Map<PeerId, Set<StreamId>> byAuthor = new LinkedHashMap<>();
   private final Map<PeerId, Bytes> stores = new HashMap<>();
   private final Set<KeptStream> unsynced = new LinkedHashSet<>();
   private final Set<KeptStream> unsaved = new LinkedHashSet<>();
@@ -106,7 +108,7 @@ final class StreamIndex {
         });
   }
 
-  private Set<StreamId> streamsOf(PeerId author) {
+  Set<StreamId> streamsOf(PeerId author) {
     return byAuthor.getOrDefault(author, Collections.emptySet());
   }
 
@@ -119,10 +121,30 @@ final class StreamIndex {
     return streams.values();
   }
 
-  /** Returns whether a publisher may add to a stream. */
-  boolean hasRoomFor(StreamId id) {
-    return streams.containsKey(id)
-        || (streams.size() < MAX_STREAMS && streamsOf(id.author()).size() < MAX_STREAMS_PER_AUTHOR);
+  /** Returns why a publisher cannot start another stream, or null. */
+  @Nullable Refusal refusalOfNewStream(PeerId author) {
+    if (streams.size() >= MAX_STREAMS) {
+      return Refusal.STREAM_LIMIT;
+    }
+    return streamsOf(author).size() >= MAX_STREAMS_PER_AUTHOR
+        ? Refusal.PUBLISHER_STREAM_LIMIT
+        : null;
+  }
+
+  List<Limit.Usage> usage() {
+    return List.of(
+        new Limit.Usage(Limit.STREAMS, streams.size(), MAX_STREAMS),
+        highestUsage(
+            Limit.PUBLISHER_STREAMS, author -> streamsOf(author).size(), MAX_STREAMS_PER_AUTHOR));
+  }
+
+  /** Returns the usage of the publisher that is nearest to a limit. */
+  Limit.Usage highestUsage(Limit limit, ToLongFunction<PeerId> used, long max) {
+    return byAuthor.keySet().stream()
+        .map(author -> Map.entry(author, used.applyAsLong(author)))
+        .max(Map.Entry.comparingByValue())
+        .map(most -> new Limit.Usage(limit, most.getValue(), max, most.getKey().toString()))
+        .orElse(new Limit.Usage(limit, 0, max));
   }
 
   /** Records that the store's part of a stream has changed. It is announced after the next sync. */

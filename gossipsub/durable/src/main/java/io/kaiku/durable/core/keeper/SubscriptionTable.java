@@ -3,6 +3,7 @@ package io.kaiku.durable.core.keeper;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Claim;
 import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
@@ -10,12 +11,15 @@ import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -26,6 +30,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,6 +58,24 @@ final class SubscriptionTable {
 
   /** The most bytes of offsets in a {@link Grant}. Those that are left out cause repeats. */
   private static final int MAX_GRANT_BYTES = 2 << 20;
+
+  /**
+   * The size of the state, with a position of each subscription in each stream, at which managers
+   * cannot create more subscriptions.
+   */
+  private static final long MAX_RESERVED_BYTES = 56 << 20;
+
+  /** The size of the state at which members cannot add streams to their position. */
+  private static final long MAX_STATE_BYTES = 64 << 20;
+
+  /**
+   * The size at which no position or reset is stored. The store has room beyond it for leases,
+   * expiry and deletions.
+   */
+  private static final long MAX_OVERFLOW_BYTES = 72 << 20;
+
+  /** The typical size of one stream of a position in the state, without two copies of the name. */
+  private static final int OFFSET_BYTES = 280;
 
   private final KeeperContext context;
   private final StreamIndex streams;
@@ -127,16 +150,65 @@ final class SubscriptionTable {
     return entry == null ? null : entry.definition;
   }
 
-  /** Returns whether a manager may store a generation. */
-  boolean hasRoomFor(Definition definition) {
+  /** Returns why a manager cannot store a generation, or null. */
+  @Nullable Refusal refusalOf(Definition definition) {
     Definition known = definitionOf(definition.name());
-    long live = entries.values().stream().filter(entry -> !entry.definition.deleted()).count();
-    return definition.generation().changes()
-            <= (known == null ? 0 : known.generation().changes()) + MAX_CHANGES_STEP
-        && (known != null || entries.size() < MAX_NAMES)
-        && (definition.deleted()
-            || (known != null && !known.deleted())
-            || live < MAX_SUBSCRIPTIONS);
+    if (definition.generation().changes()
+        > (known == null ? 0 : known.generation().changes()) + MAX_CHANGES_STEP) {
+      return Refusal.TOO_MANY;
+    }
+    if (known == null && entries.size() >= MAX_NAMES) {
+      return Refusal.NAME_LIMIT;
+    }
+    if (definition.deleted()) {
+      return null;
+    }
+    if (known != null && !known.deleted()) {
+      return context.store.stateBytes() >= MAX_OVERFLOW_BYTES ? Refusal.STATE_LIMIT : null;
+    }
+    if (live().count() >= MAX_SUBSCRIPTIONS) {
+      return Refusal.SUBSCRIPTION_LIMIT;
+    }
+    return reservedBytes() >= MAX_RESERVED_BYTES ? Refusal.RESERVED_STATE_LIMIT : null;
+  }
+
+  private Stream<Entry> live() {
+    return entries.values().stream().filter(entry -> !entry.definition.deleted());
+  }
+
+  /**
+   * Estimates the size of the state once all subscriptions have caught up. A postbox needs no
+   * reservation, because each of its streams has one reader.
+   */
+  private long reservedBytes() {
+    return context.store.stateBytes()
+        + (context.isPostbox ? 0 : live().mapToLong(this::uncommittedBytes).sum());
+  }
+
+  private long uncommittedBytes(Entry entry) {
+    int passed = entry.offsets.size() + entry.definition.start().size();
+    return Math.max(0, streams.all().size() - passed)
+        * (OFFSET_BYTES + 2L * entry.definition.name().length());
+  }
+
+  List<Limit.Usage> usage() {
+    return List.of(
+        new Limit.Usage(Limit.STATE, context.store.stateBytes(), MAX_STATE_BYTES),
+        new Limit.Usage(Limit.RESERVED_STATE, reservedBytes(), MAX_RESERVED_BYTES),
+        new Limit.Usage(Limit.SUBSCRIPTIONS, live().count(), MAX_SUBSCRIPTIONS),
+        new Limit.Usage(Limit.SUBSCRIPTION_NAMES, entries.size(), MAX_NAMES),
+        live()
+            .map(this::consumersOf)
+            .max(Comparator.comparingLong(Limit.Usage::used))
+            .orElse(new Limit.Usage(Limit.CONSUMERS, 0, Leases.MAX_MEMBERS)));
+  }
+
+  private Limit.Usage consumersOf(Entry entry) {
+    return new Limit.Usage(
+        Limit.CONSUMERS,
+        entry.leases.countMembers(context.nowMs),
+        Leases.MAX_MEMBERS,
+        entry.definition.name());
   }
 
   /**
@@ -179,30 +251,46 @@ final class SubscriptionTable {
     }
   }
 
-  /** Merges progress, unless it belongs to another generation. */
+  /** Merges the progress of another keeper. What does not fit can only cause repeats. */
   void merge(Progress progress) {
+    var unused = merge(progress, MAX_OVERFLOW_BYTES);
+  }
+
+  /**
+   * Merges progress, unless it belongs to another generation. Returns false if some did not fit.
+   *
+   * @param maxBytes the size of the state at which no stream is added to the position
+   */
+  private boolean merge(Progress progress, long maxBytes) {
     Entry entry = currentEntryFor(progress);
     if (entry == null) {
-      return;
+      return true;
     }
     if (progress.usedMs() > entry.usedMs && isPlausible(progress.usedMs())) {
       setUsed(entry, progress.usedMs());
     }
-    progress
-        .offsets()
-        .forEach(
-            (stream, offsets) -> {
-              BucketOffsets before = entry.offsets.getOrDefault(stream, BucketOffsets.NONE);
-              BucketOffsets merged = before.max(offsets);
-              if (!merged.equals(before)
-                  && (entry.offsets.containsKey(stream)
-                      || entry.offsets.size() < DurableMessage.MAX_STREAMS)) {
-                SavedState.putProgress(
-                    context.store, entry.progressWith(Collections.singletonMap(stream, merged)));
-                entry.offsets.put(stream, merged);
-                touchProgress(progress.name(), stream);
-              }
-            });
+    boolean isComplete = true;
+    for (var offsets : progress.offsets().entrySet()) {
+      StreamId stream = offsets.getKey();
+      BucketOffsets before = entry.offsets.getOrDefault(stream, BucketOffsets.NONE);
+      BucketOffsets merged = before.max(offsets.getValue());
+      if (merged.equals(before)) {
+        continue;
+      }
+      long bytes = context.store.stateBytes();
+      boolean fits =
+          entry.offsets.containsKey(stream)
+              ? bytes < MAX_OVERFLOW_BYTES
+              : bytes < maxBytes && entry.offsets.size() < DurableMessage.MAX_STREAMS;
+      if (fits) {
+        SavedState.putProgress(
+            context.store, entry.progressWith(Collections.singletonMap(stream, merged)));
+        entry.offsets.put(stream, merged);
+        touchProgress(progress.name(), stream);
+      }
+      isComplete &= fits;
+    }
+    return isComplete;
   }
 
   /** The time of use is one retention after a horizon, which cannot lie in the future. */
@@ -269,10 +357,11 @@ final class SubscriptionTable {
           heartbeat,
           null,
           new Progress(heartbeat.name(), Generation.NONE, 0, Collections.emptyMap()),
-          new Leases(0, 0, 0, List.of()));
+          new Leases(0, 0, 0, List.of()),
+          null);
     }
     if (!entry.leases.hasRoomFor(heartbeat, context.nowMs)) {
-      return new Refused(heartbeat.client(), heartbeat.request(), Refusal.TOO_MANY);
+      return new Refused(heartbeat.client(), heartbeat.request(), Refusal.CONSUMER_LIMIT);
     }
     if (entry.leases.isObsolete(from, heartbeat)) {
       return null;
@@ -290,13 +379,16 @@ final class SubscriptionTable {
             : 0;
     Map<StreamId, BucketOffsets> offsets = new LinkedHashMap<>(heartbeat.offsets());
     offsets.keySet().removeIf(Predicate.not(mayHaveOffset(heartbeat.name())));
-    merge(new Progress(heartbeat.name(), heartbeat.generation(), usedMs, offsets));
+    Refusal commitRefusal =
+        commit(new Progress(heartbeat.name(), heartbeat.generation(), usedMs, offsets));
     // With several keepers, a store that was wiped or restored must not vote before the leases that
     // it has forgotten have ended.
     boolean mayVote = context.manifest.keepers().size() == 1 || context.nowMs >= votesFromMs;
     Leases leases =
-        entry.leases.vote(from, heartbeat, mayVote, isCurrent, context.nowMs, context.clockMs);
-    entry.leases.save(state -> SavedState.putLeases(context.store, heartbeat.name(), state));
+        save(
+            entry.leases,
+            heartbeat,
+            entry.leases.vote(from, heartbeat, mayVote, isCurrent, context.nowMs, context.clockMs));
     boolean isNewOwner =
         heartbeat.claims().stream()
             .anyMatch(claim -> !claim.renewal() && (claim.buckets() & leases.granted()) != 0);
@@ -304,11 +396,46 @@ final class SubscriptionTable {
         heartbeat,
         generation.replaces(heartbeat.generation()) ? entry.definition : null,
         entry.progressWith(isNewOwner ? offsetsForGrant(entry) : Collections.emptyMap()),
-        leases);
+        leases,
+        commitRefusal);
+  }
+
+  /** Stores the progress of a member. Returns why some of it is not stored, or null. */
+  private @Nullable Refusal commit(Progress progress) {
+    try {
+      return merge(progress, MAX_STATE_BYTES) ? null : Refusal.STATE_LIMIT;
+    } catch (StoreException.Full e) {
+      context.out.emit(new KeeperEvent.Full(String.valueOf(e.getMessage())));
+      return Refusal.DISK_FULL;
+    }
+  }
+
+  /**
+   * Stores a vote, and returns the part that may be sent. Without space, that is the renewals,
+   * whose leases a majority has already stored.
+   */
+  private Leases save(LeaseTable table, Heartbeat heartbeat, Leases vote) {
+    try {
+      table.save(state -> SavedState.putLeases(context.store, heartbeat.name(), state));
+      return vote;
+    } catch (StoreException.Full e) {
+      context.out.emit(new KeeperEvent.Full(String.valueOf(e.getMessage())));
+      long renewed =
+          heartbeat.claims().stream()
+              .filter(Claim::renewal)
+              .mapToLong(Claim::buckets)
+              .reduce(0, (some, more) -> some | more);
+      // The other members are omitted, because they could not take over the buckets of this one.
+      return new Leases(vote.granted() & renewed, vote.outbid(), vote.highestToken(), List.of());
+    }
   }
 
   private Grant grant(
-      Heartbeat heartbeat, @Nullable Definition definition, Progress progress, Leases leases) {
+      Heartbeat heartbeat,
+      @Nullable Definition definition,
+      Progress progress,
+      Leases leases,
+      @Nullable Refusal commitRefusal) {
     return new Grant(
         heartbeat.client(),
         heartbeat.request(),
@@ -316,7 +443,8 @@ final class SubscriptionTable {
         context.horizonMs,
         definition,
         progress,
-        leases);
+        leases,
+        commitRefusal);
   }
 
   private static Map<StreamId, BucketOffsets> offsetsForGrant(Entry entry) {
@@ -349,11 +477,7 @@ final class SubscriptionTable {
   }
 
   List<KeeperStatus.Subscription> status() {
-    return entries.values().stream()
-        .filter(entry -> !entry.definition.deleted())
-        .limit(KeeperStatus.MAX_SUBSCRIPTIONS)
-        .map(this::statusOf)
-        .toList();
+    return live().limit(KeeperStatus.MAX_SUBSCRIPTIONS).map(this::statusOf).toList();
   }
 
   private KeeperStatus.Subscription statusOf(Entry entry) {

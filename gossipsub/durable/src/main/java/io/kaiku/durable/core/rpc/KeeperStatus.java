@@ -52,6 +52,15 @@ public record KeeperStatus(
   public record Health(List<Limit.Usage> usage, long clockLeadMs, long ignoredVersion) {
     private static final long HOUR_MS = 3_600_000;
 
+    /** Returns the refusal at the first limit that is reached, or null. */
+    public @Nullable Refusal refusal() {
+      return usage.stream()
+          .filter(Limit.Usage::isReached)
+          .map(one -> one.limit().refusal())
+          .findFirst()
+          .orElse(null);
+    }
+
     /**
      * Returns a clause about the keeper for each condition, by a key that is the same for as long
      * as the condition lasts.
