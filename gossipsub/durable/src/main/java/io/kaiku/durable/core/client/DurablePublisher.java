@@ -2,6 +2,7 @@ package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -16,7 +17,10 @@ import io.kaiku.kernel.machine.Outbox;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -57,6 +61,10 @@ public final class DurablePublisher
   private final RandomGenerator random;
   private final KeeperView view;
   private final Deque<Queued> queue = new ArrayDeque<>();
+
+  /** Why keepers would refuse a new stream of this peer, although they continue the others. */
+  private final Map<PeerId, Refusal> streamRefusals = new LinkedHashMap<>();
+
   private long queuedBytes;
   private int maxBatchBytes;
   private @Nullable OpenStream stream;
@@ -137,7 +145,9 @@ public final class DurablePublisher
         }
       }
       case In.Fired(Timer timer) -> tick(nowMs, out);
-
+      case In.Received(PeerId from, Description response)
+          when response.client() == view.client && view.keepers().contains(from) ->
+          streamRefusals.compute(from, (keeper, earlier) -> response.streamRefusal());
       case In.Received(PeerId from, Ack ack) when sender != null ->
           sender.onAck(from, ack, nowMs, out);
       case In.PeerDown(PeerId peer) when sender != null -> sender.onDisconnected(peer);
@@ -185,8 +195,26 @@ public final class DurablePublisher
       tokens.add(dequeue().token);
     }
     if (!tokens.isEmpty()) {
-      out.emit(new NotStored(tokens, view.explain(nowMs), isDenied(nowMs)));
+      out.emit(new NotStored(tokens, explain(nowMs), isDenied(nowMs)));
     }
+  }
+
+  private String explain(long nowMs) {
+    var text = new StringBuilder(view.explain(nowMs));
+    for (PeerId keeper : refusingStream(nowMs)) {
+      text.append("; keeper ")
+          .append(keeper)
+          .append(" refuses a new stream, because ")
+          .append(Objects.requireNonNull(streamRefusals.get(keeper)).text());
+    }
+    return text.toString();
+  }
+
+  /** Returns the keepers that would refuse the next batch, because its stream is new to them. */
+  private List<PeerId> refusingStream(long nowMs) {
+    streamRefusals.keySet().removeIf(keeper -> !view.isReachable(keeper, nowMs));
+    boolean isNew = stream == null || (sender != null && !sender.hasStored());
+    return isNew ? List.copyOf(streamRefusals.keySet()) : List.of();
   }
 
   /** One keeper with an outdated publisher list does not turn an outage into a denial. */
@@ -229,16 +257,26 @@ public final class DurablePublisher
     if (manifest == null || queue.isEmpty()) {
       return;
     }
-    if (view.rival(nowMs) != null || !manifest.canBeMetWithout(view.refusing(nowMs))) {
-      failQueued(Long.MAX_VALUE, nowMs, out);
-    }
-    if (!mayAddBatch() || !view.canStore(nowMs)) {
-      return;
-    }
+    boolean canStore = mayAddBatch() && view.canStore(nowMs);
     long clockMs = view.clockMs(nowMs);
-    if (stream != null && isAcknowledged() && stream.mayBeForgotten(manifest, clockMs)) {
+    if (canStore
+        && stream != null
+        && isAcknowledged()
+        && stream.mayBeForgotten(manifest, clockMs)) {
       stream = null;
       sender = null;
+    }
+    List<PeerId> excluded = new ArrayList<>(view.refusing(nowMs));
+    excluded.addAll(refusingStream(nowMs));
+    if (view.rival(nowMs) != null || !manifest.canBeMetWithout(excluded)) {
+      failQueued(Long.MAX_VALUE, nowMs, out);
+      return;
+    }
+    view.keepers().stream()
+        .filter(keeper -> !view.isReachable(keeper, nowMs))
+        .forEach(excluded::add);
+    if (!canStore || !manifest.canBeMetWithout(excluded)) {
+      return;
     }
     StreamWriter writer = stream == null ? newWriter() : stream.writer();
     stream = new OpenStream(writer, clockMs, manifest.version(), manifest.retention().maxAgeMs());

@@ -46,7 +46,7 @@ public sealed interface MemberEvent {
   /** The subscription exists, so it will receive every event that is acknowledged from now on. */
   record Ready() implements MemberEvent {}
 
-  /** The member cannot work at present, because too few keepers respond. It is repeated. */
+  /** Too few keepers respond, or store the progress of the member. It is repeated. */
   record Waiting(String cause) implements MemberEvent {}
 
   /** The member has ended, because it cannot work. */

@@ -63,6 +63,11 @@ final class StreamSender {
     return pending.size();
   }
 
+  /** Returns whether any batch of the stream has met the acknowledgement rule. */
+  boolean hasStored() {
+    return stable > 0;
+  }
+
   long bytes() {
     return bytes;
   }

@@ -152,7 +152,11 @@ public final class SubscriptionMember
 
   /** The latest response of a keeper, and the latest heartbeat whose progress it has stored. */
   private record Vote(
-      long receivedMs, long committed, List<Long> members, @Nullable Refusal refusal) {}
+      long receivedMs,
+      long committed,
+      List<Long> members,
+      @Nullable Refusal refusal,
+      @Nullable Refusal commitRefusal) {}
 
   /** Creates a member. */
   public SubscriptionMember(ClientConfig config, Options options, RandomGenerator random) {
@@ -227,12 +231,30 @@ public final class SubscriptionMember
   }
 
   private void reportWaiting(long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
-    if (waitingSinceMs > nowMs || isAvailable(nowMs)) {
+    String commitProblem = commitProblem();
+    if (waitingSinceMs > nowMs || (isAvailable(nowMs) && commitProblem == null)) {
       waitingSinceMs = nowMs;
     } else if (nowMs - waitingSinceMs >= KeeperView.PATIENCE_MS) {
       waitingSinceMs = nowMs;
-      out.emit(new MemberEvent.Waiting(view.explain(nowMs)));
+      out.emit(
+          new MemberEvent.Waiting(commitProblem == null ? view.explain(nowMs) : commitProblem));
     }
+  }
+
+  /** Returns why no majority of the keepers stores the member's progress, or null. */
+  private @Nullable String commitProblem() {
+    if (view.isMajority(voters(vote -> vote.commitRefusal == null))) {
+      return null;
+    }
+    return votes.values().stream()
+        .map(Vote::commitRefusal)
+        .filter(Objects::nonNull)
+        .findFirst()
+        .map(
+            refusal ->
+                "its position is not stored, so handled events can be repeated, because "
+                    + refusal.text())
+        .orElse(null);
   }
 
   private void open(long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
@@ -294,9 +316,10 @@ public final class SubscriptionMember
 
   private void onRefused(
       PeerId from, Refusal refusal, long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
-    votes.put(from, new Vote(nowMs, 0, List.of(), refusal));
-    if ((refusal == Refusal.DENIED || refusal == Refusal.TOO_MANY)
-        && view.blocksMajority(voters(vote -> vote.refusal == refusal))) {
+    votes.put(from, new Vote(nowMs, 0, List.of(), refusal, null));
+    if ((refusal == Refusal.DENIED || refusal.general() == Refusal.TOO_MANY)
+        && view.blocksMajority(
+            voters(vote -> vote.refusal != null && vote.refusal.general() == refusal.general()))) {
       end(
           new MemberEvent.Failed(
               "the keepers refuse, because " + refusal.text(), refusal == Refusal.DENIED),
@@ -319,9 +342,10 @@ public final class SubscriptionMember
     boolean isCurrent = progress.generation().equals(definition.generation());
     long committed =
         Math.max(
-            isCurrent ? grant.request() : 0,
+            isCurrent && grant.commitRefusal() == null ? grant.request() : 0,
             votes.containsKey(from) ? Objects.requireNonNull(votes.get(from)).committed : 0);
-    votes.put(from, new Vote(nowMs, committed, grant.leases().members(), null));
+    votes.put(
+        from, new Vote(nowMs, committed, grant.leases().members(), null, grant.commitRefusal()));
     reader.onHorizon(from, grant.horizonMs());
     if (isCurrent) {
       confirmedMs = nowMs;
@@ -351,6 +375,10 @@ public final class SubscriptionMember
         .removeIf(commit -> view.isMajority(voters(vote -> vote.committed >= commit.sinceRequest)));
     if (uncommitted.isEmpty() && view.isMajority(voters(vote -> vote.committed >= finalRequest))) {
       end(new MemberEvent.Stopped(), out);
+    }
+    String commitProblem = grant.request() >= finalRequest ? commitProblem() : null;
+    if (commitProblem != null) {
+      end(new MemberEvent.Failed(commitProblem), out);
     }
     updateShare(nowMs);
   }
