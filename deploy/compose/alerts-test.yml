@@ -81,6 +81,7 @@ tests:
   - name: healthy keeper under load, with a subscription that catches up
     interval: 1m
     input_series:
+      - {series: 'up{job="kaiku"}', values: 1x30}
       - {series: 'kaiku_keeper_acknowledged_total{topic="orders"}', values: 0+600000x30}
       - {series: 'kaiku_keeper_acknowledged_total{topic="orders.dead"}', values: 7x30}
       - {series: 'kaiku_keeper_retention_seconds{topic="orders"}', values: 3600x30}
@@ -102,6 +103,7 @@ tests:
   - name: failing keepers raise one alert for each subscription
     interval: 1m
     input_series:
+      - {series: 'up{job="kaiku"}', values: 1x30}
       - {series: 'kaiku_keeper_acknowledged_total{topic="orders"}', values: 0+60x30}
       - {series: 'kaiku_keeper_acknowledged_total{topic="orders.dead"}', values: _x20 1x10}
       - {series: 'kaiku_keeper_unavailable{topic="orders"}', values: 1x30}
@@ -130,3 +132,127 @@ tests:
           - {labels: '{alertname="KaikuStoreFull"}', value: 1}
           - {labels: '{alertname="KaikuStoreFailed"}', value: 1}
           - {labels: '{alertname="KaikuStoreDamaged"}', value: 1}
+
+  - name: a failed scrape raises no alert for old events
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x29 0 1x30}
+      - {series: 'kaiku_ordering_events_total{event="unrecovered", job="kaiku", instance="a"}', values: 3x29 stale 3x30}
+      - {series: 'kaiku_events_total{event="link.lost.overflow", job="kaiku", instance="a"}', values: 3x29 stale 3x30}
+      - {series: 'kaiku_events_total{event="link.duplicate_key", job="kaiku", instance="a"}', values: 3x29 stale 3x30}
+      - {series: 'kaiku_events_total{event="store.damaged", job="kaiku", instance="a"}', values: 3x29 stale 3x30}
+      - {series: 'kaiku_keeper_acknowledged_total{topic="orders.dead", job="kaiku", instance="a"}', values: 3x29 stale 3x30}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 55m
+        exp_samples: []
+
+  - name: events during a long gap in the scrapes raise their alerts
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x19 0x19 1x20}
+      - {series: 'kaiku_ordering_events_total{event="unrecovered", job="kaiku", instance="a"}', values: 3x19 stale _x19 4x20}
+      - {series: 'kaiku_events_total{event="link.lost.overflow", job="kaiku", instance="a"}', values: 3x19 stale _x19 4x20}
+      - {series: 'kaiku_events_total{event="link.duplicate_key", job="kaiku", instance="a"}', values: 3x19 stale _x19 4x20}
+      - {series: 'kaiku_events_total{event="store.damaged", job="kaiku", instance="a"}', values: 3x19 stale _x19 4x20}
+      - {series: 'kaiku_keeper_acknowledged_total{topic="orders.dead", job="kaiku", instance="a"}', values: 3x19 stale _x19 4x20}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 55m
+        exp_samples:
+          - {labels: '{alertname="KaikuEventsUnrecovered"}', value: 1}
+          - {labels: '{alertname="KaikuSendQueueDrops"}', value: 1}
+          - {labels: '{alertname="KaikuDuplicatePeerId"}', value: 1}
+          - {labels: '{alertname="KaikuStoreDamaged"}', value: 1}
+          - {labels: '{alertname="KaikuDeadLetters"}', value: 1}
+          - {labels: '{alertname="KaikuNodeDown"}', value: 1}
+
+  - name: a counter that returns to its old value after a restart raises its alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x60}
+      - {series: 'kaiku_ordering_events_total{event="unrecovered", job="kaiku", instance="a"}', values: 1x19 stale _x19 1x20}
+      - {series: 'kaiku_events_total{event="link.lost.overflow", job="kaiku", instance="a"}', values: 1x19 stale _x19 1x20}
+      - {series: 'kaiku_events_total{event="link.duplicate_key", job="kaiku", instance="a"}', values: 1x19 stale _x19 1x20}
+      - {series: 'kaiku_events_total{event="store.damaged", job="kaiku", instance="a"}', values: 1x19 stale _x19 1x20}
+      - {series: 'kaiku_keeper_acknowledged_total{topic="orders.dead", job="kaiku", instance="a"}', values: 1x19 stale _x19 1x20}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 55m
+        exp_samples:
+          - {labels: '{alertname="KaikuEventsUnrecovered"}', value: 1}
+          - {labels: '{alertname="KaikuSendQueueDrops"}', value: 1}
+          - {labels: '{alertname="KaikuDuplicatePeerId"}', value: 1}
+          - {labels: '{alertname="KaikuStoreDamaged"}', value: 1}
+          - {labels: '{alertname="KaikuDeadLetters"}', value: 1}
+
+  - name: a target that disappears is down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x60}
+      - {series: 'up{job="kaiku", instance="b"}', values: 1x29 stale}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 55m
+        exp_samples:
+          - {labels: '{alertname="KaikuNodeDown"}', value: 1}
+
+  - name: the last target stays down after it has disappeared
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x29 stale}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 4h
+        exp_samples:
+          - {labels: '{alertname="KaikuNodeDown"}', value: 1}
+
+  - name: targets that a deployment replaces are not down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x29 stale}
+      - {series: 'up{job="kaiku", instance="b"}', values: _x33 1x30}
+      - {series: 'up{job="kaiku", instance="c"}', values: 1x39 stale}
+      - {series: 'up{job="kaiku", instance="d"}', values: _x36 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 55m
+        exp_samples: []
+
+  - name: a limit below 80 % and a short outage raise no alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x60}
+      - {series: 'kaiku_keeper_clock_lead_seconds', values: 900x60}
+      - {series: 'kaiku_keeper_limit_used{topic="orders", limit="streams"}', values: 6500x60}
+      - {series: 'kaiku_keeper_limit_max{topic="orders", limit="streams"}', values: 8192x60}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 55m
+        exp_samples: []
+
+  - name: a limit at 80 % and a wrong clock raise warnings
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x60}
+      - {series: 'kaiku_keeper_clock_lead_seconds', values: -86400x60}
+      - {series: 'kaiku_keeper_limit_used{topic="orders", limit="streams"}', values: 6554x60}
+      - {series: 'kaiku_keeper_limit_max{topic="orders", limit="streams"}', values: 8192x60}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 55m
+        exp_samples:
+          - {labels: '{alertname="KaikuTopicLimitNearlyReached"}', value: 1}
+          - {labels: '{alertname="KaikuKeeperClockDiffers"}', value: 1}
+
+  - name: a limit that is reached is critical
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x60}
+      - {series: 'kaiku_keeper_limit_used{topic="orders", limit="streams"}', values: 8192x60}
+      - {series: 'kaiku_keeper_limit_max{topic="orders", limit="streams"}', values: 8192x60}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{alertstate="firing", severity="critical"}[30m]))
+        eval_time: 55m
+        exp_samples:
+          - {labels: '{alertname="KaikuTopicLimitReached"}', value: 1}

@@ -10,6 +10,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
 
+      # Service discovery drops a target instead of reporting it as down. Targets are counted, because a deployment renames
+      # them. The median ignores its extra pods, and accepts a lower number after an hour.
+      - alert: KaikuNodeDown
+        expr: >-
+          count by (job) (up{job="kaiku"}) < quantile_over_time(0.5, count by (job) (up{job="kaiku"})[2h:1m])
+          or absent(up{job="kaiku"})
+        for: 10m
+        labels: {severity: critical, cause: disappeared}
+        annotations:
+          summary: "Nodes have disappeared from the targets of the job {{ $labels.job }}"
+
       - alert: KaikuNodeIsolated
         expr: kaiku_peers_connected == 0
         for: 2m
@@ -43,12 +54,16 @@ groups:
         annotations:
           summary: "Subscribers of {{ $labels.topic }} on {{ $labels.instance }} missed events"
 
-      # These counters can appear with their first event, which increase() alone would miss.
+      # These counters can appear with their first event, which increase() alone would miss. A series that was absent
+      # therefore counts as new, unless its node could not be scraped at that time and its value has not changed.
       - alert: KaikuEventsUnrecovered
         expr: >-
           increase(kaiku_ordering_events_total{event="unrecovered"}[5m]) > 0
           or (kaiku_ordering_events_total{event="unrecovered"} > 0
-          unless kaiku_ordering_events_total{event="unrecovered"} offset 5m)
+          unless kaiku_ordering_events_total{event="unrecovered"} offset 5m
+          unless (kaiku_ordering_events_total{event="unrecovered"}
+          == last_over_time(kaiku_ordering_events_total{event="unrecovered"}[1d] offset 5m)
+          unless on (job, instance) up offset 5m == 1))
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} could not recover events of {{ $labels.topic }}"
@@ -57,7 +72,10 @@ groups:
         expr: >-
           increase(kaiku_events_total{event=~"link.lost.(overflow|expired)"}[5m]) > 0
           or (kaiku_events_total{event=~"link.lost.(overflow|expired)"} > 0
-          unless kaiku_events_total{event=~"link.lost.(overflow|expired)"} offset 5m)
+          unless kaiku_events_total{event=~"link.lost.(overflow|expired)"} offset 5m
+          unless (kaiku_events_total{event=~"link.lost.(overflow|expired)"}
+          == last_over_time(kaiku_events_total{event=~"link.lost.(overflow|expired)"}[1d] offset 5m)
+          unless on (job, instance) up offset 5m == 1))
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} dropped messages from a send queue"
@@ -66,7 +84,10 @@ groups:
         expr: >-
           increase(kaiku_events_total{event="link.duplicate_key"}[5m]) > 0
           or (kaiku_events_total{event="link.duplicate_key"} > 0
-          unless kaiku_events_total{event="link.duplicate_key"} offset 5m)
+          unless kaiku_events_total{event="link.duplicate_key"} offset 5m
+          unless (kaiku_events_total{event="link.duplicate_key"}
+          == last_over_time(kaiku_events_total{event="link.duplicate_key"}[1d] offset 5m)
+          unless on (job, instance) up offset 5m == 1))
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} saw two processes with the same key"
@@ -131,7 +152,10 @@ groups:
         expr: >-
           max by (topic) (increase(kaiku_keeper_acknowledged_total{topic=~".+[.]dead"}[15m]) > 0
           or (kaiku_keeper_acknowledged_total{topic=~".+[.]dead"} > 0
-          unless kaiku_keeper_acknowledged_total{topic=~".+[.]dead"} offset 15m))
+          unless kaiku_keeper_acknowledged_total{topic=~".+[.]dead"} offset 15m
+          unless (kaiku_keeper_acknowledged_total{topic=~".+[.]dead"}
+          == last_over_time(kaiku_keeper_acknowledged_total{topic=~".+[.]dead"}[1d] offset 15m)
+          unless on (job, instance) up offset 15m == 1)))
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.topic }} has new dead letters"
@@ -166,6 +190,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses events of {{ $labels.topic }}: {{ $labels.reason }}"
 
+      - alert: KaikuTopicLimitNearlyReached
+        expr: max by (topic, limit) (kaiku_keeper_limit_used / kaiku_keeper_limit_max) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.topic }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}"
+
+      # KaikuStoreFull covers the size.
+      - alert: KaikuTopicLimitReached
+        expr: max by (topic, limit) (max_over_time(kaiku_keeper_limit_used{limit!="size"}[5m]) / kaiku_keeper_limit_max) >= 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.topic }} has reached its limit {{ $labels.limit }}"
+
+      - alert: KaikuKeeperClockDiffers
+        expr: max by (instance) (abs(kaiku_keeper_clock_lead_seconds)) >= 7200
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} has jumped, or its expiry is catching up after an outage"
+
       # The alert outlasts the restart that a liveness probe causes.
       - alert: KaikuStoreFailed
         expr: max by (instance) (max_over_time(kaiku_keeper_refusing{reason="store_failed"}[15m])) > 0
@@ -177,7 +222,10 @@ groups:
         expr: >-
           increase(kaiku_events_total{event="store.damaged"}[15m]) > 0
           or (kaiku_events_total{event="store.damaged"} > 0
-          unless kaiku_events_total{event="store.damaged"} offset 15m)
+          unless kaiku_events_total{event="store.damaged"} offset 15m
+          unless (kaiku_events_total{event="store.damaged"}
+          == last_over_time(kaiku_events_total{event="store.damaged"}[1d] offset 15m)
+          unless on (job, instance) up offset 15m == 1))
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} found damaged events in its store"
