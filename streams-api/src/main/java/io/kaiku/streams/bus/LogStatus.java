@@ -149,12 +149,24 @@ public final class LogStatus {
       return reported;
     }
 
-    /** Returns why it takes no new events, as a clause such as "its disk is full". */
+    /**
+     * Returns why it takes no new events, or which limit of the topic it has reached, as a clause
+     * such as "its disk is full".
+     */
     public Optional<String> problem() {
       if (refusal == null) {
         return reported ? Optional.empty() : Optional.of("it does not respond");
       }
       return Optional.of(refusal.text());
+    }
+
+    /**
+     * Returns what its operator should act on, each with its remedy: the limits that are at least
+     * 80 % used, a clock that has jumped, and settings that are older than its store. The wording
+     * may change.
+     */
+    public List<String> warnings() {
+      return List.copyOf(status.health().warnings(status.version()).values());
     }
 
     /** Returns the version of the manifest that it runs. */

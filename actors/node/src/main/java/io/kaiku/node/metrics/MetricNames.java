@@ -212,9 +212,22 @@ public final class MetricNames {
 
   /**
    * Gauge that is 1 while a keeper refuses new events; tags {@code peer, topic} and {@code reason},
-   * which is {@code store_failed}, {@code disk_full}, {@code size_limit} or {@code retired}.
+   * which is {@code store_failed}, {@code disk_full}, {@code size_limit}, {@code stream_limit},
+   * {@code clock_behind} or {@code retired}.
    */
   public static final String KEEPER_REFUSING = "kaiku.keeper.refusing";
+
+  /** Gauge of how much of a topic's limit is used; tags {@code peer, topic, limit}. */
+  public static final String KEEPER_LIMIT_USED = "kaiku.keeper.limit.used";
+
+  /** Gauge of the size of a topic's limit; tags {@code peer, topic, limit}. */
+  public static final String KEEPER_LIMIT_MAX = "kaiku.keeper.limit.max";
+
+  /**
+   * Gauge of how far a keeper's clock is ahead of the time by which it expires events; tags {@code
+   * peer, topic}.
+   */
+  public static final String KEEPER_CLOCK_LEAD = "kaiku.keeper.clock.lead";
 
   /** Histogram of the duration of the syncs with which keepers acknowledge events. */
   public static final String KEEPER_SYNC = "kaiku.keeper.sync";

@@ -2,6 +2,7 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 
@@ -38,6 +40,7 @@ final class KeeperMetrics {
   /** A deleted subscription stays at zero, because reporters repeat the last value of a series. */
   private final Set<String> exported = new HashSet<>();
 
+  private final Map<Limit, Limit.Usage> usage = new ConcurrentHashMap<>();
   private volatile KeeperStatus status = KeeperStatus.unknown(0, null);
   private volatile Map<String, Backlog> backlogs = Map.of();
 
@@ -64,12 +67,20 @@ final class KeeperMetrics {
         Metrics.gaugeOfBytes(MetricNames.KEEPER_SIZE, tags, () -> status.bytes()),
         Metrics.gaugeOfSeconds(MetricNames.KEEPER_OLDEST_AGE, tags, () -> ageS(status.oldestMs())),
         Metrics.gaugeOfSeconds(MetricNames.KEEPER_RETENTION, tags, this::retentionS),
+        Metrics.gaugeOfSeconds(
+            MetricNames.KEEPER_CLOCK_LEAD, tags, () -> status.health().clockLeadMs() / 1_000),
         Metrics.gauge(MetricNames.KEEPER_BEHIND, tags, () -> status.behind()),
         Metrics.gauge(MetricNames.KEEPER_UNAVAILABLE, tags, () -> status.unavailable()),
         Metrics.gauge(MetricNames.KEEPER_UNDER_REPLICATED, tags, () -> status.underReplicated()),
         Metrics.gauge(MetricNames.KEEPER_UP_TO_DATE, tags, () -> status.upToDate() ? 1 : 0));
     for (Refusal reason :
-        List.of(Refusal.STORE_FAILED, Refusal.DISK_FULL, Refusal.SIZE_LIMIT, Refusal.RETIRED)) {
+        List.of(
+            Refusal.STORE_FAILED,
+            Refusal.DISK_FULL,
+            Refusal.SIZE_LIMIT,
+            Refusal.STREAM_LIMIT,
+            Refusal.CLOCK_BEHIND,
+            Refusal.RETIRED)) {
       removers.add(
           Metrics.gauge(
               MetricNames.KEEPER_REFUSING,
@@ -96,6 +107,21 @@ final class KeeperMetrics {
     }
     status = sample;
     backlogs = current;
+    sample.health().usage().forEach(this::export);
+  }
+
+  /** Replaces the usage of a limit, whose series it registers at the first call. */
+  private void export(Limit.Usage latest) {
+    Limit limit = latest.limit();
+    if (usage.put(limit, latest) == null) {
+      Map<String, String> all = tagsWith("limit", limit.name().toLowerCase(Locale.ROOT));
+      Collections.addAll(
+          removers,
+          Metrics.gauge(
+              MetricNames.KEEPER_LIMIT_USED, all, () -> usage.getOrDefault(limit, latest).used()),
+          Metrics.gauge(
+              MetricNames.KEEPER_LIMIT_MAX, all, () -> usage.getOrDefault(limit, latest).max()));
+    }
   }
 
   /** Returns the tag value of a subscription, whose series it registers at the first call. */

@@ -138,6 +138,12 @@ public final class Keeper
           topic, self, manifest, succession, leaseDelayMs, isSigned, clock, 0, DeclaredAccess.NONE);
     }
 
+    /** Returns a copy with another manifest. */
+    public Config withManifest(Manifest other) {
+      return new Config(
+          topic, self, other, succession, leaseDelayMs, isSigned, clock, maxDeadLetters, declared);
+    }
+
     /** Returns a copy that also enforces the lists that are set in code. */
     public Config withDeclared(DeclaredAccess lists) {
       return new Config(

@@ -17,15 +17,15 @@ public enum Refusal {
   FUTURE(10, "the events' timestamps are more than five minutes ahead of its clock"),
   FORK(11, "it holds other events with the same numbers; a process may have been cloned"),
   NOT_KEPT(12, "it is not configured to keep the topic"),
-  QUOTA(13, "this peer has reached its quota of events, until some of them expire"),
+  QUOTA(13, "the publisher has reached its quota of events, until some of them expire"),
   STREAM_LIMIT(
       14,
       "the topic has too many streams; each start of a publisher makes one, which counts for three"
           + " times max-age"),
   PUBLISHER_STREAM_LIMIT(
       15,
-      "this peer has too many streams in the topic; each of its starts makes one, which counts for"
-          + " three times max-age"),
+      "the publisher has too many streams in the topic; each of its starts makes one, which counts"
+          + " for three times max-age"),
   SUBSCRIPTION_LIMIT(16, "the topic has too many subscriptions; delete unused ones"),
   NAME_LIMIT(17, "the topic has too many names of subscriptions; reuse the name of a deleted one"),
   CONSUMER_LIMIT(18, "the subscription has too many consumers"),
@@ -33,7 +33,8 @@ public enum Refusal {
       19, "the topic has no room for the position of another subscription; delete unused ones"),
   STATE_LIMIT(20, "the topic has no room for further positions; delete unused subscriptions"),
   DEAD_LETTER_QUOTA(
-      21, "this peer has reached its quota of dead letters; raise max-dead-letters-per-consumer"),
+      21,
+      "the consumer has reached its quota of dead letters; raise max-dead-letters-per-consumer"),
   CLOCK_BEHIND(22, "its clock shows a time whose events have already expired; correct the clock");
 
   private final int code;
