@@ -273,12 +273,24 @@ class IdentifyModuleTest {
   @Test
   void observedAddressesAreNotAdvertised() {
     var alice = peers.start(1, aliceModule);
-    var bob = peers.start(2, bobModule);
-    connect(alice, bob);
-    peers.awaitPeer(alice, bob.id(), PeerState::identified);
+    var mallory = peers.start(3);
+    var observed = Multiaddr.of("/ip4/127.0.0.1/tcp/1");
+    // Field 4 of the message is the observed address.
+    Bytes response = Bytes.fromHex("22").concat(Varint.delimited(observed.bytes()));
+    var unused =
+        mallory
+            .swarm()
+            .handle(
+                List.of(Identify.ID),
+                substream ->
+                    new RawStream(substream).write(Varint.delimited(response)).closeWrite());
+    connect(alice, mallory);
+    peers.awaitPeer(alice, mallory.id(), PeerState::identified);
 
+    assertThat(await(aliceModule.identify(alice, mallory.id())).message().observedAddress())
+        .isEqualTo(observed);
     assertThat(alice.self().advertisedAddresses())
-        .doesNotContain(Multiaddr.of("/ip4/127.0.0.1/tcp/1"))
+        .doesNotContain(observed)
         .isEqualTo(alice.self().listenAddresses());
   }
 }

@@ -13,7 +13,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.SplittableRandom;
-import java.util.function.Function;
+import java.util.function.Consumer;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -82,13 +82,17 @@ class RecordGrantTest {
   }
 
   @Test
-  void mutatedTextIsRejectedOrStillMeansTheSame() {
-    fuzz(GRANT.text(), RecordGrant::parse, Function.identity());
-    fuzz(GRANT.record().toString(), RecordId::parse, RecordId::getClass);
+  void aMutatedGrantIsRejectedOrStillMeansTheSame() {
+    fuzz(GRANT.text(), text -> assertThat(RecordGrant.parse(text)).isEqualTo(GRANT));
   }
 
-  private static <T> void fuzz(String valid, Function<String, T> parser, Function<T, ?> invariant) {
-    Object expected = invariant.apply(parser.apply(valid));
+  /** An ID has no signature, so a mutation can name another record. */
+  @Test
+  void aMutatedRecordIdIsRejectedOrReadAsWritten() {
+    fuzz(GRANT.record().toString(), text -> assertThat(RecordId.parse(text)).hasToString(text));
+  }
+
+  private static void fuzz(String valid, Consumer<String> check) {
     SeedRunner.each(
         200,
         seed -> {
@@ -97,7 +101,7 @@ class RecordGrantTest {
           String rest = random.nextInt(4) == 0 ? "" : valid.substring(at + random.nextInt(2));
           String mutated = valid.substring(0, at) + (char) random.nextInt(0x100) + rest;
           try {
-            assertThat(invariant.apply(parser.apply(mutated))).isEqualTo(expected);
+            check.accept(mutated);
           } catch (KaikuException.Misconfigured e) {
             assertThat(e.remedy()).isNotBlank();
           }

@@ -130,7 +130,9 @@ class RpcSplitterTest {
     List<String> names = IntStream.range(0, 10_000).mapToObj(i -> "t" + i).toList();
     Rpc grafts = Rpc.control(List.of(), names, List.of());
     assertThat(RpcSplitter.PORTABLE.split(grafts))
-        .allMatch(part -> part.control().graft().size() <= 1_000);
+        .allMatch(part -> part.control().graft().size() <= 1_000)
+        .flatMap(part -> part.control().graft())
+        .isEqualTo(names);
   }
 
   @Test
