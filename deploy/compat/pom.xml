@@ -19,6 +19,10 @@
       <artifactId>kaiku-lab</artifactId>
       <version>${project.version}</version>
     </dependency>
+    <dependency>
+      <groupId>org.postgresql</groupId>
+      <artifactId>postgresql</artifactId>
+    </dependency>
     <!-- Optional for users, but part of the API. -->
     <dependency>
       <groupId>com.esotericsoftware</groupId>
@@ -29,7 +33,6 @@
     <dependency>
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-leaf</artifactId>
-      <scope>runtime</scope>
       <exclusions>
         <exclusion>
           <groupId>*</groupId>
@@ -75,6 +78,28 @@
       <version>9.10.1</version>
     </dependency>
   </dependencies>
+
+  <profiles>
+    <!-- With -DskipTests there is no test jar. -->
+    <profile>
+      <id>checks</id>
+      <activation>
+        <property>
+          <name>skipTests</name>
+          <value>!true</value>
+        </property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>io.kaiku</groupId>
+          <artifactId>kaiku-durable</artifactId>
+          <version>${project.version}</version>
+          <type>test-jar</type>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 
   <build>
     <plugins>

@@ -9,12 +9,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
 /** A JVM that runs a program on the class path of a build, and the lines that it has printed. */
 final class ChildProcess implements AutoCloseable {
-  private static final Duration TIMEOUT = Duration.ofSeconds(90);
+  private static final Duration TIMEOUT = Duration.ofSeconds(150);
 
   private final String name;
   private final Process process;
@@ -25,23 +26,33 @@ final class ChildProcess implements AutoCloseable {
   /** Starts a program of the package {@code probe}. */
   static ChildProcess probe(Build build, Class<?> program, String... arguments)
       throws IOException, URISyntaxException {
+    return probe(build, Map.of(), program, arguments);
+  }
+
+  /** Starts a program of the package {@code probe} with additional environment variables. */
+  static ChildProcess probe(
+      Build build, Map<String, String> environment, Class<?> program, String... arguments)
+      throws IOException, URISyntaxException {
     Path location = Path.of(program.getProtectionDomain().getCodeSource().getLocation().toURI());
     List<String> command =
         new ArrayList<>(
             List.of("-cp", build.with(location).classPathArgument(), program.getName()));
     command.addAll(List.of(arguments));
-    return new ChildProcess(program.getSimpleName(), command);
+    return new ChildProcess(program.getSimpleName(), environment, command);
   }
 
   /** Starts {@code java} with arguments. The name appears in error messages. */
-  ChildProcess(String name, List<String> arguments) throws IOException {
+  ChildProcess(String name, Map<String, String> environment, List<String> arguments)
+      throws IOException {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m"));
-    command.add("--enable-native-access=ALL-UNNAMED");
+    command.addAll(List.of("--enable-native-access=ALL-UNNAMED", "-Dstdout.encoding=UTF-8"));
     command.addAll(arguments);
     this.name = name;
-    process = new ProcessBuilder(command).redirectErrorStream(true).start();
+    var builder = new ProcessBuilder(command).redirectErrorStream(true);
+    builder.environment().putAll(environment);
+    process = builder.start();
     reader = Thread.ofPlatform().daemon().start(this::read);
   }
 
@@ -120,6 +131,6 @@ final class ChildProcess implements AutoCloseable {
 
   @Override
   public void close() {
-    process.destroyForcibly();
+    process.destroyForcibly().onExit().join();
   }
 }

@@ -23,12 +23,15 @@ public final class Compat {
     this.out = out;
   }
 
-  /** Takes the directory {@code deploy/compat}, then the arguments of the script. */
+  /**
+   * Takes the directory {@code deploy/compat}, then the arguments of the script. For {@code
+   * --record}, the script adds the JDBC URL of an empty database.
+   */
   public static void main(String[] args) throws Exception {
     Path home = Path.of(args[0]).toAbsolutePath();
     String mode = args.length > 1 ? args[1] : "";
     if (mode.equals("--record")) {
-      record(new Release(home, args[2]));
+      record(new Release(home, args[2]), args[3]);
       return;
     }
     Build current = Build.current(home.resolve("../..").normalize());
@@ -54,9 +57,12 @@ public final class Compat {
     System.exit(check.failed ? 1 : 0);
   }
 
-  private static void record(Release release) throws Exception {
+  private static void record(Release release, String database) throws Exception {
     Build build = release.build();
     Files.createDirectories(release.directory());
+    if (!Files.exists(build.apiList())) {
+      Files.copy(build.source().resolve(Build.API_LIST), build.apiList());
+    }
     for (Surface surface : Surface.all()) {
       Files.write(release.snapshotFile(surface), surface.describe(build));
     }
@@ -65,6 +71,12 @@ public final class Compat {
       try (ChildProcess child =
           ChildProcess.probe(build, StoredFiles.class, release.files().toString())) {
         child.finish();
+      }
+    }
+    boolean hasKeepers = ApiTypes.listed(build).contains("io/kaiku/streams/bus/DurableTopic");
+    if (hasKeepers && !release.samples().exist()) {
+      try (var work = new WorkDirectory()) {
+        release.samples().record(build, database, work.path());
       }
     }
   }
@@ -101,6 +113,12 @@ public final class Compat {
       }
       if (full || release.equals(releases.getFirst())) {
         report(release, "mixed bus", MixedBus.faults(current, release.build(), ""));
+        if (release.samples().exist()) {
+          report(
+              release,
+              "mixed keepers, groups and calls",
+              MixedFleet.faults(current, release.build()));
+        }
       }
       Path networkKey = release.files().resolve("network.key");
       if (full && Files.exists(networkKey)) {

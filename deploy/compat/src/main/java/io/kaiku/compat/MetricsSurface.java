@@ -41,7 +41,9 @@ record MetricsSurface(Duration timeout) implements Surface {
   }
 
   private List<String> observe(Build build, Predicate<List<String>> complete) throws Exception {
-    try (ChildProcess child = ChildProcess.probe(build, RegisteredMetrics.class)) {
+    try (var data = new WorkDirectory();
+        ChildProcess child =
+            ChildProcess.probe(build, RegisteredMetrics.class, data.path().toString())) {
       child.await("ready");
       child.await("metric", complete, timeout);
       child.finish();

@@ -16,7 +16,7 @@ record Release(Path home, String commit) {
 
   /** Returns all releases, the newest first. */
   static List<Release> all(Path home) throws IOException {
-    return entries(home.resolve("releases.txt")).reversed().stream()
+    return SourceTree.entries(home.resolve("releases.txt")).reversed().stream()
         .map(commit -> new Release(home, commit))
         .toList();
   }
@@ -28,6 +28,11 @@ record Release(Path home, String commit) {
   /** Returns the directory of the key files and other files that the release's code wrote. */
   Path files() {
     return directory().resolve("files");
+  }
+
+  /** Returns the event stores and other data that the release's code wrote, if it has keepers. */
+  StoredSamples samples() {
+    return new StoredSamples(directory().resolve("samples"));
   }
 
   Path snapshotFile(Surface surface) {
@@ -45,7 +50,7 @@ record Release(Path home, String commit) {
   /** Returns the incompatible changes that are accepted, as the report prints them. */
   List<String> accepted() throws IOException {
     Path file = directory().resolve("accepted.txt");
-    return Files.exists(file) ? entries(file) : List.of();
+    return Files.exists(file) ? SourceTree.entries(file) : List.of();
   }
 
   /** Builds the release from the git history, unless it is cached. */
@@ -58,14 +63,6 @@ record Release(Path home, String commit) {
     if (script.waitFor() != 0) {
       throw new IOException("release " + commit + " could not be built");
     }
-    return Build.in(Path.of(directory));
-  }
-
-  /** Returns the lines of a file that are neither blank nor comments. */
-  private static List<String> entries(Path file) throws IOException {
-    return Files.readAllLines(file).stream()
-        .map(String::strip)
-        .filter(line -> !line.isEmpty() && !line.startsWith("#"))
-        .toList();
+    return Build.in(Path.of(directory), directory().resolve("api.txt"));
   }
 }

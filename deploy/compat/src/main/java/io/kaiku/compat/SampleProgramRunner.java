@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import javax.tools.ToolProvider;
@@ -59,7 +60,7 @@ final class SampleProgramRunner {
 
   private static void run(String... arguments) throws IOException, InterruptedException {
     try (ChildProcess child =
-        new ChildProcess(arguments[arguments.length - 1], List.of(arguments))) {
+        new ChildProcess(arguments[arguments.length - 1], Map.of(), List.of(arguments))) {
       child.finish();
     }
   }

@@ -62,7 +62,7 @@ class IncompatibleChangesTest {
             .filter(entry -> Files.isRegularFile(entry))
             .filter(entry -> !entry.getFileName().toString().startsWith("kaiku-"))
             .toList();
-    Build moved = new Build(BUILD.source(), libraries).with(jar);
+    Build moved = new Build(BUILD.source(), BUILD.apiList(), libraries).with(jar);
 
     assertThat(moved.classFiles()).containsKey("io/kaiku/wire/moved/YamuxSession");
     assertThat(failures(new JavaSurface(), moved)).isEmpty();

@@ -13,7 +13,6 @@ import io.kaiku.streams.RemotePeer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -92,17 +91,9 @@ class ReleasedFilesTest {
         .listen("/memory/0");
   }
 
-  /**
-   * Copies a release's stored files and makes them owner-only, because git does not store that
-   * permission. Returns the PeerId of each key file, by file name.
-   */
+  /** Copies a release's stored files. Returns the PeerId of each key file, by file name. */
   private Map<String, String> copyFiles(Release release) throws IOException {
-    for (Path file : SourceTree.files(release.files())) {
-      Path copy = files.resolve(release.files().relativize(file));
-      Files.createDirectories(copy.getParent());
-      Files.copy(file, copy);
-      Files.setPosixFilePermissions(copy, PosixFilePermissions.fromString("rw-------"));
-    }
+    SourceTree.copyOwnerOnly(release.files(), files);
     Map<String, String> ids = new HashMap<>();
     for (String line : Files.readAllLines(files.resolve("peer-ids.txt"))) {
       ids.put(line.split(" ")[0], line.split(" ")[1]);

@@ -1,6 +1,6 @@
 /**
- * Programs that run in a child process, on the class path of the working tree or of any release.
- * They may use only the API that the oldest release has.
+ * Programs that run in a child process, on the class path of the working tree or of a release. Each
+ * may use only the API of the first release that has the features which it exercises.
  */
 @NullMarked
 package io.kaiku.compat.probe;

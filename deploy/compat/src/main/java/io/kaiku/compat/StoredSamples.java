@@ -1,0 +1,102 @@
+package io.kaiku.compat;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.kaiku.compat.probe.Samples;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * The data that a release has written with {@link Samples}, and what that release has found when it
+ * read the data again. Every later build must find the same.
+ *
+ * <p>Events, records, grants and cards expire, so libfaketime sets the reader's clock to an hour
+ * after the data was written.
+ */
+record StoredSamples(Path directory) {
+  private static final String DATA = "data";
+  private static final String DUMP = "database.sql";
+  private static final String WRITTEN = "written.txt";
+  private static final String FOUND = "found.txt";
+
+  boolean exist() {
+    return Files.exists(directory.resolve(FOUND));
+  }
+
+  /**
+   * Records the samples of a release.
+   *
+   * @param database the JDBC URL of an empty database, with only parameters that libpq also has
+   * @param work an empty directory
+   */
+  void record(Build release, String database, Path work) throws Exception {
+    try (var writer =
+        ChildProcess.probe(release, Samples.class, "write", work.toString(), database)) {
+      writer.finish();
+    }
+    // A store creates its reserve of disk space again, which is 16 MiB of noise.
+    for (Path file : SourceTree.files(work)) {
+      if (file.endsWith("reserve")) {
+        Files.delete(file);
+      }
+    }
+    SourceTree.copyOwnerOnly(work, directory.resolve(DATA));
+    Files.writeString(directory.resolve(WRITTEN), Instant.now() + "\n");
+    runOnDump("pg_dump", database, "--no-owner");
+    Files.write(directory.resolve(FOUND), read(release, database, work));
+  }
+
+  /** Returns what the release itself has found. */
+  List<String> expected() throws IOException {
+    return Files.readAllLines(directory.resolve(FOUND));
+  }
+
+  /** Restores the samples into an empty database and directory, and returns what a build finds. */
+  List<String> foundBy(Build build, String database, Path work) throws Exception {
+    SourceTree.copyOwnerOnly(directory.resolve(DATA), work);
+    runOnDump("psql", database, "--set=ON_ERROR_STOP=1");
+    return read(build, database, work);
+  }
+
+  private List<String> read(Build build, String database, Path work) throws Exception {
+    Instant written = Instant.parse(Files.readString(directory.resolve(WRITTEN)).strip());
+    long offset = Duration.between(Instant.now(), written).plusHours(1).toSeconds();
+    Map<String, String> clock =
+        Map.of(
+            "LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1",
+            "FAKETIME", String.format(Locale.ROOT, "%+d", offset),
+            "FAKETIME_DONT_FAKE_MONOTONIC", "1",
+            "FAKETIME_FORCE_MONOTONIC_FIX", "0");
+    try (var reader =
+        ChildProcess.probe(build, clock, Samples.class, "read", work.toString(), database)) {
+      if (Duration.between(written, Instant.parse(reader.await("time"))).toHours() > 1) {
+        throw new IllegalStateException(
+            "the reader's clock was not set; install the package libfaketime");
+      }
+      reader.finish();
+      return reader.printed("found").stream().sorted().toList();
+    }
+  }
+
+  private void runOnDump(String program, String database, String option)
+      throws IOException, InterruptedException {
+    Process process =
+        new ProcessBuilder(
+                program,
+                option,
+                "--file=" + directory.resolve(DUMP),
+                "--dbname=" + database.substring("jdbc:".length()))
+            .redirectErrorStream(true)
+            .start();
+    String output = new String(process.getInputStream().readAllBytes(), UTF_8);
+    if (process.waitFor() != 0) {
+      throw new IOException(program + " failed: " + output);
+    }
+  }
+}
