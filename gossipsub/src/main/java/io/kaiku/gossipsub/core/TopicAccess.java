@@ -35,6 +35,13 @@ public record TopicAccess(@Nullable Set<PeerId> publishers, @Nullable Set<PeerId
     return new TopicAccess(publishers, peers);
   }
 
+  /** Returns these lists, with that of the fallback in place of each missing one. */
+  public TopicAccess orElse(TopicAccess fallback) {
+    return new TopicAccess(
+        publishers != null ? publishers : fallback.publishers,
+        subscribers != null ? subscribers : fallback.subscribers);
+  }
+
   boolean mayPublish(@Nullable Bytes author) {
     if (publishers == null) {
       return true;
@@ -46,7 +53,8 @@ public record TopicAccess(@Nullable Set<PeerId> publishers, @Nullable Set<PeerId
     }
   }
 
-  boolean maySubscribe(PeerId peer) {
+  /** Returns whether a peer may be sent the messages of the topic. */
+  public boolean maySubscribe(PeerId peer) {
     return subscribers == null || subscribers.contains(peer);
   }
 

@@ -72,8 +72,7 @@ public record StreamsConfig(
   public record Profile(TopicAccess access, Config settings) {
     /** Returns the rules set in code, with these overrides applied. */
     public TopicConfig applyTo(TopicConfig rules, GossipsubSettings gossipsub) {
-      TopicConfig changed = gossipsub.applyOverrides(rules, settings);
-      return access.equals(TopicAccess.OPEN) ? changed : changed.withAccess(access);
+      return gossipsub.applyOverrides(rules, settings).withAccess(access.orElse(rules.access()));
     }
   }
 
