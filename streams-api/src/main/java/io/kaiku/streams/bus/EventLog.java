@@ -177,7 +177,8 @@ public class EventLog<T> {
   }
 
   StoredEventDecoder<T> newDecoder() {
-    return new StoredEventDecoder<>(new EventDecoder<>(name, codec, peer, counters));
+    return new StoredEventDecoder<>(
+        new EventDecoder<>(name, codec, peer, counters), runtime.module().lists());
   }
 
   private static String checkName(String subscription) {

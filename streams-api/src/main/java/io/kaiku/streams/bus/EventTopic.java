@@ -182,6 +182,7 @@ public final class EventTopic<T> {
    */
   public DurableTopic<T> durable() {
     publisher.retainRules();
+    PeerAccess.durableOf(peer).module().lists().warnIfUndeclared(name());
     return new DurableTopic<>(this, codec, peer, counters);
   }
 
@@ -298,6 +299,15 @@ public final class EventTopic<T> {
    */
   public boolean isOrdered() {
     return publisher.isOrdered();
+  }
+
+  /** Returns whether the topic's list of subscribers admits a peer. The topic must be in use. */
+  boolean maySubscribe(PeerId other) {
+    return PeerAccess.durableOf(peer).pubSub().publishConfig(name()).access().maySubscribe(other);
+  }
+
+  Peer peer() {
+    return peer;
   }
 
   boolean hasUplink() {

@@ -1,8 +1,12 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.durable.actor.TopicLists;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.OrderedEvent;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -10,10 +14,13 @@ import org.jspecify.annotations.Nullable;
 /** Decodes the events of stored batches into messages. Not thread-safe. */
 final class StoredEventDecoder<T> {
   private final EventDecoder<T> decoder;
+  private final TopicLists lists;
   private @Nullable Batch batch;
   private OrderedEvent.@Nullable Origin origin;
+  private boolean isAdmitted;
 
-  StoredEventDecoder(EventDecoder<T> decoder) {
+  StoredEventDecoder(EventDecoder<T> decoder, TopicLists lists) {
+    this.lists = lists;
     this.decoder = decoder;
   }
 
@@ -23,7 +30,8 @@ final class StoredEventDecoder<T> {
   }
 
   /**
-   * Returns a message, or passes an event that cannot be decoded to a callback and returns null.
+   * Returns a message, or passes an event that cannot be decoded, or whose author is not listed, to
+   * a callback and returns null.
    */
   @SuppressWarnings("ReferenceEquality") // The events of a batch share one instance.
   @Nullable Message<T> decode(
@@ -34,14 +42,29 @@ final class StoredEventDecoder<T> {
       Consumer<Delivery.Unreadable<T>> onUnreadable) {
     if (origin == null || from != batch) {
       batch = from;
+      isAdmitted = lists.admitsAuthor(from.stream().topic(), from.stream().author());
       origin = OrderedEvent.Origin.of(from, from.stream().author(), System.currentTimeMillis());
     }
     OrderedEvent position = OrderedEvent.of(origin, from, index);
-    Delivery<T> delivery = decoder.decode(position);
+    Delivery<T> delivery =
+        isAdmitted ? decoder.decode(position) : rejected(from.stream(), position.payload());
     if (delivery instanceof Delivery.Unreadable<T> unreadable) {
       onUnreadable.accept(unreadable);
       return null;
     }
     return new ReceivedMessage<>((Event<T>) delivery, attributes, position, Bytes.EMPTY, turn);
+  }
+
+  private Delivery<T> rejected(StreamId stream, Bytes payload) {
+    String author = stream.author().toString();
+    var cause =
+        new DurableException(
+            "a stored event is from "
+                + author
+                + ", which is not among the publishers of topic "
+                + stream.topic(),
+            "give the keepers and the readers the same list");
+    return new Delivery.Unreadable<>(
+        author, payload, new KaikuException.CodecFailed(stream.topic(), author, cause));
   }
 }

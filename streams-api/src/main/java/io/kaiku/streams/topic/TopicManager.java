@@ -1,6 +1,7 @@
 package io.kaiku.streams.topic;
 
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.StreamsConfig;
@@ -13,6 +14,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,13 +40,19 @@ public final class TopicManager {
    * Creates a manager without topics.
    *
    * @param peerTag identifies the peer in metrics
+   * @param onRules receives the lists in the rules of a topic, or null if it has no rules
    */
-  public TopicManager(PubSub pubSub, String peerTag, StreamsConfig config, Counters counters) {
+  public TopicManager(
+      PubSub pubSub,
+      String peerTag,
+      StreamsConfig config,
+      Counters counters,
+      BiConsumer<String, @Nullable TopicAccess> onRules) {
     this.pubSub = pubSub;
     this.config = config;
     this.counters = counters;
     this.spillBudget = new MessageBuffer.SpillBudget(config.maxSpillBytes());
-    this.registry = new TopicRegistry(pubSub, config.topics());
+    this.registry = new TopicRegistry(pubSub, config.topics(), onRules);
     this.metrics = new TopicMetrics(pubSub, peerTag);
   }
 

@@ -1,7 +1,9 @@
 package io.kaiku.streams.topic;
 
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.StreamsConfig.Profile;
@@ -11,7 +13,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.SequencedSet;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Decides how long a peer retains a topic, and keeps its rules applied for that long. Thread-safe.
@@ -23,8 +28,12 @@ import org.jspecify.annotations.Nullable;
  * Topic} object stays valid after its release: its next use registers it, and its rules, again.
  */
 final class TopicRegistry {
+  private static final Logger LOG = LoggerFactory.getLogger(TopicRegistry.class);
+
   private final PubSub pubSub;
   private final Map<String, Profile> profiles;
+  private final BiConsumer<String, @Nullable TopicAccess> onRules;
+  private final LogThrottle evictionLog = new LogThrottle();
   private final int maxIdle;
   private final Map<String, Entry> entries = new HashMap<>();
   private final SequencedSet<Entry> idlePlain = new LinkedHashSet<>();
@@ -42,7 +51,11 @@ final class TopicRegistry {
     }
   }
 
-  TopicRegistry(PubSub pubSub, Map<String, Profile> profiles) {
+  TopicRegistry(
+      PubSub pubSub,
+      Map<String, Profile> profiles,
+      BiConsumer<String, @Nullable TopicAccess> onRules) {
+    this.onRules = onRules;
     this.pubSub = pubSub;
     this.profiles = profiles;
     this.maxIdle = pubSub.settings().router().limits().peer().maxTopics();
@@ -122,8 +135,23 @@ final class TopicRegistry {
     SequencedSet<Entry> idle = idleSetOf(entry);
     idle.addLast(entry);
     if (idle.size() > maxIdle) {
-      release(idle.removeFirst());
+      evict(idle.removeFirst());
     }
+  }
+
+  private void evict(Entry entry) {
+    TopicRules rules = entry.topic.rules();
+    if (rules != null
+        && !rules.config().access().equals(TopicAccess.OPEN)
+        && evictionLog.record(1, System.nanoTime() / 1_000_000) > 0) {
+      LOG.warn(
+          "the access lists of the idle topic {} are released, because more than {} idle topics"
+              + " have rules; pass the rules each time that you open it, or put the lists into"
+              + " kaiku.streams.topics",
+          entry.topic.name(),
+          maxIdle);
+    }
+    release(entry);
   }
 
   private void release(Entry entry) {
@@ -146,6 +174,7 @@ final class TopicRegistry {
     Profile profile = profiles.get(name);
     if (profile == null && rules == null) {
       pubSub.unconfigure(name);
+      onRules.accept(name, null);
       return;
     }
     TopicConfig config =
@@ -153,5 +182,6 @@ final class TopicRegistry {
             ? pubSub.defaults()
             : pubSub.settings().applyOverrides(rules.config(), rules.settings());
     pubSub.configure(name, profile == null ? config : profile.applyTo(config, pubSub.settings()));
+    onRules.accept(name, rules == null ? null : rules.config().access());
   }
 }

@@ -27,7 +27,9 @@ import java.util.function.Supplier;
  * Topic orders = peer.topic("orders", rules);
  * }</pre>
  *
- * <p>Settings under {@code kaiku.streams.topics} override these rules.
+ * <p>Settings under {@code kaiku.streams.topics} override these rules, each access list separately.
+ * The lists also protect the durable form of the topic. A keeper enforces the lists of its own
+ * process, and after a restart the last ones that it had, until the topic is given rules again.
  */
 public final class TopicRules {
 

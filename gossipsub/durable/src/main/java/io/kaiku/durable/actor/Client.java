@@ -53,7 +53,8 @@ abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
             () ->
                 Mailbox.isPostbox(topic)
                     ? new MailboxCipher(context.self().identity(), topic).signedKey()
-                    : Bytes.EMPTY);
+                    : Bytes.EMPTY,
+            module.finder.trustFor(topic));
     Machine<C, DurableMessage, T, E> machine = createMachine(config, random);
     module.routes.put(id, this);
     return machine;

@@ -15,13 +15,15 @@ import io.kaiku.durable.file.FileSnapshot;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishWindow;
-import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.node.metrics.MetricNames;
+import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
@@ -34,7 +36,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.Behavior;
 import org.jspecify.annotations.Nullable;
@@ -56,6 +58,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   final String dataCentre;
   final KeeperFinder finder;
+  final SuspendedStreams suspended = new SuspendedStreams();
   final PublisherMetrics publisherMetrics;
   final Set<Client<?, ?, ?>> clients = ConcurrentHashMap.newKeySet();
   final Map<Destination, TopicPublisher> publishers = new ConcurrentHashMap<>();
@@ -69,10 +72,13 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   private final DurableSettings settings;
   private final PeerId self;
   private final List<String> kept;
+  private final TopicLists lists;
 
   /** Each topic has its own, so that keepers that are full or unreachable block no other topic. */
   private final Map<String, PublishWindow> windows = new ConcurrentHashMap<>();
 
+  private final List<Runnable> gaugeRemovers = new ArrayList<>();
+  private final LogThrottle limitLog = new LogThrottle();
   private boolean stopped;
 
   /** What a publisher writes to: a topic, or one mailbox of a postbox. */
@@ -106,7 +112,8 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     this.publisherMetrics = new PublisherMetrics(self);
     this.dataCentre = dataCentre;
     this.kept = settings.keptBy(self);
-    this.finder = new KeeperFinder(settings, announcements, kept);
+    this.lists = new TopicLists(settings, kept);
+    this.finder = new KeeperFinder(settings, announcements, kept, lists, self);
   }
 
   /** Returns the service that the keepers of a topic announce. */
@@ -125,6 +132,15 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     return Stream.concat(kept.stream(), settings.topicNames().stream());
   }
 
+  public TopicLists lists() {
+    return lists;
+  }
+
+  /** Returns whether a peer is listed as a keeper of a topic, or announces that it is one. */
+  public boolean isKeeper(String topic, PeerId peer) {
+    return finder.isKeeper(topic, peer);
+  }
+
   /** Returns why the store has failed, if it has. */
   public Optional<String> storeFailure() {
     return Optional.ofNullable(keeper).flatMap(KeeperActor::failure);
@@ -134,10 +150,10 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
    * Opens and recovers the store, if this peer keeps a topic. It blocks, and must precede the start
    * of the peer. {@link #close} must follow.
    *
-   * @param liveAccess returns the access lists of a topic's live events
    * @throws IllegalArgumentException if the store or a manifest is unusable
    */
-  public void open(Function<String, TopicAccess> liveAccess) {
+  public void open() {
+    configuredTopics().distinct().forEach(lists::warnOfGaps);
     if (kept.isEmpty()) {
       settings
           .store
@@ -151,6 +167,12 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
                       store));
       return;
     }
+    for (String path : settings.unusedBy(kept)) {
+      LOG.warn(
+          "{} configures a topic that this keeper does not keep; correct its name, or add it to"
+              + " --keep or kaiku.durable.keep",
+          path);
+    }
     var verifier = new MessageVerifier();
     List<Keeper.Config> topics = new ArrayList<>();
     for (String topic : kept) {
@@ -161,7 +183,8 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
                       settings
                           .of(topic)
                           .keeperConfig(
-                              name, self, dataCentre, liveAccess.apply(topic), verifier::verify)));
+                              name, self, dataCentre, lists.configuredFor(topic), verifier::verify)
+                          .withDeclared(lists.declaredFor(name))));
     }
     EventStore store = null;
     try {
@@ -189,8 +212,8 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     return known != null ? known : addPublisher(destination, pubSub);
   }
 
-  private synchronized TopicPublisher addPublisher(Destination destination, PubSub pubSub) {
-    requireRoom(destination.topic);
+  synchronized TopicPublisher addPublisher(Destination destination, PubSub pubSub) {
+    requireRoom(destination.topic, true);
     GossipsubSettings limits = pubSub.settings();
     PublishWindow window =
         windows.computeIfAbsent(
@@ -243,24 +266,50 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   }
 
   /**
-   * Dead letters have room in reserve, because a consumer would stop without a publisher for them.
+   * Publishers are counted apart, so that they never keep a consumer from starting. Dead letters
+   * have room in reserve, because a consumer would stop without a publisher for them.
    */
-  private void requireRoom(String topic) {
+  private void requireRoom(String topic, boolean isPublisher) {
     if (stopped) {
       throw DurableFailure.stopped();
     }
-    if (clients.size() >= (DeadLetterRecord.isDeadLetters(topic) ? 2 : 1) * MAX_CLIENTS) {
+    int count = isPublisher ? publishers.size() : otherClients();
+    String kind =
+        isPublisher
+            ? "publishers of durable topics; that of a postbox recipient ends after a minute"
+                + " without a message"
+            : "consumers, replays and requests of durable topics";
+    if (count >= (DeadLetterRecord.isDeadLetters(topic) ? 2 : 1) * MAX_CLIENTS) {
       throw new DurableFailure(
-          DurableFailure.Kind.UNAVAILABLE,
-          "this peer already has "
-              + MAX_CLIENTS
-              + " publishers, consumers, replays and requests of durable topics");
+          DurableFailure.Kind.UNAVAILABLE, "this peer already has " + MAX_CLIENTS + " " + kind);
     }
+    if (count >= MAX_CLIENTS * 4 / 5 && limitLog.record(1, System.nanoTime() / 1_000_000) > 0) {
+      LOG.warn("this peer has {} of at most {} {}", count, MAX_CLIENTS, kind);
+    }
+  }
+
+  private int otherClients() {
+    return clients.size() - publishers.size();
+  }
+
+  /** Exports the use of the limits on clients, from the first client on. */
+  private void exportLimits() {
+    if (gaugeRemovers.isEmpty()) {
+      exportLimit("durable.publishers", publishers::size);
+      exportLimit("durable.clients", this::otherClients);
+    }
+  }
+
+  private void exportLimit(String limit, LongSupplier held) {
+    Map<String, String> tags = Map.of("peer", Metrics.peerTag(self), "limit", limit);
+    gaugeRemovers.add(Metrics.gauge(MetricNames.LIMITS_HELD, tags, held));
+    gaugeRemovers.add(Metrics.gauge(MetricNames.LIMITS_MAX, tags, () -> MAX_CLIENTS));
   }
 
   /** Starts a client, or throws {@link DurableFailure}. */
   private synchronized <K extends Client<?, ?, ?>> K start(K client) {
-    requireRoom(client.topic);
+    requireRoom(client.topic, client instanceof TopicPublisher);
+    exportLimits();
     clients.add(client);
     RoutingActor current = root;
     if (current != null) {
@@ -300,6 +349,8 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   public void close() {
     synchronized (this) {
       stopped = true;
+      gaugeRemovers.forEach(Runnable::run);
+      gaugeRemovers.clear();
     }
     clients.forEach(Client::abort);
     publisherMetrics.close();

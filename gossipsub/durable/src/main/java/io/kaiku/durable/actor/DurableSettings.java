@@ -82,6 +82,17 @@ public final class DurableSettings {
     return topics.keySet();
   }
 
+  /**
+   * Returns the paths of the topics' settings that a keeper does not apply, and that name no other
+   * keeper which would.
+   */
+  List<String> unusedBy(List<String> kept) {
+    return topics.entrySet().stream()
+        .filter(topic -> !kept.contains(topic.getKey()) && topic.getValue().keepers().isEmpty())
+        .map(topic -> topic.getValue().path())
+        .toList();
+  }
+
   /** Returns the settings of a topic, which its dead letters share. */
   ManifestSettings of(String topic) {
     return topics.getOrDefault(DeadLetterRecord.originOf(topic), defaults);

@@ -5,7 +5,9 @@ import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.durable.actor.DurableSettings;
 import io.kaiku.durable.core.client.MailboxCipher;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerConfig;
@@ -14,11 +16,14 @@ import io.kaiku.node.protocol.Tools;
 import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.services.actor.OfferIndex;
 import io.kaiku.streams.internal.StreamsConfig;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.topic.TopicManager;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,6 +37,7 @@ public final class DurableRuntime {
   private final OfferIndex offers;
   private final PeerHandle peer;
   private final StreamsConfig config;
+  private final Map<String, LiveForwarder> forwarders = new ConcurrentHashMap<>();
   private final Set<String> warned = ConcurrentHashMap.newKeySet();
 
   /** Announces the topics that a running peer keeps. */
@@ -61,6 +67,28 @@ public final class DurableRuntime {
               .forEach(offer -> providers.put(offer.peer(), offer.addresses()));
           return providers;
         });
+  }
+
+  /** Starts to forward the live events of the kept topics. A postbox has none. */
+  void forwardLiveEvents(TopicManager topics) {
+    for (String topic : module.keptTopics()) {
+      if (!Mailbox.isPostbox(topic)
+          && pubSub.outlet().isEmpty()
+          && pubSub.settings().router().limits().peer().isTopicName(topic)) {
+        var forwarder = new LiveForwarder(topic, module, pubSub, topics);
+        forwarders.put(topic, forwarder);
+        var unused = pubSub.watch(topic, state -> forwarder.update());
+      }
+    }
+  }
+
+  /** Applies the lists in the rules of a topic to its durable form; null if it has no rules. */
+  void onRules(String topic, @Nullable TopicAccess lists) {
+    module.lists().declare(topic, lists);
+    LiveForwarder forwarder = forwarders.get(topic);
+    if (forwarder != null && lists != null) {
+      ApiFutures.runCallback(forwarder::update); // The caller holds the lock of the topics.
+    }
   }
 
   public DurableModule module() {

@@ -3,7 +3,6 @@ package io.kaiku.streams.internal.peer;
 import com.typesafe.config.Config;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.gossipsub.actor.PubSub;
-import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.kademlia.actor.KademliaModule;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
@@ -115,11 +114,11 @@ public final class PeerRuntime {
    */
   public static <T> CompletionStage<T> start(Options options, Function<PeerRuntime, T> facade) {
     DurableModule durable = options.protocols.durable();
-    durable.open(
-        topic ->
-            Optional.ofNullable(options.streams.topics().get(topic))
-                .map(StreamsConfig.Profile::access)
-                .orElse(TopicAccess.OPEN));
+    options
+        .streams
+        .topics()
+        .forEach((topic, profile) -> durable.lists().configure(topic, profile.access()));
+    durable.open();
     SharedRuntime shared;
     try {
       shared = SharedRuntime.acquire(options.system, options.config);
@@ -172,7 +171,8 @@ public final class PeerRuntime {
     PubSub pubSub = protocols.gossipsub().pubSub(handle);
     pubSub.setDataCentres(dataCentres::remoteDataCentres);
     String peerTag = Metrics.peerTag(handle.id());
-    this.topics = new TopicManager(pubSub, peerTag, config, counters("bus"));
+    this.durable = new DurableRuntime(handle, protocols, pubSub, config);
+    this.topics = new TopicManager(pubSub, peerTag, config, counters("bus"), durable::onRules);
     if (protocols.uplink().serviceEnabled()) {
       // A profile takes effect when its topic is first looked up, which a device's message does not
       // do.
@@ -201,7 +201,7 @@ public final class PeerRuntime {
             pubSub.settings().direct().stream().map(List::of).toList(),
             (hasPeers, identified) -> {});
 
-    this.durable = new DurableRuntime(handle, protocols, pubSub, config);
+    durable.forwardLiveEvents(topics);
     metricRemovers.add(topics::removeMetrics);
     metricRemovers.add(new DataCentreMetrics(handle, dataCentres)::close);
     addGauge(

@@ -2,13 +2,16 @@ package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import java.util.Collection;
 import java.util.List;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What every client of a durable topic needs.
@@ -25,7 +28,20 @@ public record ClientConfig(
     Supplier<List<PeerId>> seeds,
     Predicate<GossipMessage> isSigned,
     LongUnaryOperator clock,
-    Supplier<Bytes> mailboxKey) {
+    Supplier<Bytes> mailboxKey,
+    KeeperTrust trust) {
+  /** Creates the configuration of a client that has no access lists. */
+  public ClientConfig(
+      String topic,
+      long id,
+      String dataCentre,
+      Supplier<List<PeerId>> seeds,
+      Predicate<GossipMessage> isSigned,
+      LongUnaryOperator clock,
+      Supplier<Bytes> mailboxKey) {
+    this(topic, id, dataCentre, seeds, isSigned, clock, mailboxKey, KeeperTrust.ALL);
+  }
+
   /** Checks the name of the topic. */
   public ClientConfig {
     if (!DurableMessage.fitsText(topic)) {
@@ -34,5 +50,29 @@ public record ClientConfig(
               + DurableMessage.MAX_TEXT_BYTES
               + " bytes");
     }
+  }
+
+  /** Decides, by the access lists of a client's own peer, which keepers the client may use. */
+  public interface KeeperTrust {
+    /** Accepts every keeper that the client's seeds name. */
+    KeeperTrust ALL = new KeeperTrust() {};
+
+    /** Returns why the client must not use a set of keepers, or null if it may. */
+    default @Nullable String objectionTo(Collection<PeerId> keepers) {
+      return null;
+    }
+
+    /** Returns why a keeper must not receive this peer's events, or null if it may. */
+    default @Nullable String objectionTo(PeerId keeper, Enforcement enforcement) {
+      return null;
+    }
+
+    /** Returns why peers that announce the topic are not among the seeds, or null if all are. */
+    default @Nullable String explainIgnored() {
+      return null;
+    }
+
+    /** Receives the report of an accepted keeper. */
+    default void onEnforcement(PeerId keeper, Enforcement enforcement) {}
   }
 }

@@ -3,6 +3,7 @@ package io.kaiku.durable.core.client;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
+import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -55,7 +56,8 @@ final class KeeperView {
       long clockOffsetMs,
       Bytes store,
       @Nullable Manifest manifest,
-      @Nullable Refusal refusal) {}
+      @Nullable Refusal refusal,
+      @Nullable Enforcement enforcement) {}
 
   KeeperView(ClientConfig config) {
     this.config = config;
@@ -153,13 +155,19 @@ final class KeeperView {
             response.clockMs() - nowMs,
             response.store(),
             response.manifest(),
-            response.refusal()));
+            response.refusal(),
+            response.enforcement()));
     Manifest offered = response.manifest();
     if (offered != null && (manifest == null || offered.version() > manifest.version())) {
       manifest = offered;
       keepers().stream()
           .filter(keeper -> !contacts.containsKey(keeper))
           .forEach(keeper -> probe(keeper, nowMs, out));
+    }
+    if (response.enforcement() != null
+        && keepers().contains(from)
+        && config.trust().objectionTo(keepers()) == null) {
+      config.trust().onEnforcement(from, response.enforcement());
     }
   }
 
@@ -202,8 +210,26 @@ final class KeeperView {
     return null;
   }
 
-  /** Returns the keepers that refuse this peer's batches. */
+  /**
+   * Returns why this peer's access lists forbid publishing to the keepers, or null. One keeper is
+   * reason enough, because it would fetch the events from the others.
+   */
+  private @Nullable String objection(long nowMs) {
+    String objection = manifest == null ? null : config.trust().objectionTo(keepers());
+    for (PeerId keeper : keepers()) {
+      Enforcement enforcement = isReachable(keeper, nowMs) ? contactOf(keeper).enforcement : null;
+      if (objection == null && enforcement != null) {
+        objection = config.trust().objectionTo(keeper, enforcement);
+      }
+    }
+    return objection;
+  }
+
+  /** Returns the keepers that refuse this peer's batches, or must not receive them. */
   List<PeerId> refusing(long nowMs) {
+    if (objection(nowMs) != null) {
+      return List.copyOf(keepers());
+    }
     return keepers().stream().filter(keeper -> refusalOf(keeper, nowMs) != null).toList();
   }
 
@@ -263,6 +289,15 @@ final class KeeperView {
 
   /** Returns the state of each keeper, for an error message. */
   String explain(long nowMs) {
+    String objection = objection(nowMs);
+    String cause = objection != null ? objection : config.trust().explainIgnored();
+    if (cause == null) {
+      return explainKeepers(nowMs);
+    }
+    return manifest == null && seeds.isEmpty() ? cause : explainKeepers(nowMs) + "; " + cause;
+  }
+
+  private String explainKeepers(long nowMs) {
     PeerId rival = rival(nowMs);
     if (rival != null) {
       return "the peer "

@@ -1,0 +1,231 @@
+package io.kaiku.durable.actor;
+
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.durable.core.keeper.DeclaredAccess;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Enforcement;
+import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.gossipsub.core.TopicAccess;
+import io.kaiku.kernel.id.PeerId;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Resolves the access lists of durable topics for the keeper and the clients of one peer. Each list
+ * comes from the first source that has it: {@code kaiku.durable}, {@code kaiku.streams.topics}, or
+ * the topic's rules in code. Dead letters have the lists of their topic. Thread-safe.
+ */
+public final class TopicLists {
+  private static final Logger LOG = LoggerFactory.getLogger(TopicLists.class);
+
+  private final DurableSettings settings;
+  private final Map<String, Kept> kept = new HashMap<>();
+  private final Map<String, TopicAccess> configured = new ConcurrentHashMap<>();
+
+  /** The lists of the topics that currently have some in their rules. */
+  private final Map<String, TopicAccess> declared = new ConcurrentHashMap<>();
+
+  /** What the keepers of each restricted topic have reported. */
+  private final Map<String, Map<PeerId, Enforcement>> reports = new ConcurrentHashMap<>();
+
+  /** The lists in code of a topic that this peer keeps. They outlast the topic's rules. */
+  private static final class Kept implements DeclaredAccess {
+    final AtomicBoolean warned = new AtomicBoolean();
+    volatile Manifest.@Nullable Access lists;
+    volatile Manifest.Access earlier = Manifest.Access.OPEN;
+
+    @Override
+    public Manifest.@Nullable Access lists() {
+      return lists;
+    }
+
+    @Override
+    public void onRestored(Manifest.Access restored) {
+      earlier = restored;
+    }
+  }
+
+  TopicLists(DurableSettings settings, List<String> keptTopics) {
+    this.settings = settings;
+    for (String topic : keptTopics) {
+      kept.put(topic, new Kept());
+      kept.put(DeadLetterRecord.topicFor(topic), new Kept());
+    }
+  }
+
+  /** Sets the lists of a topic in {@code kaiku.streams.topics}, before the peer starts. */
+  public void configure(String topic, TopicAccess lists) {
+    configured.put(topic, lists);
+    if (DeadLetterRecord.isDeadLetters(topic)
+        && kept.containsKey(topic)
+        && !lists.equals(TopicAccess.OPEN)) {
+      LOG.warn(
+          "the access lists of {} do not apply to dead letters, which have the lists of {}",
+          topic,
+          DeadLetterRecord.originOf(topic));
+    }
+  }
+
+  /**
+   * Sets the lists in the rules of a topic. This peer's keeper enforces them from its next request
+   * on.
+   *
+   * @param lists null if the topic has no rules
+   * @throws IllegalArgumentException if a list is too long for the keeper
+   */
+  public void declare(String topic, @Nullable TopicAccess lists) {
+    if (lists != null && kept.containsKey(topic) && !DeadLetterRecord.isDeadLetters(topic)) {
+      List<PeerId> readers = sorted(lists.subscribers());
+      keptOf(topic).lists = new Manifest.Access(sorted(lists.publishers()), readers, null);
+      keptOf(DeadLetterRecord.topicFor(topic)).lists = new Manifest.Access(readers, readers, null);
+    }
+    declared.compute(topic, (same, old) -> TopicAccess.OPEN.equals(lists) ? null : lists);
+  }
+
+  /** Returns the lists in {@code kaiku.streams.topics}, which are part of a keeper's manifest. */
+  TopicAccess configuredFor(String topic) {
+    return configured.getOrDefault(DeadLetterRecord.originOf(topic), TopicAccess.OPEN);
+  }
+
+  DeclaredAccess declaredFor(String keptTopic) {
+    return keptOf(keptTopic);
+  }
+
+  private @Nullable Set<PeerId> live(
+      String topic, Function<TopicAccess, @Nullable Set<PeerId>> role) {
+    Set<PeerId> list = role.apply(configuredFor(topic));
+    return list != null
+        ? list
+        : role.apply(declared.getOrDefault(DeadLetterRecord.originOf(topic), TopicAccess.OPEN));
+  }
+
+  private @Nullable Collection<PeerId> publishersOf(String topic) {
+    List<PeerId> list = settings.of(topic).access().publishers();
+    return list != null ? list : live(topic, TopicAccess::publishers);
+  }
+
+  /** Returns the peers that may read the stored events, or null for all. */
+  @Nullable Collection<PeerId> readersOf(String topic) {
+    List<PeerId> list = settings.of(topic).access().readers();
+    return list != null ? list : live(topic, TopicAccess::subscribers);
+  }
+
+  boolean isRestricted(String topic) {
+    return publishersOf(topic) != null
+        || readersOf(topic) != null
+        || settings.of(topic).access().managers() != null;
+  }
+
+  /** Returns whether any list of a topic contains a peer. */
+  boolean names(String topic, PeerId peer) {
+    Manifest.Access durable = settings.of(topic).access();
+    return Stream.of(
+            durable.publishers(),
+            durable.readers(),
+            durable.managers(),
+            live(topic, TopicAccess::publishers),
+            live(topic, TopicAccess::subscribers))
+        .anyMatch(list -> list != null && list.contains(peer));
+  }
+
+  void onEnforcement(String topic, PeerId keeper, Enforcement enforcement) {
+    if (isRestricted(topic)) {
+      Map<PeerId, Enforcement> known =
+          reports.computeIfAbsent(topic, same -> new ConcurrentHashMap<>());
+      if (known.put(keeper, enforcement) == null && known.size() > 2 * Manifest.MAX_KEEPERS) {
+        known.keySet().retainAll(Set.of(keeper)); // The current keepers report again in a second.
+      }
+    }
+  }
+
+  /**
+   * Returns whether a reader may pass the stored events of an author to the application: the author
+   * is a listed publisher, or a keeper reports that it was one. Dead letters are written by the
+   * keepers' readers, which may be more than this peer lists, so they are checked only if a keeper
+   * has no such list.
+   */
+  public boolean admitsAuthor(String topic, PeerId author) {
+    boolean isDeadLetters = DeadLetterRecord.isDeadLetters(topic);
+    Collection<PeerId> listed = isDeadLetters ? readersOf(topic) : publishersOf(topic);
+    if (listed == null || listed.contains(author)) {
+      return true;
+    }
+    Stream<Enforcement> keepers = reports.getOrDefault(topic, Map.of()).values().stream();
+    return isDeadLetters
+        ? keepers.allMatch(Enforcement::restrictsReaders)
+        : keepers.anyMatch(keeper -> keeper.formerPublishers().contains(author));
+  }
+
+  /**
+   * Returns whether this peer may forward the live events of a topic that it keeps. It may not
+   * while it restricts the readers but has no list of subscribers, because the events would reach
+   * every peer.
+   */
+  public boolean mayForward(String topic) {
+    Kept state = keptOf(topic);
+    return live(topic, TopicAccess::subscribers) != null
+        || (readersOf(topic) == null
+            && Objects.requireNonNullElse(state.lists, state.earlier).readers() == null);
+  }
+
+  /** Warns if the settings of a topic restrict its stored and its live events differently. */
+  void warnOfGaps(String topic) {
+    Manifest.Access durable = settings.of(topic).access();
+    TopicAccess live = configuredFor(topic);
+    if (durable.readers() != null && live.subscribers() == null && !Mailbox.isPostbox(topic)) {
+      LOG.warn(
+          "the topic {} has a list of readers, but every peer can subscribe to its live events"
+              + " unless its rules in code prevent that; set {} on all its peers",
+          topic,
+          ConfigUtil.joinPath("kaiku", "streams", "topics", topic, "subscribers"));
+    }
+    if (durable.publishers() != null
+        && live.publishers() != null
+        && !live.publishers().containsAll(durable.publishers())) {
+      LOG.warn(
+          "{}.publishers admits peers that {} excludes; they can store events, which subscribers"
+              + " reject",
+          settings.of(topic).path(),
+          ConfigUtil.joinPath("kaiku", "streams", "topics", topic, "publishers"));
+    }
+  }
+
+  /**
+   * Warns once if the application uses a kept topic without the lists that it had in an earlier
+   * run.
+   */
+  public void warnIfUndeclared(String topic) {
+    Kept state = kept.get(topic);
+    if (state != null
+        && state.lists == null
+        && ((state.earlier.publishers() != null && publishersOf(topic) == null)
+            || (state.earlier.readers() != null && readersOf(topic) == null))
+        && !state.warned.getAndSet(true)) {
+      LOG.warn(
+          "the topic {} is used without rules, so its keeper enforces the access lists that an"
+              + " earlier run has set in code; open it with its rules first, or with"
+              + " TopicRules.signed() to remove the lists",
+          topic);
+    }
+  }
+
+  private Kept keptOf(String topic) {
+    return Objects.requireNonNull(kept.get(topic));
+  }
+
+  private static @Nullable List<PeerId> sorted(@Nullable Set<PeerId> peers) {
+    return peers == null ? null : peers.stream().sorted().toList();
+  }
+}

@@ -1,0 +1,257 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.gossipsub.core.TopicAccess;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.topic.TopicRules;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Checks where the access lists of a durable topic come from, and which peers enforce them. */
+class DurableAccessTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final Codec<Integer> CODEC = Codec.json(Integer.class);
+
+  @TempDir private Path directory;
+
+  @AfterAll
+  static void close() {
+    BUSES.close();
+  }
+
+  @AfterEach
+  void stop() {
+    BUSES.stopAll();
+  }
+
+  private EventBus keeper(String settings, EventBus... neighbours) {
+    return BUSES.start("eu", Orders.keptIn(directory) + settings, neighbours);
+  }
+
+  private static Set<PeerId> ids(EventBus... buses) {
+    return Stream.of(buses).map(bus -> bus.peer().id()).collect(Collectors.toSet());
+  }
+
+  private static String list(String key, EventBus... buses) {
+    return key + " = " + ids(buses).stream().map(id -> "\"" + id + "\"").toList() + "\n";
+  }
+
+  private static TopicRules only(EventBus... buses) {
+    return TopicRules.signed().withPublishers(ids(buses)).withSubscribers(ids(buses));
+  }
+
+  private static DurableTopic<Integer> open(EventBus bus, TopicRules rules) {
+    return bus.topic("orders", CODEC, rules).durable();
+  }
+
+  private static void assertExcluded(EventBus bus) {
+    DurableTopic<Integer> orders = Orders.of(bus);
+    assertThat(
+            Stream.of(
+                orders.publish(99),
+                orders.replay(Start.beginning()).forEach(message -> {}),
+                orders.deadLetters().replay(Start.beginning()).forEach(message -> {}),
+                orders.createSubscription("spy", Start.beginning())))
+        .allSatisfy(
+            stage -> assertThat(Orders.failureOf(stage)).hasMessageContaining("access list"));
+  }
+
+  @Test
+  void listsInCodeOutlastARestartOfTheKeeperUntilOtherRulesReplaceThem() {
+    EventBus outsider = BUSES.start("eu", "");
+    EventBus before = keeper("", outsider);
+    Poll.done(open(before, only(before)).publish(1));
+    assertExcluded(outsider);
+    Poll.done(before.stop());
+
+    EventBus after = keeper("", outsider);
+    assertExcluded(outsider);
+    assertThat(Orders.replay(after)).containsExactly(1);
+    assertExcluded(outsider);
+
+    var unused = open(after, TopicRules.signed());
+    assertThat(Orders.replay(outsider)).containsExactly(1);
+  }
+
+  @Test
+  void aReadThatWaitsAtTheKeeperEndsWhenAListExcludesIt() {
+    EventBus keeper = keeper("");
+    List<Integer> seen = new CopyOnWriteArrayList<>();
+    var following =
+        Orders.of(BUSES.start("eu", "", keeper))
+            .replay(Start.beginning())
+            .following()
+            .forEach(message -> seen.add(message.value()));
+    Orders.publish(keeper, 1, 1);
+    Poll.until("the replay has caught up", () -> !seen.isEmpty());
+
+    Poll.done(open(keeper, only(keeper)).publish(2));
+
+    assertThat(Orders.failureOf(following)).hasMessageContaining("access list");
+    assertThat(seen).containsExactly(1);
+  }
+
+  @Test
+  void aListInTheSettingsLeavesTheOtherListInCodeInEffect() {
+    EventBus writer = BUSES.start("eu", "");
+    EventBus keeper = keeper(list("streams.topics.orders.publishers", writer), writer);
+    var unused = open(keeper, only(keeper));
+
+    Orders.publish(writer, 1, 1);
+
+    assertThat(PeerAccess.durableOf(keeper.peer()).pubSub().topicConfig("orders").access())
+        .isEqualTo(new TopicAccess(ids(writer), ids(keeper)));
+    assertThat(Orders.replay(keeper)).containsExactly(1);
+    assertThat(Orders.failureOf(Orders.of(writer).status())).hasMessageContaining("access list");
+  }
+
+  @Test
+  @Tag("system")
+  void aRestrictedTopicAcceptsOnlyAKeeperThatAListOrTheSettingNames() {
+    EventBus keeper = keeper("");
+    EventBus wary = BUSES.start("eu", "", keeper);
+    EventBus naming = BUSES.start("eu", "", keeper);
+    EventBus configured = BUSES.start("eu", list("durable.topics.orders.keepers", keeper), keeper);
+
+    var refused = open(wary, TopicRules.signed().withPublishers(ids(wary))).publish(1);
+    var unread = Orders.of(wary).replay(Start.beginning()).forEach(message -> {});
+    Poll.done(open(naming, TopicRules.signed().withPublishers(ids(naming, keeper))).publish(2));
+    Poll.done(open(configured, TopicRules.signed().withPublishers(ids(configured))).publish(3));
+
+    assertThat(List.of(refused, unread))
+        .allSatisfy(
+            stage ->
+                assertThat(Orders.failureOf(stage))
+                    .hasMessageContainingAll(keeper.id(), "kaiku.durable.topics.orders.keepers"));
+    assertThat(Orders.replay(keeper)).containsExactlyInAnyOrder(2, 3);
+  }
+
+  @Test
+  void aRunningPublisherLeavesAKeeperThatItsNewListsDoNotName() {
+    EventBus keeper = keeper("");
+    EventBus shop = BUSES.start("eu", "", keeper);
+    Orders.publish(shop, 1, 1);
+
+    assertThat(Orders.failureOf(open(shop, only(shop)).publish(2)))
+        .hasMessageContainingAll(keeper.id(), "kaiku.durable.topics.orders.keepers");
+    assertThat(Orders.replay(keeper)).containsExactly(1);
+  }
+
+  @Test
+  void aPublisherWithholdsRestrictedEventsFromAKeeperThatLetsEveryPeerRead() {
+    EventBus keeper = keeper("");
+    EventBus shop = BUSES.start("eu", "", keeper);
+    DurableTopic<Integer> orders = open(shop, only(shop, keeper));
+
+    assertThat(Orders.failureOf(orders.publish(1)))
+        .isInstanceOf(DurableException.NotStored.class)
+        .hasMessageContainingAll(keeper.id(), "kaiku.streams.topics.orders.subscribers");
+
+    var unused = open(keeper, only(shop, keeper));
+    Poll.until(
+        "the publisher has learned of the list",
+        () -> Poll.done(orders.publish(2).handle((stored, failure) -> failure == null)));
+    assertThat(Orders.replay(keeper)).containsExactly(2);
+  }
+
+  @Test
+  void readersReportTheEventsOfAnAuthorThatWasNeverListed() {
+    EventBus keeper = keeper("");
+    EventBus outsider = BUSES.start("eu", "", keeper);
+    Orders.publish(outsider, 1, 1);
+    DurableTopic<Integer> orders = open(keeper, only(keeper));
+    Poll.done(orders.publish(2));
+
+    assertThat(Orders.failureOf(orders.replay(Start.beginning()).forEach(message -> {})))
+        .hasMessageContainingAll(outsider.id(), "not among the publishers");
+    List<String> rejected = new ArrayList<>();
+    assertThat(
+            Orders.valuesOf(
+                orders.replay(Start.beginning()).onUnreadable(event -> rejected.add(event.from()))))
+        .containsExactly(2);
+    assertThat(rejected).containsExactly(outsider.id());
+
+    List<Integer> handled = new CopyOnWriteArrayList<>();
+    var letter = new CompletableFuture<DeadLetter>();
+    orders.consumer("billing").start(message -> handled.add(message.value()));
+    orders.deadLetters("billing").start(message -> letter.complete(message.value()));
+    assertThat(Poll.done(letter).reason()).contains(outsider.id(), "not among the publishers");
+    Poll.until("the listed author's event is handled", () -> !handled.isEmpty());
+    assertThat(handled).containsExactly(2);
+  }
+
+  @Test
+  void theHistoryOfARemovedPublisherStaysReadable() {
+    EventBus retired = BUSES.start("eu", "");
+    EventBus reader = BUSES.start("eu", "");
+    EventBus keeper = keeper(list("streams.topics.orders.publishers", retired), retired);
+    Orders.publish(retired, 1, 1);
+    for (int restart = 0; restart < 2; restart++) {
+      Poll.done(keeper.stop());
+      keeper = keeper(list("streams.topics.orders.publishers", keeper), reader);
+    }
+
+    var unused = open(reader, TopicRules.signed().withPublishers(ids(keeper)));
+
+    assertThat(Orders.replay(reader)).containsExactly(1);
+  }
+
+  /** Starts a bus that no peer can dial. */
+  private static EventBus behind(EventBus keeper) {
+    EventBusBuilder builder =
+        EventBus.builder().listen().seeds(keeper.peer().addresses().getFirst().toString());
+    builder.peer().system(BUSES.system());
+    return builder.startBlocking();
+  }
+
+  @Test
+  void aKeeperForwardsLiveEventsForAsLongAsANeighbourSubscribes() {
+    EventBus keeper = keeper("");
+    try (EventBus shop = behind(keeper);
+        EventBus screen = behind(keeper)) {
+      List<Integer> seen = new CopyOnWriteArrayList<>();
+      var subscription = Orders.of(screen).live().subscribe(event -> seen.add(event.value()));
+
+      Orders.publish(shop, 1, 20);
+
+      Poll.until("all events have arrived", () -> seen.size() == 20);
+      assertThat(seen).isEqualTo(Orders.numbers(1, 20));
+      subscription.close();
+      Poll.until("the keeper has left", () -> !keeper.peer().topic("orders").peers().joined());
+    }
+  }
+
+  @Test
+  void aRestartedKeeperForwardsNothingBeforeItHasItsListOfSubscribersAgain() {
+    EventBus before = keeper("");
+    Poll.done(open(before, only(before)).publish(1));
+    Poll.done(before.stop());
+    EventBus keeper = keeper("durable.keep = [orders, news]");
+    EventBus screen = BUSES.start("eu", "", keeper);
+
+    var unused = screen.peer().topic("orders").join();
+    unused = screen.peer().topic("news").join();
+    Poll.done(screen.topic("news", CODEC).ready());
+    assertThat(keeper.peer().topic("orders").peers().joined()).isFalse();
+
+    var unusedTopic = open(keeper, only(keeper, screen));
+    Poll.done(screen.topic("orders", CODEC).ready());
+  }
+}
