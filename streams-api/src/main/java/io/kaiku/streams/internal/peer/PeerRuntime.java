@@ -332,25 +332,8 @@ public final class PeerRuntime {
     if (stopping.compareAndSet(false, true)) {
       overlay.stop();
       Services calls = services();
-      Thread caller = Thread.currentThread();
-      Deadline deadline = Deadline.inMs(closeTimeoutMs);
-      LongSupplier remainingMs =
-          () -> Math.max(0, Math.ceilDiv(deadline.remainingNanos(), 1_000_000));
-      // Calls and durable consumers end first, because their handlers may publish. They get half of
-      // the time. Stored events are gossiped before the topics drain, and the topics' handlers may
-      // store more.
       var unused =
-          CompletableFuture.allOf(
-                  calls.drain(), durable.module().stopMembers(callerBlocks ? caller : null))
-              .thenCompose(ended -> durable.module().whenIdle())
-              .completeOnTimeout(null, closeTimeoutMs / 2, TimeUnit.MILLISECONDS)
-              .thenCompose(served -> topics.drain(caller, callerBlocks, remainingMs.getAsLong()))
-              .thenCompose(
-                  drained ->
-                      durable
-                          .module()
-                          .whenIdle()
-                          .completeOnTimeout(null, remainingMs.getAsLong(), TimeUnit.MILLISECONDS))
+          drainHandlers(callerBlocks)
               .thenCompose(
                   drained -> {
                     calls.stop();
@@ -384,6 +367,31 @@ public final class PeerRuntime {
                   });
     }
     return stopped.copy();
+  }
+
+  /**
+   * Ends all services, consumers and subscriptions within the shutdown timeout, and waits for
+   * pending publishes. The peer can still publish and call afterwards. It may be called again.
+   */
+  public CompletableFuture<Void> drainHandlers(boolean callerBlocks) {
+    Thread caller = Thread.currentThread();
+    Deadline deadline = Deadline.inMs(closeTimeoutMs);
+    LongSupplier remainingMs =
+        () -> Math.max(0, Math.ceilDiv(deadline.remainingNanos(), 1_000_000));
+    // Calls and durable consumers end first, because their handlers may publish. They get half of
+    // the time. Stored events are gossiped before the topics drain, and the topics' handlers may
+    // store more.
+    return CompletableFuture.allOf(
+            services().drain(), durable.module().stopMembers(callerBlocks ? caller : null))
+        .thenCompose(ended -> durable.module().whenIdle())
+        .completeOnTimeout(null, closeTimeoutMs / 2, TimeUnit.MILLISECONDS)
+        .thenCompose(served -> topics.drain(caller, callerBlocks, remainingMs.getAsLong()))
+        .thenCompose(
+            drained ->
+                durable
+                    .module()
+                    .whenIdle()
+                    .completeOnTimeout(null, remainingMs.getAsLong(), TimeUnit.MILLISECONDS));
   }
 
   /** Returns whether stopping waits for this thread, which therefore cannot wait for the stop. */
