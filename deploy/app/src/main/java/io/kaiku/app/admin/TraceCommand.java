@@ -5,10 +5,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.streams.overlay.Overlay;
+import java.math.BigDecimal;
 import java.net.URLEncoder;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -46,11 +49,12 @@ public final class TraceCommand implements Callable<Integer> {
 
   @Option(
       names = "--wait",
+      converter = TimeConverter.Seconds.class,
       paramLabel = "SECONDS",
       defaultValue = "10",
       description =
           "Maximum time to wait for all subscribers to receive it (default: ${DEFAULT-VALUE}).")
-  private int waitSeconds;
+  private Duration wait = Duration.ZERO;
 
   @Option(
       names = "--admin-token-file",
@@ -65,8 +69,8 @@ public final class TraceCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    if (waitSeconds < 1) {
-      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
+    if (wait.toMillis() < 1) {
+      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1ms");
     }
     var token = new TokenFile(tokenFile);
     node.setReadToken(token);
@@ -108,7 +112,7 @@ public final class TraceCommand implements Callable<Integer> {
    * @param id the id of the event, or empty for the first traced event of the topic
    */
   private TraceTree awaitTrace(String id) {
-    long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(waitSeconds);
+    long end = System.nanoTime() + TimeUnit.NANOSECONDS.convert(wait);
     TraceTree trace = null;
     while ((trace == null || !trace.isComplete()) && System.nanoTime() - end < 0) {
       if (trace != null) {
@@ -134,7 +138,7 @@ public final class TraceCommand implements Callable<Integer> {
               ? "no event of "
                   + topic
                   + " was traced within "
-                  + waitSeconds
+                  + BigDecimal.valueOf(wait.toMillis(), 3).stripTrailingZeros().toPlainString()
                   + " s; publish one with `kaiku trace TOPIC EVENT`, or raise --wait"
               : "the event was published, but events of "
                   + topic

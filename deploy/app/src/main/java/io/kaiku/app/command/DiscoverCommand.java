@@ -5,6 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
@@ -51,18 +52,19 @@ public final class DiscoverCommand implements Callable<Integer> {
 
   @Option(
       names = "--wait",
+      converter = TimeConverter.Seconds.class,
       paramLabel = "SECONDS",
       defaultValue = "5",
       description = "Maximum time to search (default: ${DEFAULT-VALUE}).")
-  private int waitSeconds;
+  private Duration wait = Duration.ZERO;
 
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
-    if (waitSeconds < 1) {
-      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
+    if (wait.toMillis() < 1) {
+      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1ms");
     }
     var output = outputOptions.output();
     var builder = options.builder(CommandPeer.LOOPBACK);
@@ -84,11 +86,11 @@ public final class DiscoverCommand implements Callable<Integer> {
       int count =
           CommandFutures.await(
               results(live.peer())
-                  .takeWithin(Duration.ofSeconds(waitSeconds))
+                  .takeWithin(wait)
                   .map(located -> print(located, output))
                   .runWith(Sink.fold(0, Integer::sum), live.peer().system()),
               "the lookup",
-              waitSeconds + TIMEOUT_S);
+              wait.toSeconds() + TIMEOUT_S);
       output.notice(
           JsonFields.event("discovered").put("count", count),
           () ->

@@ -2,6 +2,7 @@ package io.kaiku.app.command;
 
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.command.DoctorReport.Status;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
@@ -45,10 +46,11 @@ public final class DoctorCommand implements Callable<Integer> {
 
   @Option(
       names = "--lifetime",
+      converter = TimeConverter.Seconds.class,
       paramLabel = "SECONDS",
       description =
           "With --stun: spend up to this long measuring how long the NAT keeps an idle mapping.")
-  private int lifetimeSeconds;
+  private Duration lifetime = Duration.ZERO;
 
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
@@ -77,7 +79,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 : options.builder(CommandPeer.ALL_INTERFACES))) {
       Peer peer = live.peer();
       report.setStepTimeout(
-          live.dialTimeoutS(DoctorReport.CHECK_TIMEOUT_S) + Math.max(0, lifetimeSeconds));
+          live.dialTimeoutS(DoctorReport.CHECK_TIMEOUT_S) + Math.max(0, lifetime.toSeconds()));
       report.add(
           Status.OK,
           "addresses",
@@ -100,7 +102,7 @@ public final class DoctorCommand implements Callable<Integer> {
       if (direct) {
         var nat = new NatChecks(peer, report);
         nat.checkNat();
-        nat.checkStun(Duration.ofSeconds(lifetimeSeconds));
+        nat.checkStun(lifetime);
         nat.checkPortMapping();
       }
       checkStandbys(peer, report);

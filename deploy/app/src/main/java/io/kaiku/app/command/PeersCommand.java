@@ -6,6 +6,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
@@ -45,10 +46,11 @@ public final class PeersCommand implements Callable<Integer> {
 
   @Option(
       names = "--wait",
+      converter = TimeConverter.Seconds.class,
       paramLabel = "SECONDS",
       defaultValue = "5",
       description = "Maximum time to discover peers (default: ${DEFAULT-VALUE}).")
-  private int waitSeconds;
+  private Duration wait = Duration.ZERO;
 
   @Option(
       names = "--explain",
@@ -84,8 +86,8 @@ public final class PeersCommand implements Callable<Integer> {
       throw new CommandException(
           ExitCode.USAGE, "no peer to query; specify a running peer with --seed");
     }
-    if (waitSeconds < 1) {
-      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
+    if (wait.toMillis() < 1) {
+      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1ms");
     }
     var output = outputOptions.output();
     try (var live =
@@ -157,7 +159,7 @@ public final class PeersCommand implements Callable<Integer> {
     long lastChange = start;
     var known = peers(peer);
     for (long now = start;
-        now - start < TimeUnit.SECONDS.toNanos(waitSeconds) && now - lastChange < QUIET_NANOS;
+        now - start < TimeUnit.NANOSECONDS.convert(wait) && now - lastChange < QUIET_NANOS;
         now = System.nanoTime()) {
       LockSupport.parkNanos(POLL_NANOS);
       var latest = peers(peer);

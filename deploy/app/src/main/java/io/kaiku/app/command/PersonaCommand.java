@@ -7,6 +7,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.PasswordOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.peer.AddressListConsumer;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.PeerOptions;
@@ -85,14 +86,15 @@ public final class PersonaCommand implements Runnable {
   int card(
       @Option(
               names = "--valid-days",
+              converter = TimeConverter.Days.class,
               paramLabel = "DAYS",
               defaultValue = "365",
               description = "The validity of the card (default: ${DEFAULT-VALUE}).")
-          int days,
+          Duration validity,
       @Mixin PersonaOptions options,
       @Mixin OutputOptions outputOptions) {
     options.requireReachable();
-    Card card = options.builder().validFor(Duration.ofDays(days)).card();
+    Card card = options.builder().validFor(validity).card();
     outputOptions
         .output()
         .event(

@@ -5,6 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
@@ -42,17 +43,18 @@ public final class PingCommand implements Callable<Integer> {
 
   @Option(
       names = "--interval",
+      converter = TimeConverter.Millis.class,
       paramLabel = "MILLIS",
       defaultValue = "500",
       description = "Time between pings (default: ${DEFAULT-VALUE} ms).")
-  private long intervalMs;
+  private Duration interval = Duration.ZERO;
 
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   @Override
   public Integer call() {
-    if (count < 1 || intervalMs < 0) {
+    if (count < 1 || interval.isNegative()) {
       throw new CommandException(
           ExitCode.USAGE, "--count must be at least 1, and --interval at least 0");
     }
@@ -70,7 +72,7 @@ public final class PingCommand implements Callable<Integer> {
               .ping(
                   remote,
                   count,
-                  Duration.ofMillis(intervalMs),
+                  interval,
                   result -> {
                     print(output, remote, sequence.incrementAndGet(), result);
                     if (output.isBroken()) {
@@ -85,7 +87,7 @@ public final class PingCommand implements Callable<Integer> {
       return CommandFutures.await(
           finished.applyToEither(outputClosed, exitCode -> exitCode),
           "pinging " + remote,
-          count * (intervalMs / 1000 + PING_TIMEOUT_S));
+          count * (interval.toSeconds() + PING_TIMEOUT_S));
     }
   }
 

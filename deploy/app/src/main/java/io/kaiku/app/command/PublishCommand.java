@@ -6,6 +6,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.durable.DurablePublication;
 import io.kaiku.app.durable.KeeperClientCommand;
 import io.kaiku.app.peer.CommandPeer;
@@ -79,12 +80,13 @@ public final class PublishCommand implements Callable<Integer> {
 
   @Option(
       names = "--wait",
+      converter = TimeConverter.Seconds.class,
       paramLabel = "SECONDS",
       defaultValue = "20",
       description =
           "Maximum time to wait for a subscriber, unless --durable is set (default:"
               + " ${DEFAULT-VALUE}).")
-  private int waitSeconds;
+  private Duration wait = Duration.ZERO;
 
   @Option(
       names = "--event-key",
@@ -130,8 +132,8 @@ public final class PublishCommand implements Callable<Integer> {
           "with --durable, an event must be one line that is not empty; remove its line breaks, for"
               + " example with jq -c");
     }
-    if (waitSeconds < 1) {
-      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1 second");
+    if (wait.toMillis() < 1) {
+      throw new CommandException(ExitCode.USAGE, "--wait must be at least 1ms");
     }
     if (uplink.isSet() && (durable || !meta.equals(Meta.none()))) {
       throw new CommandException(
@@ -191,7 +193,7 @@ public final class PublishCommand implements Callable<Integer> {
   /** Waits for a subscriber, and returns the failure if none appears in time. */
   private Optional<RuntimeException> awaitSubscriber(Peer peer, EventTopic<Bytes> target) {
     try {
-      var unused = Blocking.join(target.ready(1, Duration.ofSeconds(waitSeconds)));
+      var unused = Blocking.join(target.ready(1, wait));
       return Optional.empty();
     } catch (KaikuException.NotReady notReady) {
       if (uplink.isSet()) {

@@ -6,6 +6,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.PasswordOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
@@ -22,8 +23,6 @@ import io.kaiku.records.WriteResult;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.OffsetDateTime;
-import java.time.format.DateTimeParseException;
 import java.util.Base64;
 import java.util.Locale;
 import java.util.Objects;
@@ -126,22 +125,24 @@ public final class RecordsCommand implements Runnable {
           @Nullable String writer,
       @Option(
               names = "--not-before",
+              converter = TimeConverter.Time.class,
               paramLabel = "TIME",
-              description = "The start, such as 2031-01-01T00:00:00Z (default: now).")
-          @Nullable String notBefore,
+              description = "The start, such as 2031-01-01 or 2031-01-01T00:00:00Z (default: now).")
+          @Nullable Instant notBefore,
       @Option(
               names = "--valid-days",
+              converter = TimeConverter.Days.class,
               paramLabel = "DAYS",
               defaultValue = "" + DEFAULT_VALID_DAYS,
               description =
                   "The validity of the grant, which cannot be revoked (default: ${DEFAULT-VALUE}).")
-          int days,
+          Duration validity,
       @Mixin PasswordOptions password,
       @Mixin OutputOptions outputOptions) {
-    if (days < 1) {
-      throw new CommandException(ExitCode.USAGE, "--valid-days must be at least 1");
+    if (!validity.isPositive()) {
+      throw new CommandException(ExitCode.USAGE, "--valid-days must be positive");
     }
-    Instant start = notBefore == null ? Instant.now() : time(notBefore);
+    Instant start = notBefore == null ? Instant.now() : notBefore;
     var owner = password.load(key);
     RecordGrant grant =
         RecordGrant.sign(
@@ -150,7 +151,7 @@ public final class RecordsCommand implements Runnable {
             slot,
             writer == null ? owner.peerId() : peerId(writer),
             start,
-            start.plus(Duration.ofDays(days)));
+            start.plus(validity));
     outputOptions
         .output()
         .event(
@@ -321,17 +322,6 @@ public final class RecordsCommand implements Runnable {
     } catch (MalformedException e) {
       throw new CommandException(
           ExitCode.USAGE, "--writer " + text + " is not a valid PeerId: " + e.getMessage(), e);
-    }
-  }
-
-  private static Instant time(String text) {
-    try {
-      return OffsetDateTime.parse(text).toInstant();
-    } catch (DateTimeParseException e) {
-      throw new CommandException(
-          ExitCode.USAGE,
-          "--not-before must be a time such as 2031-01-01T00:00:00Z, not " + text,
-          e);
     }
   }
 }

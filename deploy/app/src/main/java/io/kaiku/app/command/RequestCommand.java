@@ -5,6 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.app.peer.PeerOptions;
@@ -53,10 +54,11 @@ public final class RequestCommand implements Callable<Integer> {
 
   @Option(
       names = "--timeout",
+      converter = TimeConverter.Seconds.class,
       paramLabel = "SECONDS",
       defaultValue = "10",
       description = "Maximum time to wait for the response (default: ${DEFAULT-VALUE}).")
-  private double timeoutSeconds;
+  private Duration timeout = Duration.ZERO;
 
   @Option(
       names = "--header",
@@ -77,17 +79,14 @@ public final class RequestCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException {
-    if (!(timeoutSeconds >= 0.001)) {
+    if (timeout.toMillis() < 1) {
       throw new CommandException(ExitCode.USAGE, "--timeout must be at least 0.001 seconds");
     }
     if (!options.canFindPeers() && !target.startsWith("/")) {
       throw new CommandException(
           ExitCode.USAGE, "no peer could receive the request; specify one with --seed");
     }
-    CallOptions call =
-        EventFormat.callOptions(headers)
-            .withTimeout(Duration.ofMillis((long) (timeoutSeconds * 1_000)))
-            .withTarget(target);
+    CallOptions call = EventFormat.callOptions(headers).withTimeout(timeout).withTarget(target);
     // A longer input is refused by the size limit of a message.
     Bytes request = body == null ? Bytes.wrap(System.in.readNBytes(MAX_STDIN_BYTES + 1)) : body;
     var output = outputOptions.output();

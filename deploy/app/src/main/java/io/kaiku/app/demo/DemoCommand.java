@@ -5,6 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.peer.CommandFutures;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -69,9 +70,10 @@ public final class DemoCommand implements Callable<Integer> {
 
   @Option(
       names = "--seconds",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "N",
       description = "How long to publish (default: 20, or until the end of --input).")
-  private @Nullable Long seconds;
+  private @Nullable Integer seconds;
 
   @Option(
       names = "--rate",

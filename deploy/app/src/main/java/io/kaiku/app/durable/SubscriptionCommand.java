@@ -13,6 +13,7 @@ import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.internal.flow.Blocking;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -73,15 +74,23 @@ public final class SubscriptionCommand extends CommandGroup {
     /** Makes the change, and returns its result as one word. */
     abstract String apply(EventLog<?> log);
 
+    /** Returns where the subscription starts after a change, if the command sets that. */
+    Optional<Start> start() {
+      return Optional.empty();
+    }
+
     @Override
     final int run(DurableTopic<Bytes> topic, Output output) {
       EventLog<?> log = log(topic);
       String result = apply(log);
+      Optional<String> from =
+          result.equals("unchanged") ? Optional.empty() : start().map(Start::toString);
       output.event(
           JsonFields.event("subscriptionChange")
               .put("topic", log.name())
               .put("name", subscription)
-              .put("result", result),
+              .put("result", result)
+              .put("from", from.orElse(null)),
           () ->
               "the subscription "
                   + subscription
@@ -89,7 +98,8 @@ public final class SubscriptionCommand extends CommandGroup {
                   + log.name()
                   + (result.equals("unchanged")
                       ? " already exists, and is unchanged"
-                      : " was " + result));
+                      : " was " + result)
+                  + from.map(start -> " (start: " + start + ")").orElse(""));
       return ExitCode.OK;
     }
   }
@@ -120,6 +130,11 @@ public final class SubscriptionCommand extends CommandGroup {
               log.createSubscription(subscription, from, subjects.toArray(String[]::new)));
       return existed ? "unchanged" : "created";
     }
+
+    @Override
+    Optional<Start> start() {
+      return Optional.of(from);
+    }
   }
 
   @Command(
@@ -138,6 +153,11 @@ public final class SubscriptionCommand extends CommandGroup {
     String apply(EventLog<?> log) {
       var unused = Blocking.join(log.resetSubscription(subscription, from));
       return "reset";
+    }
+
+    @Override
+    Optional<Start> start() {
+      return Optional.of(from);
     }
   }
 

@@ -78,8 +78,10 @@ public final class SubscriptionPrinter {
                   + topic.name()
                   + (from == null
                       ? ""
-                      : "; --from has no effect if it existed, but `kaiku subscription reset` moves"
-                          + " it"));
+                      : " (start: "
+                          + from
+                          + "); --from has no effect if it existed, but `kaiku subscription reset`"
+                          + " moves it"));
       started.complete(consumer);
       Blocking.join(CompletableFuture.anyOf(done, consumer.ended().toCompletableFuture()));
     }

@@ -4,6 +4,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.telemetry.AggregatorDescriptor;
 import io.kaiku.telemetry.TelemetryTask;
@@ -71,9 +72,10 @@ final class TelemetryTaskCommand implements Runnable {
 
   @Option(
       names = "--period",
+      converter = TimeConverter.WithUnit.class,
       paramLabel = "DURATION",
       description = "How often each peer reports, such as 10m, 6h or 7d (default: 1d).")
-  private String period = "1d";
+  private Duration period = Duration.ofDays(1);
 
   @Option(
       names = "--min-batch",
@@ -130,14 +132,10 @@ final class TelemetryTaskCommand implements Runnable {
     if (!buckets.isEmpty() && !bounds.isEmpty()) {
       throw new CommandException(ExitCode.USAGE, "give either --buckets or --bounds, not both");
     }
-    if (!period.matches("\\d{1,7}[smhd]")) {
-      throw new CommandException(
-          ExitCode.USAGE, "--period must be a whole number followed by s, m, h or d, such as 6h");
-    }
     var builder =
         TelemetryTask.builder(
                 metric, AggregatorDescriptor.read(leader), AggregatorDescriptor.read(helper))
-            .period(Duration.parse((period.endsWith("d") ? "P" : "PT") + period))
+            .period(period)
             .minBatch(minBatch)
             .maxBatch(maxBatch)
             .epsilon(epsilon);

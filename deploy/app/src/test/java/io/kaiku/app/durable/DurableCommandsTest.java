@@ -71,7 +71,7 @@ class DurableCommandsTest {
     assertThat(publish(lines(1, 20)).exitCode()).isZero();
 
     assertThat(client("subscription", "create", "orders", "audit", "--from", "now").lines())
-        .containsExactly("the subscription audit of orders was created");
+        .containsExactly("the subscription audit of orders was created (start: now)");
     assertThat(
             client("subscription", "create", "orders", "audit", "--json")
                 .event("subscriptionChange")

@@ -2,6 +2,7 @@ package io.kaiku.lab.bench;
 
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -92,6 +93,7 @@ abstract class Benchmark implements Callable<Integer>, Measurable {
 
   @Option(
       names = "--warm-up",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "SECONDS",
       defaultValue = "240",
       description = "Maximum warm-up time per contender, 0 to 3600 (default: ${DEFAULT-VALUE}).")

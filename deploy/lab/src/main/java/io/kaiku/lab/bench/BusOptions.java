@@ -1,5 +1,6 @@
 package io.kaiku.lab.bench;
 
+import io.kaiku.app.cli.TimeConverter;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Model.CommandSpec;
@@ -20,6 +21,7 @@ final class BusOptions {
 
   @Option(
       names = "--seconds",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "N",
       defaultValue = "60",
       description = "Duration of each measurement, 1 to 600 (default: ${DEFAULT-VALUE}).")
@@ -27,6 +29,7 @@ final class BusOptions {
 
   @Option(
       names = "--warm-up",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "SECONDS",
       defaultValue = "30",
       description = "Warm-up before each measurement, 0 to 600 (default: ${DEFAULT-VALUE}).")

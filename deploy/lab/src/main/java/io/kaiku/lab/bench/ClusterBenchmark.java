@@ -3,6 +3,7 @@ package io.kaiku.lab.bench;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -54,6 +55,7 @@ final class ClusterBenchmark implements Callable<Integer> {
 
   @Option(
       names = "--seconds",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "N",
       defaultValue = "30",
       description = "Duration of each of the three phases, 1 to 600 (default: ${DEFAULT-VALUE}).")
@@ -61,6 +63,7 @@ final class ClusterBenchmark implements Callable<Integer> {
 
   @Option(
       names = "--warm-up",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "SECONDS",
       defaultValue = "30",
       description =

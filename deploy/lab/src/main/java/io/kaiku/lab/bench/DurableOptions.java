@@ -1,5 +1,6 @@
 package io.kaiku.lab.bench;
 
+import io.kaiku.app.cli.TimeConverter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -11,6 +12,7 @@ import picocli.CommandLine.Option;
 final class DurableOptions {
   @Option(
       names = "--seconds",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "N",
       defaultValue = "20",
       description = "Duration of throughput and of latency, 1 to 600 (default: ${DEFAULT-VALUE}).")
@@ -18,6 +20,7 @@ final class DurableOptions {
 
   @Option(
       names = "--warm-up",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "SECONDS",
       defaultValue = "20",
       description = "Warm-up before each of these two, 0 to 600 (default: ${DEFAULT-VALUE}).")

@@ -4,6 +4,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.perf.PerfPeers;
 import io.kaiku.kernel.bytes.Bytes;
@@ -48,6 +49,7 @@ final class PublishBenchmark implements Callable<Integer> {
 
   @Option(
       names = "--seconds",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "N",
       defaultValue = "10",
       description = "Duration of each of the two measurements (default: ${DEFAULT-VALUE}).")

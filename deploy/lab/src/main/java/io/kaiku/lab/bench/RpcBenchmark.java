@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.lab.bench.Benchmark.Metric;
 import io.kaiku.lab.bench.bus.BusSystem;
 import io.kaiku.lab.bench.bus.NatsServer;
@@ -60,6 +61,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
 
   @Option(
       names = "--seconds",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "N",
       defaultValue = "30",
       description = "Duration of each measurement, 1 to 600 (default: ${DEFAULT-VALUE}).")
@@ -67,6 +69,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
 
   @Option(
       names = "--warm-up",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "SECONDS",
       defaultValue = "30",
       description = "Warm-up of each system, 0 to 600 (default: ${DEFAULT-VALUE}).")

@@ -2,6 +2,7 @@ package io.kaiku.lab.bench;
 
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.app.cli.TimeConverter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -19,6 +20,7 @@ final class SoakOptions {
 
   @Option(
       names = "--seconds",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "N",
       defaultValue = "3600",
       description = "Duration of the traffic, 1 to 86400 (default: ${DEFAULT-VALUE}).")
@@ -40,6 +42,7 @@ final class SoakOptions {
 
   @Option(
       names = "--round",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "SECONDS",
       defaultValue = "60",
       description =
@@ -56,6 +59,7 @@ final class SoakOptions {
 
   @Option(
       names = "--warm-up",
+      converter = TimeConverter.WholeSeconds.class,
       paramLabel = "SECONDS",
       description =
           "The time before resources are judged (default: a quarter of the run, and at least 600).")
