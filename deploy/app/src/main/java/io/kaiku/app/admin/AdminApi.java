@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.kaiku.app.admin.HttpRoute.Body;
 import io.kaiku.app.admin.HttpRoute.Scope;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
@@ -100,17 +101,24 @@ final class AdminApi {
         new HttpRoute("GET", "/api/overlay", this::overlay),
         new HttpRoute("GET", "/api/stream", this::streamOverlay),
         new HttpRoute("GET", "/api/topics", call -> call.json(200, topics())),
-        new HttpRoute("POST", "/api/topics/{topic}/events", new PublishEndpoint(peer)::serve),
-        new HttpRoute("GET", "/api/topics/{topic}/events", Scope.ADMIN, subscriptions::serve),
-        new HttpRoute("POST", "/api/requests/{subject}", new RequestEndpoint(bus)::serve),
+        new HttpRoute("POST", "/api/topics/{topic}/events", new PublishEndpoint(peer)::serve)
+            .withParameters("key", "subject", "header", "traced")
+            .withBody(Body.PAYLOAD),
+        new HttpRoute("GET", "/api/topics/{topic}/events", Scope.ADMIN, subscriptions::serve)
+            .withParameters("subject"),
+        new HttpRoute("POST", "/api/requests/{subject}", new RequestEndpoint(bus)::serve)
+            .withParameters("header", "timeoutMs", "idempotent")
+            .withBody(Body.PAYLOAD),
         new HttpRoute("GET", "/api/dht", this::dht),
         new HttpRoute(
-            "POST",
-            "/api/dht/search",
-            call -> call.respondWith(call.body().thenCompose(this::search))),
-        new HttpRoute("GET", "/api/telemetry", new TelemetryEndpoint(aggregator)::serve),
+                "POST",
+                "/api/dht/search",
+                call -> call.respondWith(call.body().thenCompose(this::search)))
+            .withBody(Body.PAYLOAD),
+        new HttpRoute("GET", "/api/telemetry", new TelemetryEndpoint(aggregator)::serve)
+            .withParameters("periods"),
         new HttpRoute("GET", "/api/diagnosis", Scope.ADMIN, this::diagnose),
-        new HttpRoute("PUT", "/api/log-levels/{logger}", AdminApi::logLevel),
+        new HttpRoute("PUT", "/api/log-levels/{logger}", AdminApi::logLevel).withBody(Body.PAYLOAD),
         new HttpRoute("POST", "/api/reload", this::reload));
   }
 
@@ -130,7 +138,9 @@ final class AdminApi {
   List<HttpRoute> demoRoutes(BiFunction<String, JsonNode, CompletionStage<String>> injector) {
     overlay.markAsDemo();
     var routes = new ArrayList<>(routes());
-    routes.add(new HttpRoute("POST", "/api/demo/{action}", call -> injectFault(call, injector)));
+    routes.add(
+        new HttpRoute("POST", "/api/demo/{action}", call -> injectFault(call, injector))
+            .withBody(Body.PAYLOAD));
     return routes;
   }
 

@@ -5,6 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import java.util.List;
 import java.util.Locale;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.http.UriCompliance;
 import org.eclipse.jetty.server.Handler;
@@ -163,11 +164,13 @@ final class AdminServer implements AutoCloseable {
     private final String boundHost;
     private final AdminAccess policy;
     private final List<HttpRoute> routes;
+    private final RequestReader reader;
 
     Dispatcher(String boundHost, AdminAccess policy, List<HttpRoute> routes) {
       this.boundHost = boundHost;
       this.policy = policy;
       this.routes = routes;
+      this.reader = new RequestReader(routes);
     }
 
     @Override
@@ -205,7 +208,7 @@ final class AdminServer implements AutoCloseable {
           if (!route.method().equals(method)) {
             allowed.add(route.method());
           } else if (authorize(route, call)) {
-            route.endpoint().accept(call);
+            invoke(route, call);
             return true;
           } else {
             return true;
@@ -219,6 +222,19 @@ final class AdminServer implements AutoCloseable {
       new HttpCall(request, response, callback, List.of())
           .reject(405, "method not allowed; use " + String.join(" or ", allowed) + "");
       return true;
+    }
+
+    private void invoke(HttpRoute route, HttpCall call) {
+      var unused =
+          CompletableFuture.completedStage(call)
+              .thenCompose(unread -> reader.read(route, unread))
+              .thenAccept(route.endpoint())
+              .whenComplete(
+                  (started, failure) -> {
+                    if (failure != null) {
+                      call.fail(failure);
+                    }
+                  });
     }
 
     /** Returns whether the request may use the route, and sends the rejection if it may not. */

@@ -30,8 +30,8 @@ final class ConsumeEndpoint {
   private static final int KEEP_ALIVE_S = 1;
 
   private static final int DEFAULT_ATTEMPTS = 5;
-  private static final long DEFAULT_BACKOFF_MS = 1_000;
-  private static final long DEFAULT_TIMEOUT_MS = 30_000;
+  private static final Duration DEFAULT_BACKOFF = Duration.ofSeconds(1);
+  private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(30);
   private static final long MAX_DURATION_MS = 3_600_000;
   private static final int MAX_CONCURRENCY = 64;
   private static final int MAX_REASON_CHARS = 500;
@@ -43,18 +43,17 @@ final class ConsumeEndpoint {
       new ConcurrentHashMap<>();
 
   void serve(HttpCall call, DurableTopic<Bytes> topic) {
-    long timeoutMs = call.number("timeoutMs", 1, MAX_DURATION_MS).orElse(DEFAULT_TIMEOUT_MS);
+    HttpParameters given = call.parameters();
     var builder =
         topic
             .consumer(call.variable(1))
             .from(DurableFormat.start(call))
-            .timeout(Duration.ofMillis(timeoutMs))
-            .concurrency((int) call.number("concurrency", 1, MAX_CONCURRENCY).orElse(1))
+            .timeout(given.duration("timeoutMs", 1, MAX_DURATION_MS).orElse(DEFAULT_TIMEOUT))
+            .concurrency((int) given.number("concurrency", 1, MAX_CONCURRENCY).orElse(1))
             .retry(
-                (int) call.number("attempts", 1, Integer.MAX_VALUE).orElse(DEFAULT_ATTEMPTS),
-                Duration.ofMillis(
-                    call.number("backoffMs", 0, MAX_DURATION_MS).orElse(DEFAULT_BACKOFF_MS)));
-    call.query("subject").forEach(builder::subject);
+                (int) given.number("attempts", 1, Integer.MAX_VALUE).orElse(DEFAULT_ATTEMPTS),
+                given.duration("backoffMs", 0, MAX_DURATION_MS).orElse(DEFAULT_BACKOFF));
+    given.all("subject").forEach(builder::subject);
     streams.serve(call, client -> start(builder, topic.name(), client));
   }
 

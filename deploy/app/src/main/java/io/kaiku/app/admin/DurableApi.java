@@ -1,11 +1,12 @@
 package io.kaiku.app.admin;
 
+import io.kaiku.app.admin.HttpRoute.Body;
 import io.kaiku.app.admin.HttpRoute.Scope;
+import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.DurableException;
-import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
@@ -43,17 +44,24 @@ final class DurableApi {
     return List.of(
         route("GET", "/api/durable", Scope.READ, status::serveAll),
         route("GET", TOPIC, Scope.READ, status::serveOne),
-        topicRoute("POST", TOPIC + "/events", this::publish),
-        topicRoute("GET", TOPIC + "/events", replays::serveEvents),
-        topicRoute("GET", TOPIC + "/dead-letters", replays::serveDeadLetters),
+        topicRoute("POST", TOPIC + "/events", this::publish)
+            .withParameters("key", "subject", "header")
+            .withBody(Body.PAYLOAD),
+        topicRoute("GET", TOPIC + "/events", replays::serveEvents)
+            .withParameters("from", "subject", "limit", "follow"),
+        topicRoute("GET", TOPIC + "/dead-letters", replays::serveDeadLetters)
+            .withParameters("from", "subscription", "limit", "follow"),
         topicRoute("POST", TOPIC + "/dead-letters/{letter}/publish", this::publishAgain),
         topicRoute("POST", TOPIC + "/give-up", DurableApi::giveUp),
-        topicRoute("PUT", SUBSCRIPTION, DurableApi::create),
-        topicRoute("POST", SUBSCRIPTION + "/reset", DurableApi::reset),
+        topicRoute("PUT", SUBSCRIPTION, DurableApi::create).withParameters("from", "subject"),
+        topicRoute("POST", SUBSCRIPTION + "/reset", DurableApi::reset).withParameters("from"),
         topicRoute("DELETE", SUBSCRIPTION, DurableApi::delete),
-        topicRoute("GET", SUBSCRIPTION + "/events", consumers::serve),
-        route("POST", "/api/deliveries/{delivery}/ack", Scope.ADMIN, consumers::acknowledge),
-        route("POST", "/api/deliveries/{delivery}/nack", Scope.ADMIN, consumers::reject));
+        topicRoute("GET", SUBSCRIPTION + "/events", consumers::serve)
+            .withParameters("from", "subject", "concurrency", "attempts", "backoffMs", "timeoutMs"),
+        route("POST", "/api/deliveries/{delivery}/ack", Scope.ADMIN, consumers::acknowledge)
+            .withBody(Body.IGNORED),
+        route("POST", "/api/deliveries/{delivery}/nack", Scope.ADMIN, consumers::reject)
+            .withBody(Body.PAYLOAD));
   }
 
   private HttpRoute topicRoute(
@@ -74,11 +82,7 @@ final class DurableApi {
         call -> {
           // The wait for the keepers has its own timeout, whose result the client must receive.
           call.request().addIdleTimeoutListener(timeout -> false);
-          try {
-            endpoint.accept(call);
-          } catch (KaikuException | IllegalArgumentException invalid) {
-            call.fail(invalid);
-          }
+          endpoint.accept(call);
         });
   }
 
@@ -147,23 +151,51 @@ final class DurableApi {
   }
 
   private static void create(HttpCall call, DurableTopic<Bytes> topic) {
-    String[] subjects = call.query("subject").toArray(String[]::new);
-    confirm(call, topic.createSubscription(call.variable(1), DurableFormat.start(call), subjects));
+    String[] subjects = call.parameters().all("subject").toArray(String[]::new);
+    String name = call.variable(1);
+    Start start = DurableFormat.start(call);
+    call.respondWith(
+        resultOfCreating(topic, name)
+            .thenCompose(
+                result ->
+                    topic
+                        .createSubscription(name, start, subjects)
+                        .thenApply(
+                            done ->
+                                DurableFormat.change(
+                                    result, result.equals("unchanged") ? null : start))));
+  }
+
+  /** Predicts whether a start will apply. A manager need not be allowed to read the status. */
+  private static CompletionStage<String> resultOfCreating(DurableTopic<Bytes> topic, String name) {
+    return topic
+        .status()
+        .thenApply(
+            status ->
+                status.subscriptions().stream().anyMatch(known -> known.name().equals(name))
+                    ? "unchanged"
+                    : "created")
+        .exceptionallyCompose(
+            failure ->
+                ErrorReporter.unwrap(failure) instanceof DurableException cause && cause.isDenied()
+                    ? CompletableFuture.completedStage("exists")
+                    : CompletableFuture.failedStage(failure));
   }
 
   private static void reset(HttpCall call, DurableTopic<Bytes> topic) {
-    if (call.single("from").isEmpty()) {
+    if (call.parameters().single("from").isEmpty()) {
       throw new IllegalArgumentException(
           "a reset needs the parameter from, such as from=beginning");
     }
-    confirm(call, topic.resetSubscription(call.variable(1), DurableFormat.start(call)));
+    Start start = DurableFormat.start(call);
+    call.respondWith(
+        topic
+            .resetSubscription(call.variable(1), start)
+            .thenApply(done -> DurableFormat.change("reset", start)));
   }
 
   private static void delete(HttpCall call, DurableTopic<Bytes> topic) {
-    confirm(call, topic.deleteSubscription(call.variable(1)));
-  }
-
-  private static void confirm(HttpCall call, CompletionStage<?> change) {
-    call.respondWith(change.thenApply(done -> JsonFields.document()));
+    call.respondWith(
+        topic.deleteSubscription(call.variable(1)).thenApply(done -> JsonFields.document()));
   }
 }

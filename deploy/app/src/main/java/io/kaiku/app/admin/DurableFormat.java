@@ -8,35 +8,40 @@ import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
-import java.time.DateTimeException;
+import io.kaiku.streams.internal.TimeParser;
 import java.time.Instant;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** The external form of durable topics in the HTTP API. */
 final class DurableFormat {
   private static final Pattern LETTER_ID = Pattern.compile("([0-9]{1,18})-[0-9a-f]+");
 
+  /** The space before a UTC offset, to which a query turns a plus sign that was not escaped. */
+  private static final Pattern LOST_PLUS = Pattern.compile("(:\\d\\d(?:\\.\\d+)?) +(?=\\d\\d)");
+
   private DurableFormat() {}
 
   /** Returns the start in the parameter {@code from}, which is the beginning by default. */
   static Start start(HttpCall call) {
-    String text = call.single("from");
-    try {
-      return switch (text) {
-        case "", "beginning" -> Start.beginning();
-        case "now" -> Start.now();
-        default ->
-            Start.at(
-                text.matches("[0-9]{1,18}")
-                    ? Instant.ofEpochMilli(Long.parseLong(text))
-                    : Instant.parse(text));
-      };
-    } catch (DateTimeException e) {
-      throw new IllegalArgumentException(
-          "from must be beginning, now, milliseconds since the Unix epoch, or a time such as"
-              + " 2026-01-31T08:00:00Z",
-          e);
-    }
+    return call.parameters()
+        .parse("from", "a start", DurableFormat::parseStart)
+        .orElse(Start.beginning());
+  }
+
+  /** Rejects a local time, because the zone of the client is not known. */
+  private static Start parseStart(String text) {
+    return text.isEmpty()
+        ? Start.beginning()
+        : Start.at(
+            TimeParser.start(LOST_PLUS.matcher(text).replaceFirst("$1+"), Instant.now(), null));
+  }
+
+  /** Returns the result of creating or resetting a subscription. */
+  static JsonFields change(String result, @Nullable Start start) {
+    return JsonFields.document()
+        .put("result", result)
+        .put("from", start == null ? null : start.toString());
   }
 
   static JsonFields stored(Stored stored) {

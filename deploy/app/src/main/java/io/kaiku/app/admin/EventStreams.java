@@ -10,7 +10,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
-import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.util.Callback;
 import org.jspecify.annotations.Nullable;
 
@@ -123,7 +122,7 @@ final class EventStreams {
           return;
         }
         if (!call.response().isCommitted()) {
-          call.response().getHeaders().put(HttpHeader.CONTENT_TYPE, "text/event-stream");
+          call.setEventStreamHeaders();
         }
         var written = new Callback.Completable();
         call.response().write(false, ByteBuffer.wrap(text.getBytes(UTF_8)), written);

@@ -8,7 +8,6 @@ import io.kaiku.streams.KaikuException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.eclipse.jetty.http.HttpHeader;
@@ -17,6 +16,7 @@ import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.util.Callback;
 import org.eclipse.jetty.util.Promise;
+import org.slf4j.LoggerFactory;
 
 /**
  * One HTTP request with its response. Reading and writing are asynchronous, so no thread blocks on
@@ -24,8 +24,21 @@ import org.eclipse.jetty.util.Promise;
  *
  * @param variables the values of the route's path parameters
  */
-record HttpCall(Request request, Response response, Callback callback, List<String> variables) {
+record HttpCall(
+    Request request,
+    Response response,
+    Callback callback,
+    List<String> variables,
+    HttpParameters parameters) {
   private static final int MAX_BODY_BYTES = 1 << 20;
+
+  HttpCall(Request request, Response response, Callback callback, List<String> variables) {
+    this(request, response, callback, variables, HttpParameters.NONE);
+  }
+
+  HttpCall with(HttpParameters given) {
+    return new HttpCall(request, response, callback, variables, given);
+  }
 
   /** Returns the first path parameter. */
   String variable() {
@@ -36,57 +49,31 @@ record HttpCall(Request request, Response response, Callback callback, List<Stri
     return variables.get(index);
   }
 
-  /** Returns whether the query has a parameter, with or without a value. */
-  boolean has(String name) {
-    return Request.extractQueryParameters(request).get(name) != null;
-  }
-
-  /** Returns the value of a query parameter that may be given once, or an empty string. */
-  String single(String name) {
-    var values = query(name);
-    if (values.size() > 1) {
-      throw new IllegalArgumentException(
-          "a request has only one " + name + "; give that parameter once");
-    }
-    return values.isEmpty() ? "" : values.getFirst();
-  }
-
-  /** Returns the value of a query parameter that is a number within a range, if it is given. */
-  OptionalLong number(String name, long min, long max) {
-    if (!has(name)) {
-      return OptionalLong.empty();
-    }
-    String text = single(name);
-    long value = text.matches("[0-9]{1,18}") ? Long.parseLong(text) : -1;
-    if (value < min || value > max) {
-      throw new IllegalArgumentException(name + " must be " + min + " to " + max);
-    }
-    return OptionalLong.of(value);
-  }
-
-  /** Returns all values of a query parameter. */
-  List<String> query(String name) {
-    return Request.extractQueryParameters(request).getValuesOrEmpty(name);
-  }
-
-  /** Reads the request body. Fails with {@link TooLarge} if it exceeds 1 MiB. */
+  /** Reads the request body. Fails with the status 413 if it exceeds 1 MiB. */
   CompletionStage<byte[]> body() {
+    return body(MAX_BODY_BYTES);
+  }
+
+  CompletionStage<byte[]> body(int maxBytes) {
     var body = new CompletableFuture<byte[]>();
-    Content.Source.asByteArrayAsync(request, MAX_BODY_BYTES, Promise.Invocable.toPromise(body));
+    Content.Source.asByteArrayAsync(request, maxBytes, Promise.Invocable.toPromise(body));
     return body.exceptionally(
         failure -> {
           throw ErrorReporter.unwrap(failure) instanceof IllegalStateException
-              ? new TooLarge()
+              ? new Rejected(413, "the request body exceeds the limit of " + maxBytes + " bytes")
               : new IllegalArgumentException("the request body is incomplete", failure);
         });
   }
 
-  /** Signals that a request body exceeds the size limit. */
-  static final class TooLarge extends RuntimeException {
+  /** Signals a client error that has a more specific status than 400. */
+  static final class Rejected extends RuntimeException {
     private static final long serialVersionUID = 1;
 
-    TooLarge() {
-      super("the request body exceeds the limit of " + MAX_BODY_BYTES + " bytes");
+    private final int status;
+
+    Rejected(int status, String message) {
+      super(message);
+      this.status = status;
     }
   }
 
@@ -119,6 +106,10 @@ record HttpCall(Request request, Response response, Callback callback, List<Stri
   void fail(Throwable failure) {
     var cause = ErrorReporter.unwrap(failure);
     var error = JsonFields.document().put("error", String.valueOf(cause.getMessage()));
+    if (status(cause) == 500) {
+      LoggerFactory.getLogger(HttpCall.class)
+          .warn("{} {} failed", request.getMethod(), request.getHttpURI().getPath(), cause);
+    }
     // A proxy may also respond with 503 or 504, so the body states what became of an event.
     json(
         status(cause),
@@ -131,7 +122,7 @@ record HttpCall(Request request, Response response, Callback callback, List<Stri
 
   private static int status(Throwable cause) {
     return switch (cause) {
-      case TooLarge large -> 413;
+      case Rejected rejected -> rejected.status;
       case NotFound missing -> 404;
       case DurableException.NoSubscription missing -> 404;
       case DurableException.OutcomeUnknown unknown -> 504;
@@ -148,6 +139,14 @@ record HttpCall(Request request, Response response, Callback callback, List<Stri
   /** Responds with an error message, which should state the cause and the remedy. */
   void reject(int status, String message) {
     json(status, JsonFields.document().put("error", message));
+  }
+
+  /** Sets the headers of server-sent events, which a proxy must pass on without delay. */
+  void setEventStreamHeaders() {
+    response
+        .getHeaders()
+        .put(HttpHeader.CONTENT_TYPE, "text/event-stream")
+        .put("X-Accel-Buffering", "no");
   }
 
   void json(int status, JsonFields document) {

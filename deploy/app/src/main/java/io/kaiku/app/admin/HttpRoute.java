@@ -7,13 +7,31 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * Maps an HTTP method and a path to an endpoint.
  *
  * @param path the path; a segment may be a parameter in braces, such as {@code {topic}}
+ * @param parameters the names that the endpoint reads; {@link RequestReader} handles all others
  */
-record HttpRoute(String method, String path, Scope scope, Consumer<HttpCall> endpoint) {
+record HttpRoute(
+    String method,
+    String path,
+    Scope scope,
+    List<String> parameters,
+    Body body,
+    Consumer<HttpCall> endpoint) {
+
+  /** What the body of a request means. */
+  enum Body {
+    /** A form or a JSON object, which is equivalent to the query. */
+    PARAMETERS,
+    /** Content that the endpoint reads. */
+    PAYLOAD,
+    /** Nothing, and a rejection would do more harm than ignoring it. */
+    IGNORED
+  }
 
   /** What a route exposes, from which {@link AdminAccess} derives the token that it needs. */
   enum Scope {
@@ -30,6 +48,31 @@ record HttpRoute(String method, String path, Scope scope, Consumer<HttpCall> end
   /** Creates a route that has the scope READ for GET, and ADMIN for other methods. */
   HttpRoute(String method, String path, Consumer<HttpCall> endpoint) {
     this(method, path, method.equals("GET") ? Scope.READ : Scope.ADMIN, endpoint);
+  }
+
+  /** Creates a route that takes neither parameters nor a payload. */
+  HttpRoute(String method, String path, Scope scope, Consumer<HttpCall> endpoint) {
+    this(method, path, scope, List.of(), Body.PARAMETERS, endpoint);
+  }
+
+  HttpRoute withParameters(String... names) {
+    return new HttpRoute(method, path, scope, List.of(names), body, endpoint);
+  }
+
+  HttpRoute withBody(Body meaning) {
+    return new HttpRoute(method, path, scope, parameters, meaning, endpoint);
+  }
+
+  boolean isGet() {
+    return method.equals("GET");
+  }
+
+  /** Returns the names of the path parameters. */
+  List<String> variables() {
+    return Stream.of(path.split("/", -1))
+        .filter(segment -> segment.startsWith("{"))
+        .map(segment -> segment.substring(1, segment.length() - 1))
+        .toList();
   }
 
   /**

@@ -29,8 +29,7 @@ final class PublishEndpoint {
   }
 
   void serve(HttpCall call) {
-    // A malformed query throws here, where the server responds with 400.
-    boolean traced = call.has("traced");
+    boolean traced = call.parameters().flag("traced");
     call.respondWith(
         publish(
                 call,
@@ -52,7 +51,7 @@ final class PublishEndpoint {
    */
   static <T> CompletionStage<T> publish(
       HttpCall call, BiFunction<Bytes, Meta, CompletionStage<T>> publisher) {
-    var headers = call.query("header");
+    var headers = call.parameters().headers();
     var context = traceContext(call, headers);
     var all = new ArrayList<>(headers);
     all.addAll(context);
@@ -72,7 +71,8 @@ final class PublishEndpoint {
   }
 
   private static Meta metaOf(HttpCall call, List<String> headers) {
-    return EventFormat.parseMeta(call.single("key"), call.single("subject"), headers);
+    return EventFormat.parseMeta(
+        call.parameters().single("key"), call.parameters().single("subject"), headers);
   }
 
   /**

@@ -32,7 +32,7 @@ final class ReplayEndpoint {
       String filter,
       String event,
       Function<Message<T>, JsonFields> format) {
-    long limit = call.number("limit", 1, Integer.MAX_VALUE).orElse(Long.MAX_VALUE);
+    long limit = call.parameters().number("limit", 1, Integer.MAX_VALUE).orElse(Long.MAX_VALUE);
     EventReplay<T> replay = replayOf(call, log, filter);
     streams.serve(
         call,
@@ -57,9 +57,9 @@ final class ReplayEndpoint {
   private static <T> EventReplay<T> replayOf(HttpCall call, EventLog<T> log, String filter) {
     // Only a dead letter can be unreadable. Any reader can write one, and must not hide the rest.
     EventReplay<T> replay = log.replay(DurableFormat.start(call)).onUnreadable(skipped -> {});
-    for (String pattern : call.query(filter)) {
+    for (String pattern : call.parameters().all(filter)) {
       replay = replay.subject(pattern);
     }
-    return call.has("follow") ? replay.following() : replay;
+    return call.parameters().flag("follow") ? replay.following() : replay;
   }
 }

@@ -8,14 +8,11 @@ import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.CallOptions;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.concurrent.CompletionStage;
-import java.util.regex.Pattern;
 
 /** Sends the body of an HTTP request as a request on a subject, and responds with the answer. */
 final class RequestEndpoint {
-  private static final Pattern TIMEOUT = Pattern.compile("[1-9][0-9]{0,4}");
 
   /** The longest timeout. It is below the idle timeout of the HTTP server. */
   private static final long MAX_TIMEOUT_MS = 25_000;
@@ -46,16 +43,15 @@ final class RequestEndpoint {
   }
 
   private CompletionStage<Bytes> send(HttpCall call, Bytes body) {
-    var headers = new ArrayList<>(call.query("header"));
+    var headers = new ArrayList<>(call.parameters().headers());
     headers.addAll(PublishEndpoint.traceContext(call, headers));
     CallOptions options =
-        EventFormat.callOptions(headers).withIdempotent(!call.query("idempotent").isEmpty());
-    for (String timeout : call.query("timeoutMs")) {
-      if (!TIMEOUT.matcher(timeout).matches() || Long.parseLong(timeout) > MAX_TIMEOUT_MS) {
-        throw new IllegalArgumentException("timeoutMs must be 1 to " + MAX_TIMEOUT_MS);
-      }
-      options = options.withTimeout(Duration.ofMillis(Long.parseLong(timeout)));
-    }
+        EventFormat.callOptions(headers).withIdempotent(call.parameters().flag("idempotent"));
+    options =
+        call.parameters()
+            .duration("timeoutMs", 1, MAX_TIMEOUT_MS)
+            .map(options::withTimeout)
+            .orElse(options);
     return bus.requests(call.variable(), Codec.bytes(), Codec.bytes()).request(body, options);
   }
 

@@ -7,7 +7,6 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
-import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.util.Callback;
 
 /**
@@ -45,7 +44,7 @@ final class SseEndpoint {
       call.reject(503, MAX_CLIENTS + " clients are already streaming; close one, or poll instead");
       return;
     }
-    call.response().getHeaders().put(HttpHeader.CONTENT_TYPE, "text/event-stream");
+    call.setEventStreamHeaders();
     new Client(call).poll();
   }
 

@@ -21,7 +21,7 @@ final class SubscribeEndpoint {
   }
 
   void serve(HttpCall call) {
-    var subjects = call.query("subject");
+    var subjects = call.parameters().all("subject");
     streams.serve(call, client -> subscribe(call.variable(), subjects, client));
   }
 

@@ -13,16 +13,13 @@ record TelemetryEndpoint(@Nullable TelemetryAggregator aggregator) {
   private static final int DEFAULT_PERIODS = 24;
 
   void serve(HttpCall call) {
-    try {
-      long periods = call.number("periods", 1, MAX_PERIODS).orElse(DEFAULT_PERIODS);
-      List<JsonFields> tasks =
-          aggregator == null
-              ? List.of()
-              : aggregator.tasks().stream().map(task -> task(aggregator, task, periods)).toList();
-      call.json(200, JsonFields.document().put("tasks", tasks));
-    } catch (IllegalArgumentException e) {
-      call.fail(e);
-    }
+
+    long periods = call.parameters().number("periods", 1, MAX_PERIODS).orElse(DEFAULT_PERIODS);
+    List<JsonFields> tasks =
+        aggregator == null
+            ? List.of()
+            : aggregator.tasks().stream().map(task -> task(aggregator, task, periods)).toList();
+    call.json(200, JsonFields.document().put("tasks", tasks));
   }
 
   private static JsonFields task(TelemetryAggregator aggregator, TelemetryTask task, long periods) {

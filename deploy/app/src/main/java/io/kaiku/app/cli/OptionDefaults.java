@@ -131,7 +131,7 @@ public final class OptionDefaults implements IDefaultValueProvider {
   }
 
   /** Maps the usual spellings of a boolean to true or false, and returns other text unchanged. */
-  static String normalizeBoolean(String text) {
+  public static String normalizeBoolean(String text) {
     return switch (text.strip().toLowerCase(Locale.ROOT)) {
       case "1", "true", "yes", "on" -> "true";
       case "0", "false", "no", "off" -> "false";

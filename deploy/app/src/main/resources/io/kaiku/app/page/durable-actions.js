@@ -40,7 +40,7 @@ const input = (label, name, isRequired = false) =>
 
 const startInput = (value = '') =>
   html`<label>
-    Start: beginning, now, or a time such as ${new Date().toISOString().replace(/\.\d+/, '')}
+    Start: beginning, now, an age such as 2h, or a time such as ${new Date().toISOString().replace(/\.\d+/, '')}
     <input name="from" required autocomplete="off" .defaultValue=${value} />
   </label>`;
 
@@ -73,7 +73,10 @@ export const create = (topic) => ({
     method: 'PUT',
     path: pathOf(topic, 'subscriptions', String(form.get('name'))) + queryOf(form, 'from', 'subject'),
   }),
-  onSuccess: () => 'The subscription exists.',
+  onSuccess: async (response) => {
+    const { from } = await response.json();
+    return from ? `The subscription exists. Start: ${from}.` : 'The subscription already exists, and is unchanged.';
+  },
 });
 
 /** @type {(topic: string, name: string) => Action} */
@@ -87,7 +90,7 @@ export const reset = (topic, name) => ({
     method: 'POST',
     path: pathOf(topic, 'subscriptions', name, 'reset') + queryOf(form, 'from'),
   }),
-  onSuccess: () => 'The subscription has been reset.',
+  onSuccess: async (response) => `The subscription has been reset. Start: ${(await response.json()).from}.`,
 });
 
 /** @type {(topic: string, name: string) => Action} */

@@ -14,6 +14,7 @@ import java.io.InputStreamReader;
 import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
+import java.net.http.HttpHeaders;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
@@ -32,6 +33,7 @@ final class KeeperNode implements AutoCloseable {
   private static final HttpClient CLIENT = HttpClient.newHttpClient();
 
   final EventBus bus;
+  final List<HttpRoute> routes;
   private final CommandPeer live;
   private final AdminServer server;
 
@@ -45,7 +47,8 @@ final class KeeperNode implements AutoCloseable {
                 .config("kaiku {" + settings + "}"));
     bus = EventBus.of(live.peer());
     var api = new AdminApi(live, () -> false, metrics, TreeMap::new, List::of);
-    server = AdminServer.start(AdminAddress.parse("0"), AdminAccess.openReads(token), api.routes());
+    routes = api.routes();
+    server = AdminServer.start(AdminAddress.parse("0"), AdminAccess.openReads(token), routes);
   }
 
   /** Sends a request without a token. */
@@ -53,17 +56,30 @@ final class KeeperNode implements AutoCloseable {
     return send(HttpRequest.newBuilder(uri(path)).method(method, BodyPublishers.noBody()));
   }
 
-  HttpResponse<String> send(String method, String path, String body) {
-    return send(
-        HttpRequest.newBuilder(uri(path))
-            .header("Authorization", "Bearer " + TOKEN)
-            .method(method, BodyPublishers.ofString(body)));
+  /** Sends a request with the token, and with headers as pairs of a name and a value. */
+  HttpResponse<String> send(String method, String path, String body, String... headers) {
+    var request = authorized(path).method(method, BodyPublishers.ofString(body));
+    return send(headers.length == 0 ? request : request.headers(headers));
   }
 
   private static HttpResponse<String> send(HttpRequest.Builder request) {
     var response = CLIENT.sendAsync(request.build(), BodyHandlers.ofString()).join();
     OpenApi.check(response);
     return response;
+  }
+
+  HttpResponse<Void> head(String path) {
+    return CLIENT.sendAsync(authorized(path).HEAD().build(), BodyHandlers.discarding()).join();
+  }
+
+  HttpHeaders headersOfStream(String path) throws IOException {
+    var response = CLIENT.sendAsync(authorized(path).build(), BodyHandlers.ofInputStream()).join();
+    response.body().close();
+    return response.headers();
+  }
+
+  private HttpRequest.Builder authorized(String path) {
+    return HttpRequest.newBuilder(uri(path)).header("Authorization", "Bearer " + TOKEN);
   }
 
   /** Sends a request that must succeed. */

@@ -48,6 +48,21 @@ final class OpenApi {
     }
   }
 
+  /** Asserts that a route takes the parameters and the payload that are described for it. */
+  static void check(HttpRoute route) {
+    var operation =
+        DESCRIPTION.path("paths").path(route.path()).path(route.method().toLowerCase(Locale.ROOT));
+
+    assertThat(operation.path("parameters").valueStream().map(OpenApi::resolved))
+        .as(route.path())
+        .filteredOn(parameter -> parameter.path("in").asText().equals("query"))
+        .extracting(parameter -> parameter.path("name").asText())
+        .containsExactlyInAnyOrderElementsOf(route.parameters());
+    assertThat(operation.has("requestBody"))
+        .as(route.path())
+        .isEqualTo(route.body() == HttpRoute.Body.PAYLOAD);
+  }
+
   static void check(String schema, JsonNode value) {
     check(DESCRIPTION.path("components").path("schemas").path(schema), value, schema);
   }

@@ -1,0 +1,194 @@
+package io.kaiku.app.admin;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.kaiku.app.admin.HttpRoute.Scope;
+import io.kaiku.kernel.error.Spelling;
+import java.net.URLEncoder;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.eclipse.jetty.http.HttpField;
+import org.eclipse.jetty.http.HttpHeader;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Compares a request with what its route declares, before the endpoint runs. Input that the route
+ * would not apply is rejected if it may change the request's meaning, and is otherwise reported in
+ * a response header. Thread-safe.
+ */
+final class RequestReader {
+  private static final String IGNORED_HEADER = "Kaiku-Ignored";
+  private static final int MAX_IGNORED_CHARS = 500;
+  private static final int MAX_FORM_BYTES = 64 << 10;
+
+  /** The query parameters that tools add: cache busters, request IDs and tracking tags. */
+  private static final Pattern EXTRA =
+      Pattern.compile(
+          "(?i)[\\d.]*|_(?!method$).*|utm_.*|.*(cache|bust).*|cb|r|v|rnd|rand(om)?|nonce|pretty"
+              + "|(request|trace|correlation)[_-]?id");
+
+  /** The cache busters that could also be meant as the time of an event or a subscription. */
+  private static final Pattern TIMESTAMP = Pattern.compile("(?i)t|ts|time(stamp)?");
+
+  private static final Map<String, String> REMEDIES =
+      Map.of(
+          "group",
+          "; to share events, consume /api/durable/{topic}/subscriptions/{name}/events, or use"
+              + " kaiku sub --group");
+
+  /** The names that have a meaning on some route. */
+  private final Set<String> vocabulary = new TreeSet<>();
+
+  private final Set<HttpRoute> warned = ConcurrentHashMap.newKeySet();
+
+  RequestReader(List<HttpRoute> routes) {
+    for (HttpRoute route : routes) {
+      vocabulary.addAll(route.parameters());
+      vocabulary.addAll(route.variables());
+    }
+  }
+
+  /** Returns the call with its parameters. Throws or fails with the reason for a rejection. */
+  CompletionStage<HttpCall> read(HttpRoute route, HttpCall call) {
+    if (route.scope() == Scope.PUBLIC || route.scope() == Scope.METRICS) {
+      // Rejecting a probe would restart the node.
+      return CompletableFuture.completedStage(call);
+    }
+    Set<String> ignored = new LinkedHashSet<>();
+    call.request().getHeaders().forEach(header -> checkHeader(route, header, ignored));
+    var query = HttpParameters.ofQuery(call.request().getHttpURI().getQuery());
+    for (String name : query.names()) {
+      if (!isExtra(route, name)) {
+        checkParameter(route, call, name, query, ignored);
+      }
+    }
+    return parametersInBody(route, call, ignored)
+        .thenApply(
+            body -> {
+              body.names().forEach(name -> checkParameter(route, call, name, body, ignored));
+              report(route, call, ignored);
+              return call.with(query.plus(body));
+            });
+  }
+
+  private static boolean isExtra(HttpRoute route, String name) {
+    return EXTRA.matcher(name).matches()
+        || (TIMESTAMP.matcher(name).matches()
+            && (route.isGet() || !route.parameters().contains("from")));
+  }
+
+  private static CompletionStage<HttpParameters> parametersInBody(
+      HttpRoute route, HttpCall call, Set<String> ignored) {
+    boolean hasBody =
+        call.request().getLength() > 0
+            || call.request().getHeaders().contains(HttpHeader.TRANSFER_ENCODING);
+    if (hasBody && route.body() == HttpRoute.Body.PARAMETERS) {
+      return call.body(MAX_FORM_BYTES).thenApply(HttpParameters::ofBody);
+    }
+    if (hasBody && route.body() == HttpRoute.Body.IGNORED) {
+      ignored.add("body");
+    }
+    return CompletableFuture.completedStage(HttpParameters.NONE);
+  }
+
+  private void checkParameter(
+      HttpRoute route, HttpCall call, String name, HttpParameters source, Set<String> ignored) {
+    int variable = route.variables().indexOf(name);
+    boolean repeatsPath =
+        variable >= 0 && source.all(name).equals(List.of(call.variable(variable)));
+    if (repeatsPath || route.parameters().contains(name)) {
+      return;
+    }
+    String lowerCase = name.toLowerCase(Locale.ROOT);
+    if (route.scope() == Scope.READ
+        && !vocabulary.contains(lowerCase)
+        && Spelling.closestMatch(lowerCase, route.parameters()).isEmpty()) {
+      ignored.add(name);
+      return;
+    }
+    throw new IllegalArgumentException(
+        "unknown parameter "
+            + name
+            + "; this route takes "
+            + (route.parameters().isEmpty() ? "none" : String.join(", ", route.parameters()))
+            + REMEDIES.getOrDefault(lowerCase, ""));
+  }
+
+  /** Checks the headers with a known meaning. Clients and proxies add any number of others. */
+  private static void checkHeader(HttpRoute route, HttpField header, Set<String> ignored) {
+    String name = header.getLowerCaseName();
+    String value = header.getValue().toLowerCase(Locale.ROOT);
+    if (value.isEmpty()) {
+      return;
+    }
+    switch (name) {
+      case "content-encoding" -> {
+        if (!route.isGet() && !value.matches("identity|utf-?8")) {
+          throw new HttpCall.Rejected(
+              415,
+              "Content-Encoding is not supported; send the body uncompressed, or omit the header to"
+                  + " pass the bytes on as they are");
+        }
+      }
+      case "content-type" -> {
+        if (!route.isGet() && value.startsWith("multipart/form-data")) {
+          throw new HttpCall.Rejected(
+              415,
+              "a multipart Content-Type is not supported; send the content itself, as curl"
+                  + " --data-binary does");
+        }
+      }
+      case "if-match", "if-none-match", "if-unmodified-since", "content-range" ->
+          require(route.isGet(), header, "changes are neither conditional nor partial");
+      case "x-http-method-override", "x-http-method", "x-method-override" ->
+          require(value.equalsIgnoreCase(route.method()), header, "use the method itself");
+      case "last-event-id" ->
+          require(route.scope() == Scope.READ, header, "a durable subscription resumes by itself");
+      default -> {
+        require(!name.matches("(x-)?kaiku-.*"), header, "use a parameter");
+        // The senders of webhooks add these, and their receivers cannot turn that off.
+        if (name.equals("idempotency-key") || name.startsWith("ce-")) {
+          ignored.add(name);
+        }
+      }
+    }
+  }
+
+  private static void require(boolean harmless, HttpField header, String remedy) {
+    if (!harmless) {
+      throw new IllegalArgumentException(
+          "the header " + header.getName() + " is not supported; " + remedy);
+    }
+  }
+
+  private void report(HttpRoute route, HttpCall call, Set<String> ignored) {
+    if (ignored.isEmpty()) {
+      return;
+    }
+    String all =
+        ignored.stream()
+            .map(name -> URLEncoder.encode(name, UTF_8))
+            .collect(Collectors.joining(", "));
+    String names = all.substring(0, Math.min(all.length(), MAX_IGNORED_CHARS));
+    call.response().getHeaders().put(IGNORED_HEADER, names);
+    if (warned.add(route)) {
+      LoggerFactory.getLogger(RequestReader.class)
+          .warn(
+              "{} {} ignores these parts of a request: {}. Further cases are reported only in the"
+                  + " response header {}",
+              route.method(),
+              route.path(),
+              names,
+              IGNORED_HEADER);
+    }
+  }
+}

@@ -1,0 +1,189 @@
+package io.kaiku.app.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests that each part of a request is applied, rejected or reported as ignored. */
+class RequestInputTest {
+  /** A topic with one event. */
+  private static final String ORDERS = "/api/durable/orders";
+
+  /** A topic that receives only requests that must have no effect. */
+  private static final String UNTOUCHED = "/api/durable/untouched";
+
+  private static KeeperNode node;
+
+  @BeforeAll
+  static void start(@TempDir Path directory) throws IOException {
+    node = new KeeperNode(directory, "durable.keep = [orders, untouched, other]", () -> "");
+    node.call("POST", ORDERS + "/events", "from=now");
+  }
+
+  @AfterAll
+  static void stop() {
+    node.close();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          json   | ''                                | {"from":"now"}                  | 0
+          form   | ''                                | from=now                        | 0
+          both   | from=now                          | {"from":"now","topic":"orders"} | 0
+          number | ''                                | {"from":7258118400000}          | 0
+          empty  | from=now&_=17&nocache=1&0.53      | {}                              | 0
+          none   | ''                                | {"from":null}                   | 1
+          age    | from=2h                           | ''                              | 1
+          offset | from=2200-03-01T08:30:00%2B02:00  | ''                              | 0
+          """)
+  void theStartComesFromTheQueryOrTheBody(String name, String query, String body, long lag) {
+    node.call("PUT", ORDERS + "/subscriptions/" + name + "?" + query, body);
+
+    assertThat(node.call("GET", ORDERS, "").path("subscriptions"))
+        .filteredOn(subscription -> subscription.path("name").asText().equals(name))
+        .extracting(subscription -> subscription.path("lag").asLong())
+        .containsExactly(lag);
+  }
+
+  @Test
+  void theResponseStatesTheStartThatWasApplied() {
+    String path = ORDERS + "/subscriptions/stated";
+
+    assertThat(node.call("PUT", path + "?from=2026-03-01T08:30:00+02:00", ""))
+        .hasToString("{\"result\":\"created\",\"from\":\"2026-03-01T06:30:00Z\"}");
+    assertThat(node.call("PUT", path + "?from=now", ""))
+        .hasToString("{\"result\":\"unchanged\",\"from\":null}");
+    assertThat(node.call("POST", path + "/reset", "from=2026-03-01+08:30:00+00"))
+        .hasToString("{\"result\":\"reset\",\"from\":\"2026-03-01T08:30:00Z\"}");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          PUT  | subscriptions/s?start=now       | ''                        | takes from, subject
+          PUT  | subscriptions/s?ts=1            | ''                        | parameter ts
+          PUT  | subscriptions/s                 | {"form":"now"}            | parameter form
+          PUT  | subscriptions/s                 | now                       | parameter now
+          PUT  | subscriptions/s                 | 1798553257000             | parameter 179
+          PUT  | subscriptions/s                 | {"from":{"at":1}}         | from must be
+          PUT  | subscriptions/s                 | {"from":"now"}{}          | JSON
+          PUT  | subscriptions/s                 | {"from":"now","from":"0"} | JSON
+          PUT  | subscriptions/s?from=now        | from=beginning            | only one from
+          PUT  | subscriptions/s?from=1798553257 | ''                        | milliseconds
+          PUT  | subscriptions/s?from=1M         | ''                        | ambiguous
+          PUT  | subscriptions/s?from=2026-03-01 | ''                        | no UTC offset
+          PUT  | subscriptions/s?subject=%FF     | ''                        | UTF-8
+          POST | events?Key=a                    | x                         | parameter Key
+          POST | events?header=a=1&header=A=2    | x                         | only one header a
+          POST | give-up                         | {"dryRun":true}           | takes none
+          GET  | events?limit=1&since=2h         | ''                        | parameter since
+          """)
+  void aParameterThatCannotBeAppliedIsRejected(
+      String method, String path, String body, String message) {
+    var response = node.send(method, UNTOUCHED + "/" + path, body);
+
+    assertThat(response.statusCode()).isEqualTo(400);
+    assertThat(response.body()).contains(message);
+    assertUntouched();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "POST, events,          Content-Encoding,       gzip,                            415",
+    "POST, events,          Content-Type,           multipart/form-data; boundary=x, 415",
+    "POST, events,          X-HTTP-Method-Override, GET,                             400",
+    "POST, events,          Kaiku-Key,              42,                              400",
+    "PUT,  subscriptions/s, If-None-Match,          *,                               400",
+    "GET,  events,          Last-Event-ID,          7,                               400"
+  })
+  void aHeaderThatCannotBeAppliedIsRejected(
+      String method, String path, String name, String value, int status) {
+    var response = node.send(method, UNTOUCHED + "/" + path, "", name, value);
+
+    assertThat(response.statusCode()).isEqualTo(status);
+    assertThat(response.body()).containsIgnoringCase(name);
+    assertUntouched();
+  }
+
+  private static void assertUntouched() {
+    JsonNode status = node.call("GET", UNTOUCHED, "");
+    assertThat(status.path("subscriptions")).isEmpty();
+    assertThat(status.at("/keepers/0/events").asLong(-1)).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "/api/topics/jobs/events?group=workers, 400",
+    "/api/durable?topic=orders, 400",
+    "/api/telemetry?period=3, 400",
+    "/api/durable/orders/events?follow=maybe, 400",
+    "/api/durable/orders/events?t=1798553257000&cacheBuster=x, 200",
+    "/api/durable/orders/subscriptions/head/events?timeoutMs=1m30s&backoffMs=250, 200",
+    "/api/durable/orders/subscriptions/head/events?timeoutMs=2h, 400",
+    "/readyz?verbose&limit=1, 200",
+    "/metrics?topic=orders, 200"
+  })
+  void readsAreCheckedToo(String path, int status) {
+    assertThat(node.head(path).statusCode()).isEqualTo(status);
+  }
+
+  @Test
+  void harmlessInputIsReportedAsIgnored() {
+    var read = node.send("GET", "/api/topics?dashboard=%0A&_=1", "", "If-None-Match", "\"a\"");
+    var published = node.send("POST", "/api/durable/other/events", "x", "Idempotency-Key", "1");
+    var acknowledged = node.send("POST", "/api/deliveries/gone/ack", "ok");
+
+    assertThat(List.of(read, published, acknowledged))
+        .extracting(one -> one.statusCode() + " " + one.headers().allValues("Kaiku-Ignored"))
+        .containsExactly("200 [dashboard]", "200 [idempotency-key]", "404 [body]");
+  }
+
+  @Test
+  void aFlagCanBeFalseAndAPayloadIsNeverAForm() throws IOException {
+    try (var replay = node.open(ORDERS + "/events?follow=false")) {
+      assertThat(replay.next("message").path("data").asText()).isEqualTo("from=now");
+      replay.next("end");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/api/stream", "/api/topics/news/events", ORDERS + "/events"})
+  void streamsTurnOffTheBufferOfAProxy(String path) throws IOException {
+    assertThat(node.headersOfStream(path).allValues("X-Accel-Buffering")).containsExactly("no");
+  }
+
+  @Test
+  void eachRouteDeclaresWhatIsDescribed() {
+    assertThat(node.routes).isNotEmpty().allSatisfy(OpenApi::check);
+  }
+
+  @Test
+  void randomBodiesAreClientErrors() {
+    var random = new Random(1);
+    String[] pieces = "{ } [ ] \"from\" : , null 1e999 from = & % %F é \0".split(" ", -1);
+    for (int i = 0; i < 100; i++) {
+      var body = new StringBuilder(i % 2 == 0 ? "{\"from\":" : "");
+      random.ints(1 + i % 5, 0, pieces.length).forEach(piece -> body.append(pieces[piece]));
+
+      var response = node.send("POST", UNTOUCHED + "/subscriptions/s/reset", body.toString());
+
+      assertThat(response.statusCode()).as("%s: %s", body, response.body()).isEqualTo(400);
+    }
+  }
+}
