@@ -93,8 +93,8 @@ public final class PeerBuilder {
   }
 
   /**
-   * Adds settings in HOCON that override {@code application.conf} and earlier calls. The prefix
-   * {@code kaiku.} may be left out if no key of the text has it.
+   * Adds settings in HOCON that override {@code application.conf} and earlier calls. If no key of
+   * the text has the prefix {@code kaiku.}, it is added with a warning.
    */
   public PeerBuilder config(String hocon) {
     try {

@@ -44,7 +44,7 @@ final class BusRecipes {
     EventBusBuilder builder =
         EventBus.builder()
             .config("kaiku.node.name = eu-1")
-            .config("streams.publish.max-block = 1s"); // The prefix is optional here.
+            .config("kaiku.streams.publish.max-block = 1s");
     return builder;
   }
 

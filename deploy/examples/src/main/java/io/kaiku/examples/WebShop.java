@@ -54,8 +54,8 @@ public final class WebShop {
     EventBus bus =
         EventBus.builder()
             .listen("/ip4/127.0.0.1/udp/0/quic-v1/webtransport", "/ip4/127.0.0.1/tcp/0/ws")
-            .config("streams.overlay = off") // Otherwise every page could watch the network.
-            .config("gossipsub.gossip.factor = 1") // Forwarded events reach all pages.
+            .config("kaiku.streams.overlay = off") // Otherwise every page could watch the network.
+            .config("kaiku.gossipsub.gossip.factor = 1") // Forwarded events reach all pages.
             .startBlocking();
 
     bus.requests("prices", Codec.json(Query.class), Codec.json(Price.class))

@@ -18,7 +18,9 @@ public final class ProxyProcess {
    */
   public static void main(String[] arguments) {
     PeerBuilder builder =
-        Peer.builder().dhtClient().config("swarm.dial.timeout = 20s, netty.dns.timeout = 1s");
+        Peer.builder()
+            .dhtClient()
+            .config("kaiku.swarm.dial.timeout = 20s, kaiku.netty.dns.timeout = 1s");
     if (arguments.length > 0) {
       // Kamon would look up the name of this host; see the manual's page on proxies.
       System.setProperty("kamon.environment.host", "localhost");

@@ -22,8 +22,8 @@ public final class SelfHealingProcess {
   private static final String ECHO = "/echo/1.0.0";
   private static final String SETTINGS =
       """
-      standby { takeover-after = 4s, step-down-after = 2s, drain-time = 10s }
-      streams.seed.max-backoff = 1s
+      kaiku.standby { takeover-after = 4s, step-down-after = 2s, drain-time = 10s }
+      kaiku.streams.seed.max-backoff = 1s
       """;
 
   private final Peer healing;

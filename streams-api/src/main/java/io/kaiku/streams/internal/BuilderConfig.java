@@ -19,45 +19,50 @@ public final class BuilderConfig {
   /**
    * The argument of one call.
    *
-   * @param shared whether it is an application's whole configuration, whose other keys are expected
+   * @param isText whether it was written for this call, rather than taken from an application's
+   *     configuration
    */
-  private record Layer(Config config, boolean shared) {}
+  private record Layer(Config config, boolean isText) {}
 
   private final List<Layer> layers = new ArrayList<>();
 
-  /** Adds HOCON text. Keys that are not Kaiku's are ignored with a warning. */
+  /** Adds HOCON text. A missing prefix, and keys that are not Kaiku's, cause a warning. */
   public void add(String hocon) {
-    layers.add(new Layer(ConfigFactory.parseString(hocon), false));
+    layers.add(new Layer(ConfigFactory.parseString(hocon), true));
   }
 
   /** Adds either an application's whole configuration, or the content of its Kaiku section. */
   public void add(Config config) {
-    layers.add(new Layer(config, config.root().containsKey(ROOT)));
+    layers.add(new Layer(config, false));
   }
 
   /**
    * Returns the layers, latest first, with the {@code kaiku} prefix added where it was left out.
    */
   public List<Config> sources() {
-    return layers.reversed().stream()
-        .map(layer -> layer.shared ? layer.config : prefixed(layer.config))
-        .toList();
+    return layers.reversed().stream().map(BuilderConfig::prefixed).toList();
   }
 
   /**
    * Copies Kaiku's sections below the root. The originals stay, as targets of substitutions. Beside
    * a {@code kaiku} section nothing is copied, because an application may use the same names.
    */
-  private static Config prefixed(Config config) {
+  private static Config prefixed(Layer layer) {
+    Config config = layer.config;
+    if (!layer.isText && config.root().containsKey(ROOT)) {
+      return config;
+    }
     Set<String> sections =
         config.root().containsKey(ROOT)
             ? Set.of()
             : ConfigFactory.defaultReference(ApplicationClassLoader.get()).getObject(ROOT).keySet();
     Config result = config;
+    Set<String> completed = new TreeSet<>();
     Set<String> ignored = new TreeSet<>();
     for (var entry : config.root().withoutKey(ROOT).entrySet()) {
       if (sections.contains(entry.getKey()) && entry.getValue() instanceof ConfigObject section) {
         result = result.withFallback(section.atKey(entry.getKey()).atKey(ROOT));
+        completed.add(ROOT + "." + entry.getKey());
       } else if (sections.contains(entry.getKey()) && entry.getKey().equals("proxy")) {
         // A mere warning would let the peer dial directly.
         throw new KaikuException.Misconfigured(
@@ -65,6 +70,13 @@ public final class BuilderConfig {
       } else {
         ignored.add(entry.getKey());
       }
+    }
+    if (layer.isText && !completed.isEmpty()) {
+      LoggerFactory.getLogger(BuilderConfig.class)
+          .warn(
+              "config(...) has settings without the prefix kaiku, and applies them below {}; add"
+                  + " the prefix, because files and text with other kaiku keys need it",
+              completed);
     }
     if (!ignored.isEmpty() && config.isResolved()) {
       LoggerFactory.getLogger(BuilderConfig.class)

@@ -116,7 +116,14 @@ public final class ReloadableSettings {
     List<Config> sources = new ArrayList<>(overrides);
     sources.add(ConfigFactory.defaultOverrides(loader));
     Config merged = overrides.stream().reduce(ConfigFactory.empty(), Config::withFallback);
-    Config all = merged.withFallback(ConfigFactory.load(loader)).resolve();
+    Config all = merged.withFallback(load()).resolve();
+    MisplacedSettings.report(
+        all,
+        ConfigFactory.defaultReferenceUnresolved(loader)
+            .withOnlyPath("kaiku")
+            .resolve()
+            .getObject("kaiku"),
+        LOG::warn);
     for (var entry : DeprecatedSettings.table()) {
       if (entry.isAlias() && DeprecatedSettings.isSet(all, entry.key())) {
         aliasesInUse.put(entry.successors().getFirst(), entry.key());
@@ -124,6 +131,16 @@ public final class ReloadableSettings {
     }
     return ProxySettings.apply(
         SettingsProfile.apply(DeprecatedSettings.translate(all, sources, LOG::warn)));
+  }
+
+  /** Restores the first key of a properties file, to which the parser adds a byte order mark. */
+  private Config load() {
+    Config loaded = ConfigFactory.load(loader);
+    ConfigValue marked = loaded.root().get("\uFEFFkaiku");
+    return marked == null
+        ? loaded
+        : ConfigFactory.load(
+            loader, ConfigFactory.defaultApplication(loader).withFallback(marked.atKey("kaiku")));
   }
 
   private static Map<String, ConfigValue> values(Config all) {

@@ -94,7 +94,7 @@ public final class DurableWorker {
         .keyFile(keyOf(directory))
         .keep(LogClient.TOPIC)
         .config(
-            "durable.directory = "
+            "kaiku.durable.directory = "
                 + ConfigUtil.quoteString(directory.resolve("events").toString()));
   }
 

@@ -20,7 +20,7 @@ final class KaikuLog implements LogClient {
     String manifest =
         keepers.stream()
             .map(ConfigUtil::quoteString)
-            .collect(Collectors.joining(", ", "durable.topic.keepers = [", "]"));
+            .collect(Collectors.joining(", ", "kaiku.durable.topic.keepers = [", "]"));
     topic = builder.config(manifest).startBlocking().topic(TOPIC, Codec.bytes()).durable();
   }
 

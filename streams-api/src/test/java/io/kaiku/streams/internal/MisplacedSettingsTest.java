@@ -1,0 +1,109 @@
+package io.kaiku.streams.internal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import java.io.IOException;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.slf4j.LoggerFactory;
+
+@Isolated // other tests log to the same loggers
+class MisplacedSettingsTest {
+  private static final String MAX_BLOCK = "kaiku.streams.publish.max-block";
+
+  private final Logger logger = (Logger) LoggerFactory.getLogger("io.kaiku.streams.internal");
+  private final ListAppender<ILoggingEvent> log = new ListAppender<>();
+  private final BuilderConfig builder = new BuilderConfig();
+  @TempDir private Path directory;
+
+  @BeforeEach
+  void recordLog() {
+    log.start();
+    logger.setLevel(Level.WARN);
+    logger.addAppender(log);
+  }
+
+  @AfterEach
+  void stopRecording() {
+    logger.detachAppender(log);
+    logger.setLevel(null);
+  }
+
+  @Test
+  void textWithoutThePrefixAppliesWithAWarning() {
+    builder.add("streams.publish.max-block = 1s");
+
+    assertThat(load().getString(MAX_BLOCK)).isEqualTo("1s");
+    assertThat(warnings()).singleElement().asString().contains("prefix", "kaiku.streams");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "streams.publish.max-block = 1s, " + MAX_BLOCK,
+    "Kaiku.streams.publish.max-block = 1s, " + MAX_BLOCK,
+    "kaiku.kaiku.streams.publish.max-block = 1s, " + MAX_BLOCK,
+    "\"kaiku.streams.publish.max-block\" = 1s, " + MAX_BLOCK,
+    "durable.topics.orders.publishers = [a], kaiku.durable.topics.orders.publishers"
+  })
+  void aSettingThatHasNoEffectIsReported(String text, String meant) throws IOException {
+    var unusedFromFile = loadWith("application.conf", text);
+    builder.add(ConfigFactory.parseString("kaiku.node.name = a\n" + text));
+    var unusedFromCode = load();
+
+    assertThat(warnings()).hasSize(2).allMatch(warning -> warning.contains("write " + meant));
+  }
+
+  @Test
+  void sectionsOfTheApplicationAndTheContentOfKaikusAreNotReported() throws IOException {
+    builder.add(ConfigFactory.parseString("streams.publish.max-block = 1s"));
+
+    var unused =
+        loadWith("application.conf", "node { rack = 7, name = a }, kaiku.node.name = ${node.name}");
+
+    assertThat(warnings()).isEmpty();
+  }
+
+  @Test
+  void theFirstPropertyAfterAByteOrderMarkApplies() throws IOException {
+    Config all = loadWith("application.properties", "\uFEFF" + MAX_BLOCK + "=1s");
+
+    assertThat(all.getString(MAX_BLOCK)).isEqualTo("1s");
+    assertThat(warnings()).isEmpty();
+  }
+
+  private Config load() {
+    return new ReloadableSettings(builder.sources()).initial();
+  }
+
+  private Config loadWith(String resource, String text) throws IOException {
+    Files.writeString(directory.resolve(resource), text);
+    Thread thread = Thread.currentThread();
+    ClassLoader before = thread.getContextClassLoader();
+    try (var loader = new URLClassLoader(new URL[] {directory.toUri().toURL()}, before)) {
+      thread.setContextClassLoader(loader);
+      return load();
+    } finally {
+      thread.setContextClassLoader(before);
+    }
+  }
+
+  private List<String> warnings() {
+    return log.list.stream().map(ILoggingEvent::getFormattedMessage).toList();
+  }
+}
