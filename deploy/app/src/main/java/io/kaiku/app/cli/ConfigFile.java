@@ -5,7 +5,6 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigList;
 import com.typesafe.config.ConfigObject;
-import com.typesafe.config.ConfigParseOptions;
 import com.typesafe.config.ConfigRenderOptions;
 import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
@@ -20,6 +19,7 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
@@ -32,7 +32,6 @@ public final class ConfigFile {
   private static final String ROOT = "kaiku";
   private static final String OPTIONS = ROOT + ".options";
   private static final String FILE = "kaiku-config-file";
-  private static final int MAX_BYTES = 16 << 20;
 
   private ConfigFile() {}
 
@@ -49,11 +48,11 @@ public final class ConfigFile {
           "the file " + file + " does not exist or is not readable; correct --config");
     }
     try {
-      if (!Files.readAttributes(file, BasicFileAttributes.class).isOther()) {
-        var unused = parse(file); // a pipe can be read only once, so it is not checked
+      boolean isPipe = Files.readAttributes(file, BasicFileAttributes.class).isOther();
+      if (!isPipe) {
+        var unused = parse(file); // a pipe can be read only once, so its bytes are not checked
       }
-      System.setProperty("config.file", file.toString());
-      ConfigFactory.invalidateCaches();
+      ConfigLoader.install(file, isPipe);
       var all = ConfigFactory.load();
       // Config.resolveWith fails where a substitution overrides an earlier value of the file.
       var nested = ConfigFactory.defaultApplication().atKey(FILE).withFallback(all);
@@ -69,12 +68,13 @@ public final class ConfigFile {
   }
 
   /**
-   * Parses a HOCON file, which must be UTF-8. The parser silently replaces invalid bytes with
-   * U+FFFD; that is accepted in comments and rejected in keys and values, also in included files.
+   * Parses a properties file, or a HOCON file in UTF-8. The parser silently replaces invalid bytes
+   * with U+FFFD; that is accepted in comments and rejected in keys and values, also in included
+   * files.
    */
   public static Config parse(Path file) throws IOException {
-    try (var reader = TextReader.of(Files.newInputStream(file), MAX_BYTES)) {
-      if (!reader.charset().equals(StandardCharsets.UTF_8)) {
+    try (var reader = TextReader.of(Files.newInputStream(file), ConfigLoader.MAX_BYTES)) {
+      if (!reader.charset().equals(StandardCharsets.UTF_8) && !ConfigLoader.isProperties(file)) {
         throw new IOException("it is encoded in UTF-16; save the file as UTF-8");
       }
       if (reader.remainingText().contains("\0")) {
@@ -82,9 +82,7 @@ public final class ConfigFile {
       }
     }
     try {
-      var config =
-          ConfigFactory.parseFile(
-              file.toFile(), ConfigParseOptions.defaults().setAllowMissing(false));
+      var config = ConfigLoader.parse(file);
       requireUtf8("", config.root());
       return config;
     } catch (ConfigException e) {
@@ -135,7 +133,10 @@ public final class ConfigFile {
     var origin = value.origin();
     var line = origin.lineNumber() < 0 ? key : "line " + origin.lineNumber();
     throw new IOException(
-        line + " of " + origin.filename() + " is not UTF-8; save the file as UTF-8");
+        line
+            + " of "
+            + Objects.requireNonNullElse(origin.filename(), origin.description())
+            + " is not UTF-8; save the file as UTF-8");
   }
 
   /**

@@ -4,8 +4,6 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.cli.ProcessInput;
 import io.kaiku.kernel.proxy.ProxyUrl;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
@@ -34,9 +32,7 @@ public final class ProxyMode {
         parsed.asCommandLineList().stream()
             .map(line -> line.getCommandSpec().findOption("--proxy"))
             .anyMatch(option -> option != null && isOn(option.getValue()));
-    String file = System.getProperty("config.file");
-    boolean canReload = file == null || Files.isRegularFile(Path.of(file)); // a pipe is now empty
-    if (proxied && canReload && setting(KAMON_HOST).equals("auto")) {
+    if (proxied && setting(KAMON_HOST).equals("auto")) {
       System.setProperty(KAMON_HOST, "localhost");
       ConfigFactory.invalidateCaches();
     }
