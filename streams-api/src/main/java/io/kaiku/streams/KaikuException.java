@@ -81,8 +81,7 @@ public abstract sealed class KaikuException extends RuntimeException {
       super(
           "keyFile",
           "the key file " + file + " cannot be used: " + messageOf(cause),
-          "use a valid key file that this user can access, or omit the setting to get a new"
-              + " identity at each start",
+          "use a valid key file that this user can access, with its password if it has one",
           cause);
     }
   }

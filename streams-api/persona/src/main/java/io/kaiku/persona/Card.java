@@ -3,6 +3,7 @@ package io.kaiku.persona;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.text.TextReader;
 import io.kaiku.persona.core.SignedCard;
 import io.kaiku.streams.KaikuException;
 import java.nio.file.Path;
@@ -22,13 +23,14 @@ public final class Card {
   }
 
   /**
-   * Decodes and verifies the result of {@link #text}.
+   * Decodes and verifies the result of {@link #text}. Blank lines and {@code #} comments are
+   * skipped.
    *
    * @throws KaikuException.Misconfigured if the text is not a valid card
    */
   public static Card parse(String text) {
     try {
-      return new Card(SignedCard.parse(text.strip()));
+      return new Card(SignedCard.parse(TextReader.onlyEntry(text)));
     } catch (MalformedException e) {
       throw new KaikuException.Misconfigured(
           "card", "the card is invalid: " + e.getMessage(), "get a new copy from its owner", e);

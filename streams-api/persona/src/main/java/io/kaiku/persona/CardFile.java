@@ -56,7 +56,7 @@ final class CardFile {
       throw new KaikuException.Misconfigured(
           "card",
           "line " + line.number() + " of " + file + " is not a valid card: " + e.getMessage(),
-          "replace or delete the line",
+          TextReader.JOIN_LINES + "; otherwise replace or delete the line",
           e);
     }
   }

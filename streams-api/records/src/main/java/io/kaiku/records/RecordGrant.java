@@ -54,13 +54,14 @@ public final class RecordGrant {
   }
 
   /**
-   * Decodes and verifies the result of {@link #text}. The grant may have expired.
+   * Decodes and verifies the result of {@link #text}, or the output of {@code kaiku records grant}.
+   * Blank lines and {@code #} comments are skipped. The grant may have expired.
    *
    * @throws KaikuException.Misconfigured if the text is not a valid grant
    */
   public static RecordGrant parse(String text) {
     try {
-      return decode(text.strip());
+      return decode(TextReader.onlyEntry(text));
     } catch (MalformedException e) {
       throw invalid("the text", e);
     }
@@ -74,15 +75,7 @@ public final class RecordGrant {
    */
   public static RecordGrant read(Path file) {
     try (TextReader reader = TextReader.of(Files.newInputStream(file), MAX_FILE_BYTES)) {
-      TextReader.Line line = reader.nextEntry();
-      if (line == null) {
-        throw new MalformedException("it is empty");
-      }
-      RecordGrant grant = decode(line.textBeforeComment());
-      if (reader.nextEntry() != null) {
-        throw new MalformedException("it has a further line after the grant");
-      }
-      return grant;
+      return decode(reader.onlyEntry());
     } catch (MalformedException e) {
       throw invalid(file.toString(), e);
     } catch (IOException e) {

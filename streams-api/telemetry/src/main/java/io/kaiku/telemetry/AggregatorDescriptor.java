@@ -20,7 +20,8 @@ import java.nio.file.Path;
  */
 public final class AggregatorDescriptor {
   private static final int MAX_FILE_BYTES = 16 << 10;
-  private static final String REMEDY = "use what `kaiku telemetry key` has written";
+  private static final String REMEDY =
+      TextReader.JOIN_LINES + "; otherwise " + "use what `kaiku telemetry key` has written";
 
   private final AggregatorConfig config;
 
@@ -43,10 +44,11 @@ public final class AggregatorDescriptor {
     }
   }
 
-  /** Parses the result of {@link #toString}. */
+  /** Parses the result of {@link #toString}. Blank lines and {@code #} comments are skipped. */
   public static AggregatorDescriptor parse(String text) {
     try {
-      return new AggregatorDescriptor(AggregatorConfig.parse(text));
+      return new AggregatorDescriptor(
+          AggregatorConfig.parse(text.replaceAll("\uFEFF|#.*", "").replaceAll("\\h", " ")));
     } catch (MalformedException e) {
       throw new KaikuException.Misconfigured(
           "aggregator", "the text does not describe an aggregator: " + e.getMessage(), REMEDY, e);
@@ -58,7 +60,7 @@ public final class AggregatorDescriptor {
     try (var reader = TextReader.of(Files.newInputStream(file), MAX_FILE_BYTES)) {
       TextReader.Line line = reader.nextEntry();
       return new AggregatorDescriptor(
-          AggregatorConfig.parse(line == null ? "" : line.bytes().utf8()));
+          AggregatorConfig.parse(line == null ? "" : line.textBeforeComment()));
     } catch (IOException | MalformedException e) {
       throw new KaikuException.Misconfigured(
           "aggregator",

@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.text.Normalizer;
 import java.util.Arrays;
 import java.util.random.RandomGenerator;
+import java.util.regex.Pattern;
 import org.bouncycastle.crypto.InvalidCipherTextException;
 import org.bouncycastle.crypto.generators.SCrypt;
 import org.bouncycastle.crypto.modes.ChaCha20Poly1305;
@@ -44,6 +45,7 @@ public final class KeyFiles {
   private static final int SALT_AT = MAGIC.size() + 4;
   private static final int NONCE_AT = SALT_AT + SALT_SIZE;
   private static final int BODY_AT = NONCE_AT + NONCE_SIZE;
+  private static final Pattern WITHOUT_SPACES = Pattern.compile("(?sU)\\S(.*\\S)?");
   private static final int MAX_SIZE = BODY_AT + KeyCodec.MAX_SIZE + TAG_SIZE;
 
   private KeyFiles() {}
@@ -60,6 +62,36 @@ public final class KeyFiles {
    * @throws MalformedException if the file holds no usable key, or the password is wrong or missing
    */
   public static Identity decode(Bytes file, char @Nullable [] password) throws MalformedException {
+    try {
+      return decodeAnyFormat(file, password);
+    } catch (MalformedException e) {
+      if (password != null && opensWithoutSpaces(file, password)) {
+        throw new MalformedException(
+            "the password starts or ends with spaces that the key's password lacks; remove them",
+            e);
+      }
+      throw e;
+    }
+  }
+
+  private static boolean opensWithoutSpaces(Bytes file, char[] password) {
+    var word = WITHOUT_SPACES.matcher(CharBuffer.wrap(password));
+    if (!word.find() || word.end() - word.start() == password.length) {
+      return false;
+    }
+    char[] trimmed = Arrays.copyOfRange(password, word.start(), word.end());
+    try {
+      var unused = decodeAnyFormat(file, trimmed);
+      return true;
+    } catch (MalformedException e) {
+      return false;
+    } finally {
+      Arrays.fill(trimmed, '\0');
+    }
+  }
+
+  private static Identity decodeAnyFormat(Bytes file, char @Nullable [] password)
+      throws MalformedException {
     if (isEncrypted(file)) {
       return decodeEncrypted(file, required(password));
     }

@@ -30,6 +30,10 @@ import org.jspecify.annotations.Nullable;
  * thread-safe.
  */
 public final class TextReader implements Closeable {
+  /** The remedy for an entry that may have been split. */
+  public static final String JOIN_LINES =
+      "if an e-mail or an editor has wrapped long lines, join them";
+
   private static final Bytes UTF_8_MARK = Bytes.fromHex("efbbbf");
   private static final Bytes UTF_16LE_MARK = Bytes.fromHex("fffe");
   private static final Bytes UTF_16BE_MARK = Bytes.fromHex("feff");
@@ -153,6 +157,28 @@ public final class TextReader implements Closeable {
       line = nextLine();
     }
     return line;
+  }
+
+  /** Returns the text of the only remaining entry, without its comment. */
+  public String onlyEntry() throws IOException, MalformedException {
+    Line entry = nextEntry();
+    if (entry == null) {
+      throw new MalformedException("it is empty");
+    }
+    String text = entry.textBeforeComment();
+    if (nextEntry() != null) {
+      throw new MalformedException("it has several lines that are not comments; " + JOIN_LINES);
+    }
+    return text;
+  }
+
+  /** Returns the {@linkplain #onlyEntry() only entry} of a text. */
+  public static String onlyEntry(String text) throws MalformedException {
+    try (TextReader reader = of(Bytes.utf8(text))) {
+      return reader.onlyEntry();
+    } catch (IOException e) {
+      throw new MalformedException(describe(e), e);
+    }
   }
 
   /** Returns the bytes that follow the last line: {@code count}, or fewer at the end. */

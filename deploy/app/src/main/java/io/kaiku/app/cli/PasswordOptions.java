@@ -61,7 +61,12 @@ public final class PasswordOptions {
       if (passwords.size() == 1) {
         throw e;
       }
-      return Keys.encrypted(key, passwords.getLast().toCharArray()).load();
+      try {
+        return Keys.encrypted(key, passwords.getLast().toCharArray()).load();
+      } catch (KaikuException.KeyUnusable second) {
+        e.addSuppressed(second);
+        throw e;
+      }
     }
   }
 

@@ -49,6 +49,18 @@ class PasswordFileTest {
   }
 
   @Test
+  void spacesAroundAWrongPasswordAreMentioned() throws IOException {
+    var key = directory.resolve("key");
+    var unused = Keys.encrypted(key, "horse".toCharArray()).create(KeyType.ED25519);
+    var password = password("# eu-1\nhorse \n");
+
+    assertThatThrownBy(() -> password.load(key))
+        .hasMessageContaining("starts or ends with spaces")
+        .hasMessageNotContaining("new identity")
+        .hasMessageNotContaining("horse");
+  }
+
+  @Test
   void aFileWithOnlyAByteOrderMarkIsEmpty() throws IOException {
     var password = password("\uFEFF\r\n");
 
