@@ -70,7 +70,9 @@ class RecordsCommandTest {
     String shop = grant("visitors", 1, "--writer", shopId);
 
     assertThat(KaikuProcess.run(withGrant("write", own, "owner.key", "two\nlines")).lines())
-        .containsExactly("1 of 1 server stored slot 0");
+        .singleElement()
+        .asString()
+        .matches("1 of 1 server stored slot 0; without --renew, it expires at \\S+Z");
     KaikuProcess.run(withGrant("write", shop, "shop.key", "40"));
     try (var renewing =
         KaikuProcess.start(

@@ -73,6 +73,17 @@ record AdminAccess(Mode mode, TokenFile adminToken, TokenFile readToken, List<St
     }
   }
 
+  /** Returns a warning if other hosts can read the API of a server on this host without a token. */
+  Optional<String> exposure(String boundHost) {
+    return mode != Mode.WRITES || boundHost.matches("(?i)localhost|127\\.[\\d.]+|::1")
+        ? Optional.empty()
+        : Optional.of(
+            "The admin server on "
+                + boundHost
+                + " shows peers, addresses, topics and the keys of sampled events to every client"
+                + " that can reach it; require a token with --admin-auth api");
+  }
+
   /**
    * Returns whether a request may name this host. The check stops DNS rebinding, in which a web
    * site points its own name at this server and reads the responses through a visitor's browser.

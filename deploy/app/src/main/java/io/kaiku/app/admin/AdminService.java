@@ -80,8 +80,9 @@ public final class AdminService implements AutoCloseable {
    */
   public void prepare() {
     if (address != null) {
-      AdminAddress.parse(address);
+      String host = AdminAddress.parse(address).host();
       policy().validate();
+      policy().exposure(host).ifPresent(LoggerFactory.getLogger(AdminService.class)::warn);
       Logging.keepRecentLines();
     }
     if (metricsOptions.address().isPresent()
@@ -152,6 +153,11 @@ public final class AdminService implements AutoCloseable {
 
   private void serve(String listenAddress, List<HttpRoute> routes) {
     server = AdminServer.start(AdminAddress.parse(listenAddress), policy(), routes);
+  }
+
+  /** Returns whether {@code --admin} is set. */
+  public boolean isEnabled() {
+    return address != null;
   }
 
   /** Returns the URL of the admin server, if it is running. */

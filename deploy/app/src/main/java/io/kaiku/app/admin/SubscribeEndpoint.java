@@ -34,7 +34,17 @@ final class SubscribeEndpoint {
         consumer
             .onMissed(count -> client.send("missed", EventFormat.missed(topic, count)))
             .start(message -> client.send("message", EventFormat.message(message)));
-    var unused = subscription.ended().whenComplete((done, failure) -> client.end());
+    var unused =
+        subscription
+            .ended()
+            .whenComplete(
+                (done, failure) -> {
+                  if (failure == null) {
+                    client.end();
+                  } else {
+                    client.endWith(failure);
+                  }
+                });
     return subscription::close;
   }
 }

@@ -301,7 +301,11 @@ public final class RecordsCommand implements Runnable {
                 + Output.count(result.servers(), "server")
                 + (entry.value().isEmpty() ? " cleared slot " : " stored slot ")
                 + entry.slot()
-                + (renew ? "; renewing it until you press Ctrl-C" : ""));
+                + (renew
+                    ? "; renewing it until you press Ctrl-C"
+                    : entry.value().isEmpty()
+                        ? ""
+                        : "; without --renew, it expires at " + entry.expires()));
   }
 
   private static JsonFields fields(String event, RecordEntry entry) {

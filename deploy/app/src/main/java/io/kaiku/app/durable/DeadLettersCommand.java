@@ -102,13 +102,14 @@ public final class DeadLettersCommand extends CommandGroup {
           () ->
               String.format(
                   Locale.ROOT,
-                  "%s  %s, after %s: %s%n  event %s%n  id    %s",
+                  "%s  %s, after %s: %s%n  event %s%n  id    %s%n  by    %s",
                   Table.time(message.publishedAt()),
                   Output.escapeLine(letter.subscription()),
                   Output.count(letter.attempts(), "attempt"),
                   Output.escapeLine(letter.reason()),
                   Output.escapeLine(EventFormat.payload(letter.bytes())),
-                  LogFormat.idOf(message)));
+                  LogFormat.idOf(message),
+                  message.from()));
     }
   }
 
@@ -167,7 +168,7 @@ public final class DeadLettersCommand extends CommandGroup {
           });
       output.event(
           JsonFields.event("deadLetters").put("count", count),
-          () -> "published " + Output.count(count, "dead letter") + " again");
+          () -> "published " + Output.count(count, "dead letter") + " again, to all subscriptions");
       if (!unseen.isEmpty()) {
         throw new CommandException(
             ExitCode.FAILED,
@@ -189,7 +190,7 @@ public final class DeadLettersCommand extends CommandGroup {
               .put("id", LogFormat.idOf(message))
               .put("epoch", stored.epoch())
               .put("sequence", stored.sequence()),
-          () -> LogFormat.idOf(message) + " " + stored);
+          () -> LogFormat.idOf(message) + " " + stored + ", given up by " + message.from());
     }
   }
 }

@@ -88,6 +88,17 @@ class AdminAccessTest {
   }
 
   @Test
+  void openReadsBeyondLoopbackCauseAWarning() {
+    var none = new TokenFile(null);
+
+    assertThat(AdminAccess.openReads(none).exposure("0.0.0.0").orElseThrow())
+        .contains("--admin-auth api");
+    assertThat(AdminAccess.openReads(none).exposure("127.0.0.1")).isEmpty();
+    assertThat(new AdminAccess(AdminAccess.Mode.API, none, none, List.of()).exposure("::"))
+        .isEmpty();
+  }
+
+  @Test
   void acceptsClusterNamesAndConfiguredNamesOnly() throws IOException {
     try (var server = serve(AdminAccess.openReads(NONE, "Admin.example.org", "*.kaiku"))) {
       for (var host :

@@ -171,7 +171,8 @@ class DurableCommandsTest {
     }
 
     List<String> listed = client("dead-letters", "list", "orders").lines();
-    assertThat(listed).hasSize(7).containsSubsequence("  event 1", "  event 2", "2 dead letters");
+    assertThat(listed.get(3)).startsWith("  by    12D3");
+    assertThat(listed).hasSize(9).containsSubsequence("  event 1", "  event 2", "2 dead letters");
     assertThat(listed.getFirst())
         .endsWith(
             "billing, after 1 attempt: java.lang.IllegalStateException: declined\\u000a\\u001b[2J");
