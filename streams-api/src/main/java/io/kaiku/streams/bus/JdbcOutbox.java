@@ -27,31 +27,28 @@ import javax.sql.DataSource;
  * <p>Each event is published at least once. All its copies have the same {@link
  * JdbcPositions#ID_HEADER}, so a consumer with {@link JdbcPositions} applies one of them.
  *
- * <p>The events of a key are published in the order in which they were added, if each transaction
- * has committed before the next one adds its event. To ensure that, update or lock the row of the
- * entity first.
+ * <p>The events of a key are published in the order in which their transactions have committed. A
+ * trigger ensures that, and {@link #open} logs a warning if it may not create the trigger.
  *
  * @param <T> the event type
  */
 public final class JdbcOutbox<T> {
-  private final DataSource source;
   private final DurableTopic<T> topic;
   private final OutboxTable table;
 
-  private JdbcOutbox(DataSource source, DurableTopic<T> topic, OutboxTable table) {
-    this.source = source;
+  private JdbcOutbox(DurableTopic<T> topic, OutboxTable table) {
     this.topic = topic;
     this.table = table;
   }
 
   /**
-   * Returns the outbox of a topic, and creates its table unless that exists. It blocks.
+   * Returns the outbox of a topic, and creates its table and trigger unless they exist. It blocks.
    *
    * @throws SQLException if the database fails, or the table has another layout
    */
   public static <T> JdbcOutbox<T> open(DataSource dataSource, DurableTopic<T> topic)
       throws SQLException {
-    return new JdbcOutbox<>(dataSource, topic, OutboxTable.open(dataSource, topic.name()));
+    return new JdbcOutbox<>(topic, OutboxTable.open(dataSource, topic.name()));
   }
 
   /**
@@ -62,8 +59,8 @@ public final class JdbcOutbox<T> {
    * @param meta its {@link JdbcPositions#ID_HEADER} is replaced, so that the headers of a received
    *     event can be passed on
    * @return the ID of the event
-   * @throws KaikuException if the event cannot be published, or the connection has no transaction.
-   *     Nothing has been written then.
+   * @throws KaikuException if the event cannot be published, or the connection has no transaction
+   *     or leads to another database or schema. Nothing has been written then.
    */
   public String add(Connection connection, T event, Meta meta) throws SQLException {
     if (connection.getAutoCommit()) {
@@ -84,8 +81,8 @@ public final class JdbcOutbox<T> {
   }
 
   /**
-   * Starts a relay, which keeps one connection of the data source. Every replica of a service can
-   * start one: one of them is active, and another takes over when it stops or fails.
+   * Starts a relay. All relays of a peer share one connection of the data source. Every replica of
+   * a service can start one: one of them is active, and another takes over when it stops or fails.
    *
    * @throws io.kaiku.streams.DurableException.NotStored if this peer may not publish to the topic
    */
@@ -93,6 +90,6 @@ public final class JdbcOutbox<T> {
     DurableTopic<Bytes> encoded =
         new EventTopic<>(topic.live().raw(), Codec.bytes(), topic.peer, topic.counters).durable();
     var unused = encoded.entryOf(Bytes.EMPTY, Meta.none());
-    return new OutboxRelay(source, table, encoded);
+    return new OutboxRelay(table, encoded);
   }
 }

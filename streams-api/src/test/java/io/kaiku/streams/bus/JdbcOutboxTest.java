@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import javax.sql.DataSource;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.Test;
 @Tag("long")
 class JdbcOutboxTest extends JdbcFixture {
   private static final String ACTIVE_RELAY =
-      "pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND granted)";
+      "pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND objsubid = 1 AND granted)";
 
   private JdbcOutbox<Integer> outbox;
 
@@ -211,18 +212,21 @@ class JdbcOutboxTest extends JdbcFixture {
     commit("", 3, 4);
     commit("good", 5);
     database.execute(
-        "UPDATE kaiku_outbox SET payload = repeat('1', 2000000)::bytea WHERE id = 1;"
-            + " UPDATE kaiku_outbox SET subject = '*' WHERE id = 3");
+        "UPDATE kaiku_outbox SET payload = repeat('1', 2000000)::bytea WHERE payload = '1';"
+            + " UPDATE kaiku_outbox SET subject = '*' WHERE payload = '3'");
     OutboxRelay relay = outbox.startRelay();
     awaitRows(3);
     commit("bad", 6);
     commit("good", 7);
     awaitRows(4);
     assertThat(Orders.replay(keeper)).containsExactly(4, 5, 7);
-    assertThat(database.column("SELECT refusal FROM kaiku_outbox WHERE id = 1").getFirst())
+    assertThat(
+            database
+                .column("SELECT refusal FROM kaiku_outbox WHERE length(payload) > 1")
+                .getFirst())
         .contains("split it");
 
-    database.execute("DELETE FROM kaiku_outbox WHERE id = 1");
+    database.execute("DELETE FROM kaiku_outbox WHERE length(payload) > 1");
     awaitRows(1);
     relay.close();
     database.execute("UPDATE kaiku_outbox SET subject = ''");
@@ -246,6 +250,33 @@ class JdbcOutboxTest extends JdbcFixture {
     consume(keeper, BOOK);
     awaitCaughtUp(keeper);
     assertThat(database.ledger()).containsExactly(1, 2);
+  }
+
+  @Test
+  void relaysShareAConnectionButStopAndWaitSeparately() throws Exception {
+    DataSource pool = database.pool();
+    var unkept = JdbcOutbox.open(pool, keeper.topic("unkept", Codec.utf8()).durable());
+    outbox = JdbcOutbox.open(pool, Orders.of(keeper));
+    try (Connection connection = begin()) {
+      unkept.add(connection, "waits", Meta.none());
+      connection.commit();
+    }
+    unkept.startRelay();
+    OutboxRelay first = outbox.startRelay();
+    OutboxRelay second = outbox.startRelay();
+    commit("one", 1);
+    awaitRows(1);
+    assertThat(database.sessions(ACTIVE_RELAY)).isOne();
+
+    first.close();
+    commit("one", 2);
+    awaitRows(1);
+    second.close();
+    outboxOf(buses.start("eu", "", keeper)).startRelay();
+    commit("one", 3);
+
+    awaitRows(1);
+    assertThat(Orders.replay(keeper)).containsExactly(1, 2, 3);
   }
 
   @Test

@@ -140,7 +140,10 @@ public final class EffectLog {
 
   private void prepare() throws SQLException {
     if (!prepared) {
-      PositionTable.LAYOUT.prepare(source);
+      try (var transaction = new Transaction(source)) {
+        PositionTable.LAYOUT.prepare(transaction.connection);
+        transaction.connection.commit();
+      }
       prepared = true;
     }
   }

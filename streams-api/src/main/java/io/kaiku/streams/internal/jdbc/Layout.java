@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.jdbc;
 
+import io.kaiku.node.metrics.LogThrottle;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -8,7 +9,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Objects;
-import javax.sql.DataSource;
+import org.slf4j.LoggerFactory;
 
 /**
  * A stored format: a table, and the script that creates it with all that belongs to it. The name of
@@ -20,34 +21,66 @@ record Layout(String table, int version) {
   /** The advisory lock for creating tables: "KaikuDDL" in ASCII. */
   private static final long LOCK = 0x4b61696b7544444cL;
 
-  /** Creates the tables unless they exist, and checks their version. */
-  void prepare(DataSource source) throws SQLException {
-    try (var transaction = new Transaction(source)) {
-      Connection connection = transaction.connection;
-      String product = connection.getMetaData().getDatabaseProductName();
-      if (!product.equals("PostgreSQL")) {
-        throw new SQLException("the database is " + product + ", but Kaiku supports PostgreSQL");
-      }
-      // CREATE TABLE IF NOT EXISTS fails if another transaction is creating the table.
-      Sql.execute(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
-      Sql.execute(connection, "SET LOCAL idle_in_transaction_session_timeout = '30s'");
-      Sql.execute(connection, "SELECT pg_advisory_xact_lock(?), " + Sql.COMMIT_SYNCHRONOUSLY, LOCK);
-      if (primaryKey(connection).isEmpty()) {
-        create(connection);
-      }
-      List<String> found = primaryKey(connection);
-      String expected = table + "_v" + version;
-      if (!found.equals(List.of(expected))) {
-        throw new SQLException(
-            "the table "
-                + table
-                + " has the layout "
-                + found
-                + ", but this release reads only "
-                + expected
-                + "; use the release that has created it");
-      }
-      connection.commit();
+  private static final int MIN_SERVER_VERSION = 14;
+  private static final LogThrottle DURABILITY_LOG = new LogThrottle();
+
+  private static final String IS_DURABLE =
+      "SELECT relpersistence = 'p' AND current_setting('fsync')::boolean FROM pg_class WHERE oid ="
+          + " to_regclass(?)";
+
+  /** Creates the tables unless they exist, and checks their version. The caller commits. */
+  void prepare(Connection connection) throws SQLException {
+    String product = connection.getMetaData().getDatabaseProductName();
+    if (!product.equals("PostgreSQL")) {
+      throw new SQLException("the database is " + product + ", but Kaiku supports PostgreSQL");
+    }
+    int major = connection.getMetaData().getDatabaseMajorVersion();
+    if (major < MIN_SERVER_VERSION) {
+      throw new SQLException(
+          "the database is PostgreSQL "
+              + major
+              + ", but Kaiku needs at least version "
+              + MIN_SERVER_VERSION);
+    }
+    // CREATE TABLE IF NOT EXISTS fails if another transaction is creating the table.
+    Sql.execute(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
+    Sql.execute(connection, "SET LOCAL idle_in_transaction_session_timeout = '30s'");
+    Sql.execute(connection, "SELECT pg_advisory_xact_lock(?), " + Sql.COMMIT_SYNCHRONOUSLY, LOCK);
+    if (primaryKey(connection).isEmpty()) {
+      create(connection);
+    }
+    List<String> found = primaryKey(connection);
+    String expected = table + "_v" + version;
+    if (!found.equals(List.of(expected))) {
+      throw new SQLException(
+          "the table "
+              + table
+              + " has the layout "
+              + found
+              + ", but this release reads only "
+              + expected
+              + "; use the release that has created it");
+    }
+    if (!Sql.test(connection, IS_DURABLE, table)
+        && DURABILITY_LOG.record(1, System.nanoTime() / 1_000_000) > 0) {
+      LoggerFactory.getLogger(Layout.class)
+          .warn(
+              "a crash of the database can lose or repeat events, because {} is unlogged or fsync"
+                  + " is off",
+              table);
+    }
+  }
+
+  static String pathOf(String script) {
+    return SCRIPTS + script + ".sql";
+  }
+
+  static void run(Connection connection, String script) throws SQLException {
+    try (InputStream text =
+        Objects.requireNonNull(Layout.class.getResourceAsStream(pathOf(script)))) {
+      Sql.execute(connection, new String(text.readAllBytes(), StandardCharsets.UTF_8));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
@@ -60,11 +93,8 @@ record Layout(String table, int version) {
   }
 
   private void create(Connection connection) throws SQLException {
-    String script = SCRIPTS + table + ".sql";
-    try (InputStream text = Objects.requireNonNull(Layout.class.getResourceAsStream(script))) {
-      Sql.execute(connection, new String(text.readAllBytes(), StandardCharsets.UTF_8));
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+    try {
+      run(connection, table);
     } catch (SQLException e) {
       throw new SQLException(
           "the table "
@@ -72,7 +102,7 @@ record Layout(String table, int version) {
               + " is missing and cannot be created ("
               + e.getMessage()
               + "); run the script "
-              + script
+              + pathOf(table)
               + " of kaiku-streams-api as a migration",
           e.getSQLState(),
           e);

@@ -3,6 +3,8 @@ package io.kaiku.streams.internal.jdbc;
 import java.lang.reflect.Method;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.HashSet;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,10 +14,12 @@ import org.jspecify.annotations.Nullable;
 final class Notifications {
   private final Object connection;
   private final Method receive;
+  private final Method channelOf;
 
-  private Notifications(Object connection, Method receive) {
+  private Notifications(Object connection, Method receive, Method channelOf) {
     this.connection = connection;
     this.receive = receive;
+    this.channelOf = channelOf;
   }
 
   /** Returns null if the driver is not pgJDBC, or the pool hides it. */
@@ -24,20 +28,28 @@ final class Notifications {
       ClassLoader loader = connection.getMetaData().getClass().getClassLoader();
       Class<?> type = Class.forName("org.postgresql.PGConnection", false, loader);
       return new Notifications(
-          connection.unwrap(type), type.getMethod("getNotifications", int.class));
+          connection.unwrap(type),
+          type.getMethod("getNotifications", int.class),
+          Class.forName("org.postgresql.PGNotification", false, loader).getMethod("getName"));
     } catch (ReflectiveOperationException | SQLException e) {
       return null;
     }
   }
 
   /**
-   * Discards the notifications that have arrived, and returns whether there were any.
+   * Removes the notifications that have arrived, and returns their channels.
    *
    * @param waitMs how long to wait for the first, or -1 for not at all
    */
-  boolean take(int waitMs) throws SQLException {
+  Set<String> take(int waitMs) throws SQLException {
     try {
-      return receive.invoke(connection, waitMs) instanceof Object[] received && received.length > 0;
+      Set<String> channels = new HashSet<>();
+      if (receive.invoke(connection, waitMs) instanceof Object[] received) {
+        for (Object notification : received) {
+          channels.add((String) channelOf.invoke(notification));
+        }
+      }
+      return channels;
     } catch (ReflectiveOperationException e) {
       throw e.getCause() instanceof SQLException cause ? cause : new SQLException(e);
     }

@@ -1,46 +1,43 @@
 package io.kaiku.streams.internal.jdbc;
 
+import io.kaiku.node.metrics.LogThrottle;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
+import java.util.Set;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * The database connection of an outbox relay. An advisory lock on it makes one relay of a topic the
- * active one. A relay that has lost the lock unnoticed only publishes copies. Not thread-safe.
+ * The database connection that the outbox relays of a peer share. An advisory lock for each topic
+ * makes one of its relays the active one. A relay that has lost the lock unnoticed only publishes
+ * copies. Not thread-safe.
  */
-public final class RelaySession implements AutoCloseable {
-  private static final int STANDBY_MS = 1_000;
+final class RelaySession implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(RelaySession.class);
 
-  /** How often a waiting relay checks whether it is stopped. It polls that often if it must. */
-  private static final int TICK_MS = 250;
+  final Connection connection;
 
-  /** A listening relay polls after this many ticks, which keeps its session alive. */
-  private static final int TICKS_PER_POLL = 20;
-
-  /** The table's OID keeps the schemas of a database apart. */
-  private static final String LOCK_KEY = "SELECT 'kaiku_outbox'::regclass::oid::bigint # ?";
-
-  private final Connection connection;
-  private final OutboxTable table;
-  private final CountDownLatch stopping;
   private final boolean autoCommit;
   private final int networkTimeoutMs;
-  private @Nullable Long heldLock;
+  private final LogThrottle proxyLog = new LogThrottle();
+
+  /** The hashes of the locked topics. */
+  private final Set<Long> held = new HashSet<>();
+
+  /** It is part of the key of each lock, which keeps the schemas of a database apart. */
+  private long tableOid;
+
+  private long serverProcess;
   private @Nullable Notifications notifications;
 
-  /**
-   * Takes a connection.
-   *
-   * @param stopping ends all waiting
-   */
-  public RelaySession(DataSource source, OutboxTable table, CountDownLatch stopping)
-      throws SQLException {
-    this.table = table;
-    this.stopping = stopping;
+  /** Takes a connection. */
+  RelaySession(DataSource source) throws SQLException {
     connection = source.getConnection();
     try {
       autoCommit = connection.getAutoCommit();
@@ -52,82 +49,97 @@ public final class RelaySession implements AutoCloseable {
   }
 
   /**
-   * Waits until this is the active relay, or is stopped. Refused events then get another chance,
-   * because this peer may have other limits.
+   * Prepares the connection, and returns the table that it leads to.
    *
    * @param timeoutMs the silence after which either side closes the connection
    */
-  public void activate(int timeoutMs) throws SQLException, InterruptedException {
+  Location configure(int timeoutMs) throws SQLException {
     connection.setAutoCommit(true);
     connection.setNetworkTimeout(Runnable::run, timeoutMs);
     // The second timeout ends a server process that is blocked in sending to a frozen relay.
     Sql.execute(
         connection,
         "SET idle_session_timeout = " + timeoutMs + "; SET tcp_user_timeout = " + timeoutMs);
-    long lock = Sql.query(connection, LOCK_KEY, row -> row.getLong(1), table.hash).getFirst();
-    // A statement that waited for the lock would hold back the vacuuming of the whole database.
-    while (!Sql.test(connection, "SELECT pg_try_advisory_lock(?)", lock)) {
-      if (stopping.await(STANDBY_MS, TimeUnit.MILLISECONDS)) {
-        return;
-      }
-    }
-    heldLock = lock;
+    tableOid = number("SELECT 'kaiku_outbox'::regclass::oid::bigint");
+    serverProcess = number("SELECT pg_backend_pid()");
     notifications = Notifications.of(connection);
+    return Location.of(connection);
+  }
+
+  /** Returns null if the connection cannot receive notifications. */
+  @Nullable Notifications notifications() {
+    return notifications;
+  }
+
+  /**
+   * Locks the topics that have no active relay, and returns their hashes. It does not wait for the
+   * others, because a waiting statement would hold back the vacuuming of the whole database.
+   */
+  Set<Long> tryLock(Collection<OutboxTable> tables) throws SQLException {
+    // PostgreSQL would grant a lock again to the session that holds it.
+    Object[] wanted =
+        tables.stream()
+            .map(table -> table.hash)
+            .filter(hash -> !held.contains(hash))
+            .distinct()
+            .toArray();
+    Set<Long> locked = new HashSet<>();
+    if (wanted.length > 0) {
+      locked.addAll(
+          Sql.query(
+              connection,
+              "SELECT hash FROM unnest(?::int8[]) hash WHERE pg_try_advisory_lock(hash # ?)",
+              row -> row.getLong(1),
+              connection.createArrayOf("int8", wanted),
+              tableOid));
+      held.addAll(locked);
+    }
     if (notifications != null) {
-      Sql.execute(connection, "LISTEN " + table.channel());
+      forChannels("LISTEN ", locked);
     }
-    table.clearRefusals(connection);
+    return locked;
   }
 
-  /** Waits for events to publish, and returns them in their order. Returns none once stopped. */
-  public List<OutboxTable.Row> awaitEvents() throws SQLException, InterruptedException {
-    if (notifications != null) {
-      // They would pile up in the driver while the table is never empty.
-      notifications.take(-1);
-    }
-    while (stopping.getCount() > 0) {
-      List<OutboxTable.Row> rows = table.next(connection);
-      if (!rows.isEmpty()) {
-        return rows;
-      }
-      awaitChange();
-    }
-    return List.of();
+  /** Lets other relays take over the topics with these hashes. */
+  void unlock(Collection<Long> hashes) throws SQLException {
+    Sql.execute(
+        connection,
+        "SELECT pg_advisory_unlock(hash # ?) FROM unnest(?::int8[]) hash",
+        tableOid,
+        connection.createArrayOf("int8", hashes.toArray()));
+    forChannels("UNLISTEN ", hashes);
+    hashes.forEach(held::remove);
   }
 
-  private void awaitChange() throws SQLException, InterruptedException {
-    if (notifications == null) {
-      var unused = stopping.await(TICK_MS, TimeUnit.MILLISECONDS);
-      return;
+  /** Keeps the session alive, and warns if a proxy has moved it away from its locks. */
+  void ping(long nowMs) throws SQLException {
+    if (number("SELECT pg_backend_pid()") != serverProcess && proxyLog.record(1, nowMs) > 0) {
+      LOG.warn(
+          "the connection of the outbox relays has moved to another server process, so events can"
+              + " be delayed or reordered; make the proxy, such as PgBouncer, pool by session");
     }
-    int ticks = 0;
-    while (ticks < TICKS_PER_POLL && stopping.getCount() > 0 && !notifications.take(TICK_MS)) {
-      ticks++;
-    }
-  }
-
-  /** Deletes events that the keepers have acknowledged. */
-  public void delete(List<Long> ids) throws SQLException {
-    table.delete(connection, ids);
-  }
-
-  /** Sets aside an event that cannot be published, and with it the later ones of its key. */
-  public void refuse(long id, String reason) throws SQLException {
-    table.refuse(connection, id, reason);
   }
 
   /** Undoes all changes to the connection, because a pool keeps it open. */
   @Override
   public void close() throws SQLException {
     try (connection) {
-      if (heldLock != null) {
-        Sql.execute(connection, "SELECT pg_advisory_unlock(?)", heldLock);
-      }
-      Sql.execute(
-          connection,
-          "UNLISTEN " + table.channel() + "; RESET idle_session_timeout; RESET tcp_user_timeout");
+      unlock(new ArrayList<>(held));
+      Sql.execute(connection, "RESET idle_session_timeout; RESET tcp_user_timeout");
       connection.setNetworkTimeout(Runnable::run, networkTimeoutMs);
       connection.setAutoCommit(autoCommit);
     }
+  }
+
+  private void forChannels(String command, Collection<Long> hashes) throws SQLException {
+    List<String> statements =
+        hashes.stream().map(hash -> command + OutboxTable.channelOf(hash)).toList();
+    if (!statements.isEmpty()) {
+      Sql.execute(connection, String.join(";", statements));
+    }
+  }
+
+  private long number(String query) throws SQLException {
+    return Sql.query(connection, query, row -> row.getLong(1)).getFirst();
   }
 }

@@ -6,12 +6,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.durable.postgres.PostgresServer;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TestDatabase;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -49,42 +50,59 @@ class RelaySessionTest {
     database.close();
   }
 
-  private RelaySession session(OutboxTable of) throws SQLException {
-    return new RelaySession(database.pool(), of, new CountDownLatch(1));
+  private static RelaySession session(OutboxTable of, int timeoutMs) throws SQLException {
+    var session = new RelaySession(of.source);
+    session.configure(timeoutMs);
+    assertThat(session.tryLock(List.of(of))).containsExactly(of.hash);
+    return session;
   }
 
   @Test
   void aFrozenRelayLosesItsLock() throws Exception {
-    RelaySession frozen = session(table);
-    frozen.activate(3_000);
+    RelaySession frozen = session(table, 3_000);
+    Poll.until(
+        "the lock is free", () -> database.count("pg_locks WHERE locktype = 'advisory'") == 0);
 
-    try (RelaySession next = session(table)) {
-      next.activate(TIMEOUT_MS);
-      assertThatThrownBy(frozen::awaitEvents).isInstanceOf(SQLException.class);
-    }
+    session(table, TIMEOUT_MS).close();
+
+    assertThatThrownBy(() -> frozen.ping(0)).isInstanceOf(SQLException.class);
   }
 
   @Test
   void topicsAndSchemasHaveTheirOwnLocks() throws Exception {
     try (var other = new TestDatabase(server);
-        RelaySession first = session(table);
-        RelaySession second = session(OutboxTable.open(database.pool(), "refunds"));
-        var third =
-            new RelaySession(
-                other.pool(), OutboxTable.open(other.pool(), "orders"), new CountDownLatch(1))) {
-      first.activate(TIMEOUT_MS);
-      second.activate(TIMEOUT_MS);
-      third.activate(TIMEOUT_MS);
+        RelaySession first = session(table, TIMEOUT_MS);
+        RelaySession second = session(OutboxTable.open(database.pool(), "refunds"), TIMEOUT_MS);
+        RelaySession third = session(OutboxTable.open(other.pool(), "orders"), TIMEOUT_MS)) {
+      for (RelaySession session : List.of(first, second, third)) {
+        assertThat(session.tryLock(List.of(table))).isEmpty();
+      }
 
       assertThat(database.count("pg_locks WHERE locktype = 'advisory'")).isEqualTo(3);
     }
   }
 
+  /** Replicas of different releases share a table. */
+  @Test
+  void theLockAndTheChannelOfATopicNeverChange() throws Exception {
+    String hash = "('x' || encode(substr(sha256('orders'), 1, 8), 'hex'))::bit(64)::bigint";
+    try (RelaySession session = session(table, TIMEOUT_MS)) {
+      assertThat(
+              database.column(
+                  "SELECT pg_try_advisory_xact_lock('kaiku_outbox'::regclass::oid::bigint # "
+                      + hash
+                      + ")"))
+          .containsExactly("f");
+      assertThat(
+              Sql.query(
+                  session.connection, "SELECT pg_listening_channels()", row -> row.getString(1)))
+          .isEqualTo(database.column("SELECT 'kaiku_outbox_' || to_hex(" + hash + ")"));
+    }
+  }
+
   @Test
   void aClosedSessionLeavesNothingOnItsPooledConnection() throws Exception {
-    try (RelaySession session = session(table)) {
-      session.activate(TIMEOUT_MS);
-    }
+    session(table, TIMEOUT_MS).close();
 
     assertThat(database.count("pg_locks WHERE locktype = 'advisory'")).isZero();
     assertThat(database.count("pg_listening_channels()")).isZero();
@@ -100,15 +118,15 @@ class RelaySessionTest {
     try (Connection listener = database.pool().getConnection();
         Connection writer = database.direct().getConnection()) {
       Notifications notifications = Objects.requireNonNull(Notifications.of(listener));
-      Sql.execute(listener, "LISTEN " + table.channel());
+      Sql.execute(listener, "LISTEN " + table.channel);
       writer.setAutoCommit(false);
       table.add(writer, EventAttributes.NONE, Bytes.EMPTY);
-      assertThat(notifications.take(-1)).isFalse();
+      assertThat(notifications.take(-1)).isEmpty();
 
       writer.commit();
 
-      assertThat(notifications.take(TIMEOUT_MS)).isTrue();
-      assertThat(notifications.take(-1)).isFalse();
+      assertThat(notifications.take(TIMEOUT_MS)).containsExactly(table.channel);
+      assertThat(notifications.take(-1)).isEmpty();
     }
   }
 
@@ -117,12 +135,11 @@ class RelaySessionTest {
     String rows =
         "INSERT INTO kaiku_outbox (topic, key, subject, headers, payload)"
             + " SELECT 'orders', '', '', '{}', repeat('x', @)::bytea FROM generate_series(1, ";
-    try (RelaySession session = session(table)) {
-      session.activate(TIMEOUT_MS);
+    try (RelaySession session = session(table, TIMEOUT_MS)) {
       database.execute(rows.replace("@", "1") + "600)");
-      assertThat(session.awaitEvents()).hasSize(512);
+      assertThat(table.next(session.connection)).hasSize(512);
       database.execute("DELETE FROM kaiku_outbox; " + rows.replace("@", "1048576") + "9)");
-      assertThat(session.awaitEvents()).hasSize(4);
+      assertThat(table.next(session.connection)).hasSize(4);
     }
   }
 }

@@ -1,0 +1,88 @@
+package io.kaiku.streams.internal.jdbc;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Savepoint;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Installs and checks the trigger that numbers the rows of an outbox in the order of their commits.
+ *
+ * <p>Locking the key when an event is added would need no trigger. But that lock would deadlock
+ * with the row locks that JPA takes at the commit, and with a nested transaction on the same
+ * thread.
+ */
+final class CommitOrder {
+  private static final Logger LOG = LoggerFactory.getLogger(CommitOrder.class);
+  private static final String SCRIPT = "kaiku_outbox_order";
+  private static final long RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+  private static final String IS_ENABLED =
+      """
+      SELECT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = 'kaiku_outbox'::regclass
+        AND tgname = 'kaiku_outbox_order' AND tgenabled IN ('O', 'A'))\
+      """;
+
+  private static final String CACHES_NUMBERS =
+      """
+      SELECT EXISTS (SELECT FROM pg_sequence
+        WHERE seqrelid = pg_get_serial_sequence('kaiku_outbox', 'id')::regclass AND seqcache > 1)\
+      """;
+
+  /** The trigger updates rows by their ctid, which is unique only in a table without partitions. */
+  private static final String IS_PLAIN_TABLE =
+      "SELECT relkind = 'r' AND NOT relhassubclass FROM pg_class WHERE oid ="
+          + " 'kaiku_outbox'::regclass";
+
+  private record Failure(Location location, long nanos) {}
+
+  /** It keeps a service with many topics from waiting and warning once for each. */
+  private static volatile @Nullable Failure lastFailure;
+
+  private CommitOrder() {}
+
+  /** Installs the trigger in a transaction unless it exists, and logs a warning if it cannot. */
+  static void prepare(Connection connection, Location location) throws SQLException {
+    if (Sql.test(connection, CACHES_NUMBERS)) {
+      throw new SQLException(
+          "the sequence of kaiku_outbox caches numbers, which reorders events; run ALTER TABLE"
+              + " kaiku_outbox ALTER id SET CACHE 1");
+    }
+    Failure last = lastFailure;
+    if (Sql.test(connection, IS_ENABLED)
+        || (last != null
+            && last.location.equals(location)
+            && System.nanoTime() - last.nanos < RETRY_NANOS)) {
+      return;
+    }
+    Savepoint before = connection.setSavepoint();
+    try {
+      install(connection);
+    } catch (SQLException e) {
+      connection.rollback(before);
+      lastFailure = new Failure(location, System.nanoTime());
+      LOG.warn(
+          "concurrent transactions can publish the events of a key out of order, because {} has no"
+              + " trigger that orders them ({}); run the script {} of kaiku-streams-api as a"
+              + " migration",
+          location.table(),
+          e.getMessage(),
+          Layout.pathOf(SCRIPT));
+    }
+  }
+
+  private static void install(Connection connection) throws SQLException {
+    if (!Sql.test(connection, IS_PLAIN_TABLE)) {
+      throw new SQLException("the trigger needs a table without partitions");
+    }
+    // Writers queue behind a statement that waits for the table.
+    Sql.execute(connection, "SET LOCAL lock_timeout = '2s'");
+    Layout.run(connection, SCRIPT);
+    if (!Sql.test(connection, IS_ENABLED)) {
+      throw new SQLException("the trigger is disabled");
+    }
+  }
+}

@@ -1,0 +1,30 @@
+-- Numbers the rows of kaiku_outbox in the order of their commits. Run it after kaiku_outbox.sql.
+--
+-- A transaction takes a lock as the last step of its commit, and gives its rows new numbers. It waits for nothing while it holds
+-- that lock, so the lock causes no deadlock. PostgreSQL serializes the commits of transactions with a NOTIFY in the same way.
+CREATE OR REPLACE FUNCTION kaiku_outbox_order() RETURNS trigger LANGUAGE plpgsql
+-- A scan of the table or its index would make serializable transactions conflict, so rows are found by ctid.
+SET enable_seqscan = off
+AS $$
+BEGIN
+  IF TG_OP = 'INSERT' THEN
+    -- This update queues the trigger again, behind the application's deferred constraints, which may wait for other transactions.
+    EXECUTE format('SET CONSTRAINTS %I.%I DEFERRED', TG_TABLE_SCHEMA, TG_NAME);
+    EXECUTE format('UPDATE %s SET topic = topic WHERE ctid = $1', TG_RELID::regclass) USING NEW.ctid;
+  ELSE
+    -- The first key is "Kaik" in ASCII.
+    PERFORM pg_advisory_xact_lock(1264675179, TG_RELID::int);
+    EXECUTE format('UPDATE %s SET id = DEFAULT WHERE ctid = $1', TG_RELID::regclass) USING NEW.ctid;
+  END IF;
+  RETURN NULL;
+END
+$$;
+
+DO $$
+BEGIN
+  IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = 'kaiku_outbox'::regclass AND tgname = 'kaiku_outbox_order') THEN
+    CREATE CONSTRAINT TRIGGER kaiku_outbox_order AFTER INSERT OR UPDATE OF topic ON kaiku_outbox
+      INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION kaiku_outbox_order();
+  END IF;
+END
+$$;

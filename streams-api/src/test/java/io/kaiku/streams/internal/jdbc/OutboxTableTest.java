@@ -1,0 +1,238 @@
+package io.kaiku.streams.internal.jdbc;
+
+import static io.kaiku.streams.testing.TestDatabase.execute;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import io.kaiku.durable.postgres.PostgresServer;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestDatabase;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Savepoint;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Checks the order of an outbox's rows, and its preconditions, against a real server. */
+@Tag("system")
+@ResourceLock(CapturedLog.LOCK)
+class OutboxTableTest {
+  private static PostgresServer server;
+
+  private final TestDatabase database = new TestDatabase(server);
+  private OutboxTable table;
+
+  @BeforeAll
+  static void startServer(@TempDir Path directory) throws Exception {
+    server = new PostgresServer(directory);
+  }
+
+  @AfterAll
+  static void stopServer() throws Exception {
+    server.stop();
+  }
+
+  @BeforeEach
+  void openTable() throws SQLException {
+    table = OutboxTable.open(database.direct(), "orders");
+  }
+
+  @AfterEach
+  void closePool() throws SQLException {
+    database.close();
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "SET TRANSACTION ISOLATION LEVEL READ COMMITTED",
+        "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE",
+        "SET CONSTRAINTS ALL IMMEDIATE"
+      })
+  void interleavedTransactionsAreOrderedByTheirCommitsWithoutWaiting(String mode) throws Exception {
+    database.execute("ANALYZE kaiku_outbox");
+    try (Connection early = begin(database.direct());
+        Connection late = begin(database.direct())) {
+      execute(early, mode);
+      execute(late, mode);
+      add(late, 3);
+      add(early, 1);
+      Savepoint savepoint = late.setSavepoint();
+      add(late, -1);
+      late.rollback(savepoint);
+      add(late, 4);
+      add(early, 2);
+      early.commit();
+      late.commit();
+    }
+
+    assertThat(events()).containsExactly(1, 2, 3, 4);
+  }
+
+  @Test
+  void aDeferredConstraintThatWaitsDoesNotHoldUpOtherCommits() throws Exception {
+    database.execute(
+        "CREATE TABLE parent (id int PRIMARY KEY); INSERT INTO parent VALUES (1); CREATE TABLE"
+            + " child (id int REFERENCES parent INITIALLY DEFERRED)");
+    try (Connection owner = begin(database.direct());
+        Connection waiter = begin(database.direct())) {
+      execute(owner, "SELECT FROM parent FOR UPDATE");
+      add(waiter, 2);
+      execute(waiter, "INSERT INTO child VALUES (1)");
+      var failure = new FutureTask<>(() -> catchThrowable(waiter::commit));
+      Thread.ofVirtual().start(failure);
+      Poll.until("the commit waits", () -> database.sessions("wait_event_type = 'Lock'") == 1);
+
+      add(owner, 1);
+      owner.commit();
+
+      assertThat(failure.get()).isNull();
+    }
+    assertThat(events()).containsExactly(1, 2);
+  }
+
+  @Test
+  void concurrentWritersThatLockTheirRowLastKeepItsOrder() throws Exception {
+    List<Callable<Integer>> writers = new ArrayList<>();
+    for (int first : List.of(0, 100, 200, 300)) {
+      writers.add(
+          () -> {
+            try (Connection connection = begin(database.direct())) {
+              for (int event = first; event < first + 25; event++) {
+                add(connection, event);
+                execute(connection, "LOCK ledger");
+                TestDatabase.book(connection, event);
+                connection.commit();
+              }
+            }
+            return first;
+          });
+    }
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (Future<Integer> writer : threads.invokeAll(writers)) {
+        writer.get();
+      }
+    }
+
+    assertThat(events()).hasSize(100).isEqualTo(database.ledger());
+  }
+
+  @Test
+  void aUserThatCannotCreateTheTriggerIsWarnedAndGetsItFromAMigration() throws Exception {
+    String schema = database.direct().getCurrentSchema();
+    database.execute(
+        "DROP FUNCTION kaiku_outbox_order CASCADE; CREATE ROLE application LOGIN; GRANT SELECT,"
+            + " INSERT, UPDATE, DELETE ON kaiku_outbox TO application; GRANT USAGE ON SCHEMA "
+            + schema
+            + " TO application");
+    var restricted = server.dataSource(schema);
+    restricted.setUser("application");
+    try (var log = new CapturedLog();
+        Connection early = begin(restricted);
+        Connection late = begin(restricted);
+        Connection owner = database.direct().getConnection()) {
+      table = OutboxTable.open(restricted, "orders");
+      log.awaitLine("permission denied", "kaiku_outbox_order.sql");
+      add(early, 1);
+      early.commit();
+
+      Layout.run(owner, "kaiku_outbox_order");
+      Layout.run(owner, "kaiku_outbox_order");
+      add(late, 3);
+      add(early, 2);
+      early.commit();
+      late.commit();
+    }
+
+    assertThat(events()).containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void aTableThatCanLoseOrReorderEventsIsReported() {
+    database.execute(
+        "ALTER TABLE kaiku_outbox SET UNLOGGED; ALTER TABLE kaiku_outbox ALTER id SET CACHE 9");
+
+    try (var log = new CapturedLog()) {
+      assertThatThrownBy(this::openTable).hasMessageContaining("SET CACHE 1");
+      log.awaitLine("kaiku_outbox is unlogged");
+    }
+  }
+
+  @Test
+  void aChangedSearchPathIsRefusedAlsoByAPreparedStatement() throws Exception {
+    try (var other = new TestDatabase(server);
+        Connection connection = begin(database.direct())) {
+      OutboxTable.open(other.direct(), "orders");
+      for (int event = 0; event < 12; event++) {
+        add(connection, event);
+      }
+      execute(connection, "SET search_path = " + other.direct().getCurrentSchema());
+
+      assertThatThrownBy(() -> add(connection, -1)).hasMessageContaining("its relay reads");
+
+      connection.commit();
+      assertThat(other.count("kaiku_outbox")).isZero();
+      assertThat(events()).hasSize(12).isSorted();
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void anotherClusterIsRefusedUntilTheDataSourceLeadsThere(@TempDir Path data) throws Exception {
+    String schema = database.direct().getCurrentSchema();
+    var other = new PostgresServer(data);
+    var moved = other.dataSource(schema);
+    try (Connection connection = begin(moved)) {
+      execute(connection, "CREATE SCHEMA " + schema);
+      Layout.run(connection, "kaiku_outbox");
+      assertThatThrownBy(() -> add(connection, 1)).hasMessageContaining("its relay reads");
+      connection.commit();
+
+      database.direct().setPortNumbers(moved.getPortNumbers());
+
+      Poll.until("the outbox follows", () -> catchThrowable(() -> add(connection, 2)) == null);
+      connection.commit();
+      assertThat(events()).containsExactly(2);
+    } finally {
+      other.stop();
+    }
+  }
+
+  private static Connection begin(DataSource source) throws SQLException {
+    Connection connection = source.getConnection();
+    connection.setAutoCommit(false);
+    return connection;
+  }
+
+  private void add(Connection connection, int event) throws SQLException {
+    table.add(connection, EventAttributes.NONE, Bytes.utf8(String.valueOf(event)));
+  }
+
+  private List<Integer> events() {
+    return database
+        .column("SELECT encode(payload, 'escape') FROM kaiku_outbox ORDER BY id")
+        .stream()
+        .map(Integer::valueOf)
+        .toList();
+  }
+}
