@@ -7,11 +7,13 @@ import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
+import java.util.Objects;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.jdbc.datasource.AbstractDataSource;
 import org.springframework.jdbc.datasource.DataSourceUtils;
+import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionStatus;
@@ -35,8 +37,16 @@ final class TransactionalDataSource extends AbstractDataSource {
   /** Returns a data source on the application's own one and its transaction manager. */
   static DataSource of(BeanFactory beans, String setting) {
     return new TransactionalDataSource(
-        requireBean(beans, DataSource.class, setting),
+        requireDataSource(beans, setting),
         requireBean(beans, PlatformTransactionManager.class, setting));
+  }
+
+  /** Returns the application's data source, in the form to which transactions are bound. */
+  static DataSource requireDataSource(BeanFactory beans, String setting) {
+    DataSource source = requireBean(beans, DataSource.class, setting);
+    return source instanceof TransactionAwareDataSourceProxy proxy
+        ? Objects.requireNonNull(proxy.getTargetDataSource())
+        : source;
   }
 
   /** Returns the only or primary bean of a type, which a setting needs. */

@@ -1,6 +1,7 @@
 package io.kaiku.spring;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.JdbcOutbox;
@@ -9,6 +10,7 @@ import io.kaiku.streams.bus.OutboxRelay;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.ContentTypes;
 import io.micrometer.observation.transport.Kind;
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,22 +18,28 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.core.JdbcTemplate;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ConcurrentLruCache;
 
 /**
  * Writes events to the outboxes of some topics, and runs their relays. The outboxes are opened once
  * all beans exist, which is after the database migrations and before the listeners start. The
- * relays stop before the bus does.
+ * relays stop after the listeners and Spring's executors, which may add events.
  */
 final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSingleton, SmartLifecycle {
+  private static final Logger LOG = LoggerFactory.getLogger(KaikuOutbox.class);
   private static final String PROPERTY = "kaiku.bus.durable.outbox";
+
+  /** It is below the phase of the executors, and above that in which a pool can be suspended. */
+  private static final int PHASE = 1;
 
   private final List<String> topics;
   private final BeanFactory beans;
@@ -40,9 +48,14 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
   private final ConcurrentLruCache<Class<?>, Codec<Object>> codecs;
   private final Map<String, Opened> outboxes = new ConcurrentHashMap<>();
   private final List<OutboxRelay> relays = new ArrayList<>();
+  private final LogThrottle lateLog = new LogThrottle();
+  private final AtomicBoolean warnedOfManager = new AtomicBoolean();
+
+  /** The application's database, and whether its connections have auto-commit on by default. */
+  private record Database(DataSource source, TransactionTracker transactions, boolean autoCommit) {}
 
   /** An outbox takes encoded events, because one topic can have events of several types. */
-  private record Opened(DataSource source, JdbcOutbox<Bytes> outbox) {}
+  private record Opened(Database database, JdbcOutbox<Bytes> outbox) {}
 
   TransactionalOutbox(
       List<String> topics,
@@ -54,26 +67,47 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
     this.beans = beans;
     this.bus = bus;
     this.observations = observations;
-    this.codecs =
-        new ConcurrentLruCache<>(
-            KaikuTemplate.MAX_CACHED, resolver::of);
+    this.codecs = new ConcurrentLruCache<>(KaikuTemplate.MAX_CACHED, resolver::of);
   }
 
   @Override
   public void afterSingletonsInstantiated() {
-    for (String topic : topics) {
-      DataSource source = TransactionalDataSource.requireBean(beans, DataSource.class, PROPERTY);
-      try {
+    if (topics.isEmpty()) {
+      return;
+    }
+    DataSource source = TransactionalDataSource.requireDataSource(beans, PROPERTY);
+    try {
+      Database database = inspect(source);
+      for (String topic : topics) {
         outboxes.put(
             topic,
-            new Opened(source, JdbcOutbox.open(source, bus.topic(topic, Codec.bytes()).durable())));
+            new Opened(
+                database, JdbcOutbox.open(source, bus.topic(topic, Codec.bytes()).durable())));
+      }
+    } catch (SQLException e) {
+      throw new KaikuException.Misconfigured(
+          PROPERTY,
+          "the outbox cannot be opened: " + e.getMessage(),
+          "check the application's DataSource",
+          e);
+    }
+  }
+
+  /** Checks that the relays leave a connection to the application. */
+  private Database inspect(DataSource source) throws SQLException {
+    try (Connection first = source.getConnection()) {
+      // A lazy proxy takes no connection until it is used.
+      first.getMetaData();
+      try (Connection second = source.getConnection()) {
+        second.getMetaData();
       } catch (SQLException e) {
         throw new KaikuException.Misconfigured(
             PROPERTY,
-            "the outbox of topic " + topic + " cannot be opened: " + e.getMessage(),
-            "check the application's DataSource",
+            "the DataSource does not provide two connections at a time: " + e.getMessage(),
+            "enlarge the pool, because the outbox keeps one connection",
             e);
       }
+      return new Database(source, TransactionTracker.observe(source, beans), first.getAutoCommit());
     }
   }
 
@@ -86,14 +120,7 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
           "the topic " + topic + " has no open outbox",
           "list it in this property, and add no event before all beans are created");
     }
-    if (!TransactionSynchronizationManager.isActualTransactionActive()
-        || !TransactionSynchronizationManager.isSynchronizationActive()
-        || !TransactionSynchronizationManager.hasResource(opened.source)) {
-      throw new KaikuException.Misconfigured(
-          "KaikuOutbox",
-          "an event of topic " + topic + " is added outside a transaction of the DataSource",
-          "call the outbox from a @Transactional method");
-    }
+    boolean late = checkTransaction(opened.database, topic);
     Codec<Object> codec = codecs.get(event.getClass());
     Bytes payload = codec.encode(event);
     Meta typed =
@@ -107,12 +134,62 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
             topic,
             trace ->
                 CompletableFuture.completedStage(
-                    new JdbcTemplate(opened.source)
+                    new JdbcTemplate(opened.database.source)
                         .execute(
                             (ConnectionCallback<String>)
-                                connection ->
-                                    opened.outbox.add(connection, payload, typed.headers(trace)))));
+                                connection -> {
+                                  if (late && connection.getAutoCommit()) {
+                                    throw ended(topic);
+                                  }
+                                  String id =
+                                      opened.outbox.add(connection, payload, typed.headers(trace));
+                                  if (late) {
+                                    connection.commit();
+                                  }
+                                  return id;
+                                })));
     return added.toCompletableFuture().join();
+  }
+
+  /**
+   * Fails unless the event would be committed, and returns whether it needs a commit of its own.
+   * After a transaction has ended, that commit is harmless only if restoring auto-commit is about
+   * to commit the connection anyway.
+   */
+  private boolean checkTransaction(Database database, String topic) {
+    TransactionTracker.State state = database.transactions.current();
+    switch (state) {
+      case ACTIVE -> {}
+      case NONE ->
+          throw new KaikuException.Misconfigured(
+              "KaikuOutbox",
+              "an event of topic " + topic + " is added outside a transaction of the DataSource",
+              "call the outbox from a @Transactional method that uses the primary DataSource");
+      case ENDED -> {
+        if (!database.autoCommit) {
+          throw ended(topic);
+        }
+        if (lateLog.record(1, System.nanoTime() / 1_000_000) > 0) {
+          LOG.warn("a crash can lose events that are added after the commit", ended(topic));
+        }
+      }
+      case UNKNOWN -> {
+        if (warnedOfManager.compareAndSet(false, true)) {
+          LOG.warn(
+              "the outbox cannot check that events of topic {} are committed; use a JDBC or JPA"
+                  + " transaction manager that is a bean",
+              topic);
+        }
+      }
+    }
+    return state == TransactionTracker.State.ENDED;
+  }
+
+  private static KaikuException ended(String topic) {
+    return new KaikuException.Misconfigured(
+        "KaikuOutbox",
+        "an event of topic " + topic + " is added after its transaction has ended",
+        "add it before the commit, or in a REQUIRES_NEW transaction");
   }
 
   @Override
@@ -136,6 +213,6 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
 
   @Override
   public int getPhase() {
-    return KaikuLifecycle.PHASE + 1;
+    return PHASE;
   }
 }
