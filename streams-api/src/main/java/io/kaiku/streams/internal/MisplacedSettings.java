@@ -54,7 +54,8 @@ final class MisplacedSettings {
   }
 
   private static boolean isLikeRoot(String name) {
-    return name.equalsIgnoreCase(ROOT) || Spelling.closestMatch(name, List.of(ROOT)).isPresent();
+    return name.equalsIgnoreCase(ROOT)
+        || (!name.equals("kafka") && Spelling.closestMatch(name, List.of(ROOT)).isPresent());
   }
 
   /** Returns whether a path has a default, or is in a section whose keys the user chooses. */

@@ -118,12 +118,7 @@ public final class ReloadableSettings {
     Config merged = overrides.stream().reduce(ConfigFactory.empty(), Config::withFallback);
     Config all = merged.withFallback(load()).resolve();
     MisplacedSettings.report(
-        all,
-        ConfigFactory.defaultReferenceUnresolved(loader)
-            .withOnlyPath("kaiku")
-            .resolve()
-            .getObject("kaiku"),
-        LOG::warn);
+        all, ConfigFactory.defaultReference(loader).getObject("kaiku"), LOG::warn);
     for (var entry : DeprecatedSettings.table()) {
       if (entry.isAlias() && DeprecatedSettings.isSet(all, entry.key())) {
         aliasesInUse.put(entry.successors().getFirst(), entry.key());

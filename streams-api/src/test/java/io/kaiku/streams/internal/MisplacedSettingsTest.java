@@ -74,9 +74,20 @@ class MisplacedSettingsTest {
     builder.add(ConfigFactory.parseString("streams.publish.max-block = 1s"));
 
     var unused =
-        loadWith("application.conf", "node { rack = 7, name = a }, kaiku.node.name = ${node.name}");
+        loadWith(
+            "application.conf",
+            "node { rack = 7, name = a }, kaiku.node.name = ${node.name}, kafka.streams.topics.in ="
+                + " a");
 
     assertThat(warnings()).isEmpty();
+  }
+
+  @Test
+  void theDefaultsOfAnApplicationMayReferToItsOtherSections() throws IOException {
+    assertThat(
+            loadWith("reference.conf", "shop.site = eu, kaiku.shop.site = ${shop.site}")
+                .getString("kaiku.shop.site"))
+        .isEqualTo("eu");
   }
 
   @Test

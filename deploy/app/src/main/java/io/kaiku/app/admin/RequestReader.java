@@ -67,7 +67,9 @@ final class RequestReader {
     call.request().getHeaders().forEach(header -> checkHeader(route, header, ignored));
     var query = HttpParameters.ofQuery(call.request().getHttpURI().getQuery());
     for (String name : query.names()) {
-      if (!isExtra(route, name)) {
+      if (isHarmlessTimestamp(route, name)) {
+        ignored.add(name);
+      } else if (!EXTRA.matcher(name).matches()) {
         checkParameter(route, call, name, query, ignored);
       }
     }
@@ -80,10 +82,10 @@ final class RequestReader {
             });
   }
 
-  private static boolean isExtra(HttpRoute route, String name) {
-    return EXTRA.matcher(name).matches()
-        || (TIMESTAMP.matcher(name).matches()
-            && (route.isGet() || !route.parameters().contains("from")));
+  /** Where it could be meant as a start, only the short names on a read count as cache busters. */
+  private static boolean isHarmlessTimestamp(HttpRoute route, String name) {
+    return TIMESTAMP.matcher(name).matches()
+        && (!route.parameters().contains("from") || (route.isGet() && name.length() <= 2));
   }
 
   private static CompletionStage<HttpParameters> parametersInBody(

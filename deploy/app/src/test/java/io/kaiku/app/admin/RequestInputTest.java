@@ -132,6 +132,7 @@ class RequestInputTest {
     "/api/topics/jobs/events?group=workers, 400",
     "/api/durable?topic=orders, 400",
     "/api/telemetry?period=3, 400",
+    "/api/durable/orders/events?timestamp=1798553257000, 400",
     "/api/durable/orders/events?follow=maybe, 400",
     "/api/durable/orders/events?t=1798553257000&cacheBuster=x, 200",
     "/api/durable/orders/subscriptions/head/events?timeoutMs=1m30s&backoffMs=250, 200",
