@@ -79,6 +79,7 @@ final class DurableFormat {
         .put(
             "deadLetters",
             deadLetters.keepers().stream().mapToLong(LogStatus.Keeper::events).max().orElse(0))
+        .put("deadLetterProblems", LogFormat.deadLetterProblems(topic, deadLetters))
         .put(
             "keepers",
             topic.keepers().stream()

@@ -10,6 +10,8 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.internal.store.EventStores;
+import java.io.PrintStream;
+import java.util.List;
 import java.util.Locale;
 import java.util.StringJoiner;
 import java.util.concurrent.Callable;
@@ -32,18 +34,22 @@ public final class TopicCommand extends CommandGroup {
   @Command(
       name = "status",
       description =
-          "Show the keepers and the subscriptions. Fails if a keeper has a problem, or if events"
-              + " are unavailable.")
+          "Show the keepers and the subscriptions. Fails if a keeper has a problem, a limit is"
+              + " reached, or events are unavailable.")
   static final class Status extends KeeperClientCommand {
     @Override
     int run(DurableTopic<Bytes> topic, Output output) {
-      LogStatus status = Blocking.join(log(topic).status());
-      printManifest(status, output);
+      var deadLetters = topic.deadLetters().status();
+      LogStatus status = Blocking.join(isDeadLetters() ? deadLetters : topic.status());
+      List<String> deadLetterProblems =
+          LogFormat.deadLetterProblems(status, Blocking.join(deadLetters));
+      printManifest(status, deadLetterProblems, output);
       var keepers =
           new Table("keeper", "data centre", "events", "size", "oldest", "behind", "state");
       status.keepers().forEach(keeper -> add(keeper, keepers));
       keepers.print(output, "");
       if (!output.isJson()) {
+        printWarnings(status, deadLetterProblems, output.stream());
         output.stream().println();
       }
       SubscriptionCommand.print(status, output);
@@ -53,14 +59,16 @@ public final class TopicCommand extends CommandGroup {
                   keeper ->
                       keeper.retired()
                           || (keeper.problem().isEmpty() && keeper.unavailable() == 0));
-      return isHealthy ? ExitCode.OK : ExitCode.FAILED;
+      return isHealthy && deadLetterProblems.isEmpty() ? ExitCode.OK : ExitCode.FAILED;
     }
 
-    private static void printManifest(LogStatus status, Output output) {
+    private static void printManifest(
+        LogStatus status, List<String> deadLetterProblems, Output output) {
       var maxBytes = status.maxBytes();
       long hours = status.maxAge().toHours();
       output.event(
-          LogFormat.withManifest(JsonFields.event("topic").put("topic", status.topic()), status),
+          LogFormat.withManifest(JsonFields.event("topic").put("topic", status.topic()), status)
+              .put("deadLetterProblems", deadLetterProblems),
           () ->
               String.format(
                   Locale.ROOT,
@@ -71,6 +79,18 @@ public final class TopicCommand extends CommandGroup {
                   Output.count(status.dataCentres(), "data centre"),
                   hours % 24 == 0 ? Output.count(hours / 24, "day") : Output.count(hours, "hour"),
                   maxBytes.isPresent() ? ", up to " + Table.size(maxBytes.getAsLong()) : ""));
+    }
+
+    private static void printWarnings(
+        LogStatus status, List<String> deadLetterProblems, PrintStream out) {
+      for (LogStatus.Keeper keeper : status.keepers()) {
+        keeper
+            .warnings()
+            .forEach(
+                warning ->
+                    out.println("keeper " + keeper.id() + ": " + Output.escapeLine(warning)));
+      }
+      deadLetterProblems.forEach(problem -> out.println("dead letters: " + problem));
     }
 
     private static void add(LogStatus.Keeper keeper, Table table) {

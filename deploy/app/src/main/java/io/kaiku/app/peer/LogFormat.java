@@ -5,6 +5,8 @@ import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * The external form of the status and the dead letters of durable topics, which the CLI and the
@@ -58,6 +60,7 @@ public final class LogFormat {
         .put("retired", keeper.retired())
         .put("reported", keeper.reported())
         .put("problem", keeper.problem().orElse(null))
+        .put("warnings", keeper.warnings())
         .put("version", keeper.version())
         .put("upToDate", keeper.upToDate())
         .put("events", keeper.events())
@@ -67,6 +70,19 @@ public final class LogFormat {
         .put("behind", keeper.behind())
         .put("unavailable", keeper.unavailable())
         .put("underReplicated", keeper.underReplicated());
+  }
+
+  /** Returns the problems that keepers have only with the dead letters of a topic. */
+  public static List<String> deadLetterProblems(LogStatus topic, LogStatus deadLetters) {
+    List<String> common = problemsOf(topic).toList();
+    return problemsOf(deadLetters).filter(problem -> !common.contains(problem)).toList();
+  }
+
+  private static Stream<String> problemsOf(LogStatus log) {
+    return log.keepers().stream()
+        .filter(keeper -> keeper.reported() && !keeper.retired())
+        .flatMap(keeper -> keeper.problem().stream())
+        .distinct();
   }
 
   /** Adds the state of a subscription to some fields. */

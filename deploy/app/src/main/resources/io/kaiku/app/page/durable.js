@@ -19,6 +19,7 @@ import { bytes, count, dateAndTime, duration, link, plural } from './words.js';
  * @property {boolean} retired
  * @property {boolean} reported
  * @property {string | null} problem
+ * @property {string[]} warnings
  * @property {boolean} upToDate
  * @property {number} events
  * @property {number} bytes
@@ -36,6 +37,7 @@ import { bytes, count, dateAndTime, duration, link, plural } from './words.js';
  * @property {number} maxAgeMs
  * @property {number | null} maxBytes
  * @property {number} deadLetters
+ * @property {string[]} deadLetterProblems
  * @property {Keeper[]} keepers
  * @property {Subscription[]} subscriptions
  */
@@ -159,7 +161,10 @@ class DurableView extends HTMLElement {
     return html`<tr>
       <th scope="row">${this.#peer(id)}</th>
       <td><bdi>${dataCentre}</bdi></td>
-      <td class=${problem ? 'serious' : ''}>${problem || (keeper.retired ? 'retired' : 'in service')}</td>
+      <td class=${problem ? 'serious' : ''}>
+        ${problem || (keeper.retired ? 'retired' : 'in service')}
+        ${keeper.warnings.map((warning) => html`<div class="serious"><bdi>${warning}</bdi></div>`)}
+      </td>
       ${
         reported
           ? html`${cell(count(events))} ${cell(bytes(keeper.bytes))} ${cell(age(oldestMs))} ${cell(count(behind))}
@@ -197,7 +202,7 @@ class DurableView extends HTMLElement {
   }
 
   /** @param {Status} status */
-  #deadLetters({ name: topic, deadLetters }) {
+  #deadLetters({ name: topic, deadLetters, deadLetterProblems }) {
     /** @param {DeadLetter[]} letters */
     const show = (letters) => {
       this.#letters = topic === this.#chosen ? letters : this.#letters;
@@ -221,6 +226,7 @@ class DurableView extends HTMLElement {
         ${deadLetters ? this.#button('List…', () => actions.listDeadLetters(topic, show), 'dead letters') : ''}
       </div>
       <p>The keepers hold ${plural(deadLetters, 'dead letter')}.</p>
+      ${deadLetterProblems.map((problem) => html`<p class="serious">Keepers refuse, because ${problem}.</p>`)}
       ${rows.length ? table('Dead letters', columns, ['Attempts', 'Actions'], rows) : ''}`;
   }
 
@@ -285,12 +291,18 @@ function topicTable(topics, chosen) {
 }
 
 /** @param {Status} status */
-function summary({ keepers, subscriptions, deadLetters }) {
+function summary({ keepers, subscriptions, deadLetters, deadLetterProblems }) {
   const active = keepers.filter(({ retired }) => !retired);
   const working = active.filter(({ problem }) => !problem).length;
   const unavailable = unavailableIn(keepers);
-  return html`<td class=${unavailable || working < active.length ? 'serious' : ''}>
-      ${working} of ${plural(active.length, 'keeper')} in service${unavailable ? `, ${plural(unavailable, 'event')} unavailable` : ''}
+  const warnings = Math.max(0, ...active.map((keeper) => keeper.warnings.length)) + deadLetterProblems.length;
+  const notes = [
+    `${working} of ${plural(active.length, 'keeper')} in service`,
+    unavailable && `${plural(unavailable, 'event')} unavailable`,
+    warnings && plural(warnings, 'warning'),
+  ];
+  return html`<td class=${unavailable || warnings || working < active.length ? 'serious' : ''}>
+      ${notes.filter(Boolean).join(', ')}
     </td>
     ${cell(count(highest(keepers, 'events')))} ${cell(bytes(highest(keepers, 'bytes')))}
     ${cell(count(subscriptions.length))} ${cell(count(highest(subscriptions, 'lag')))}

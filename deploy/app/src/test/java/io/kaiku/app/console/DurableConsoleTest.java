@@ -166,13 +166,15 @@ class DurableConsoleTest {
           const { keepers, subscriptions } = list.topics.find(({ name }) => name === 'orders').status;
           keepers.push({ ...keepers[0], id: 'down', reported: false, problem: 'it does not respond' });
           keepers[0].unavailable = 3;
+          keepers[0].warnings = ['the topic uses 7,000 of 8,192 streams'];
           subscriptions.push({ name: 'audit', consumers: 0, lag: 12000, oldestMs: Date.now() - 6 * 864e5 });
           return Response.json(list);
         };
         location.hash = 'durable=orders';\
         """);
 
-    awaitRow("Durable topics", "orders 1 of 2 keepers in service, 3 events unavailable");
+    awaitRow("Durable topics", "orders 1 of 2 keepers in service, 3 events unavailable, 1 warning");
+    awaitRow("Keepers", "in service the topic uses 7,000 of 8,192 streams");
     awaitRow("Keepers", "it does not respond");
     awaitRow("Subscriptions", "audit 0 12,000 6 d old, expires soon");
     submit("Give up…", Map.of("token", TOKEN));

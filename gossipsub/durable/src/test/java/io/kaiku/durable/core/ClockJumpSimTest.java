@@ -103,6 +103,19 @@ class ClockJumpSimTest {
     world.assertEachKeeperHasEverything();
   }
 
+  @Test
+  void aKeeperWhoseClockWasAheadFromItsFirstStartRecoversWithItsConsumers() {
+    var world = new DurableWorld(1, 1);
+    world.keeper(0).wipe();
+    SimMember member = restart(setClocks(world, YEAR_MS)).addMember();
+    setClocks(world.run(2_000), 0).run(605_000);
+
+    SimPublisher publisher = world.addPublisher();
+    world.publishFor(1_000).settle();
+
+    assertThat(member.handled).isNotEmpty().hasSize((int) publisher.stored);
+  }
+
   private static DurableWorld worldWithShortRetention() {
     return new DurableWorld(
         1, 1, new Manifest.Retention(AGE_MS, Long.MAX_VALUE, false), Manifest.Access.OPEN);
