@@ -122,7 +122,8 @@ class KnownFailuresSimTest {
       restarting.start();
     }
     assertThat(lone.keeper(0).status().streams()).isEqualTo(4_096);
-    assertThat(restarting.unknown.getLast()).contains("too many streams");
+    assertThat(restarting.unknown).isEmpty();
+    assertThat(restarting.notStored.getLast()).contains("too many streams");
     steady.publish(1);
     lone.runUntil("the other publisher has stored an event", () -> steady.stored == 1);
   }

@@ -43,7 +43,7 @@ final class HostFixture {
   final List<String> warnings = new ArrayList<>();
 
   private KeeperHost host;
-  private String topic;
+  private Keeper.Config config;
   private long nowMs = 1;
 
   static Manifest manifest(long version, Manifest.Retention retention) {
@@ -58,19 +58,19 @@ final class HostFixture {
             name, SELF, manifest, Keeper.Succession.CHECKED, 0, message -> true, ms -> ms));
   }
 
-  void start(Keeper.Config config) {
-    topic = config.topic();
+  void start(Keeper.Config next) {
+    config = next;
     host = new KeeperHost(List.of(config), store, random, nowMs);
     step(new In.Do<>(new Keeper.Start()));
   }
 
   void advance(long durationMs) {
     nowMs += durationMs;
-    step(new In.Fired<>(new KeeperHost.Timer(topic, Keeper.Timer.TICK)));
+    step(new In.Fired<>(new KeeperHost.Timer(config.topic(), Keeper.Timer.TICK)));
   }
 
   DurableMessage request(PeerId from, DurableMessage request) {
-    return step(new In.Received<>(from, new Envelope(topic, request))).getFirst();
+    return step(new In.Received<>(from, new Envelope(config.topic(), request))).getFirst();
   }
 
   KeeperStatus status() {
@@ -81,13 +81,16 @@ final class HostFixture {
   Ack publish(PeerId author, int events) {
     var writer =
         new StreamWriter(
-            topic,
+            config.topic(),
             new MessageAuthor(author.bytes(), Bytes.EMPTY, signed -> Bytes.utf8("signature"), 1),
             random);
     for (int i = 0; i < events; i++) {
       writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.utf8("event")));
     }
-    Batch batch = writer.seal(SignaturePolicy.STRICT_SIGN, false, nowMs).validBatch();
+    Batch batch =
+        writer
+            .seal(SignaturePolicy.STRICT_SIGN, false, config.clock().applyAsLong(nowMs))
+            .validBatch();
     return (Ack)
         request(author, new Append(batch.stream().epoch(), 0, List.of(batch.message().encoded())));
   }
@@ -95,7 +98,8 @@ final class HostFixture {
   private List<DurableMessage> step(In<Keeper.Start, Envelope, KeeperHost.Timer> in) {
     var out = new Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event>();
     host.handle(in, nowMs, out);
-    host.handle(new In.Fired<>(new KeeperHost.Timer(topic, Keeper.Timer.SYNC)), nowMs, out);
+    host.handle(
+        new In.Fired<>(new KeeperHost.Timer(config.topic(), Keeper.Timer.SYNC)), nowMs, out);
     List<DurableMessage> sent = new ArrayList<>();
     for (var effect : out.effects()) {
       if (effect instanceof Out.Send(PeerId to, Envelope envelope)) {

@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class KeeperLimitsTest {
@@ -51,6 +52,7 @@ class KeeperLimitsTest {
   }
 
   @Test
+  @Tag("long")
   void streamsOfAPublisher() {
     keeper.start("orders", UNLIMITED);
     assertThat(assertAnnounced("too many streams", i -> keeper.publish(CLIENT, 1)))
@@ -70,6 +72,7 @@ class KeeperLimitsTest {
   }
 
   @Test
+  @Tag("long")
   void namesOfSubscriptions() {
     keeper.start("orders", UNLIMITED);
     assertThat(assertAnnounced("too many names", i -> delete("s" + i))).isEqualTo(16_384);

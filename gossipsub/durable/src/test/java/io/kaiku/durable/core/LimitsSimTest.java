@@ -1,0 +1,107 @@
+package io.kaiku.durable.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.client.SubscriptionChange.Kind;
+import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.rpc.DurableMessage.Leases;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.store.StateMap;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.durable.core.store.TopicStore;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.simkit.DurableHistoryChecker.Verdict;
+import io.kaiku.simkit.SimPeer;
+import org.junit.jupiter.api.Test;
+
+/** Checks what publishers and consumers experience when a topic has reached a limit. */
+class LimitsSimTest {
+  private static final int MIB = 1 << 20;
+
+  private final DurableWorld world =
+      new DurableWorld(
+          1, 1, new Manifest.Retention(60_000, Long.MAX_VALUE, false), Manifest.Access.OPEN);
+  private final SimKeeper keeper = world.keeper(0);
+
+  @Test
+  void aTopicWithTooManyStreamsRefusesOnlyNewOnes() {
+    SimPublisher service = world.addPublisher();
+    world.publishFor(1_000).run(1_000);
+    keeper.restartAfter(
+        store -> {
+          for (int job = 1; job < 8_192; job++) {
+            var stream =
+                new StreamId(
+                    DurableWorld.TOPIC,
+                    SimPeer.numbered(100 + job),
+                    Bytes.wrap(new byte[StreamId.EPOCH_BYTES]));
+            store.append(new StoredBatch(stream, 1, 1, DurableWorld.EPOCH_MS, Bytes.EMPTY));
+          }
+        });
+    long storedBefore = service.stored;
+    SimPublisher job = world.addPublisher();
+    world.publishFor(3_000);
+
+    assertThat(service.stored).isGreaterThan(storedBefore);
+    assertThat(service.notStored).isEmpty();
+    assertThat(job.unknown).isEmpty();
+    assertThat(job.notStored).isNotEmpty().allMatch(cause -> cause.contains("too many streams"));
+    assertThat(keeper.warnings()).singleElement().asString().contains("8,192 of 8,192");
+
+    service.kill();
+    service.start();
+    world.publishFor(1_000);
+    assertThat(service.unknown).isEmpty();
+    assertThat(service.notStored).isNotEmpty();
+  }
+
+  @Test
+  void aFullStateStopsNeitherConsumersNorExpiryAndCommitsResumeWhenThereIsRoom() {
+    SimMember member = world.addMember();
+    world.run(2_000);
+    keeper.restartAfter(LimitsSimTest::fillState);
+    SimPublisher publisher = world.addPublisher();
+    world.publishFor(2 * Leases.DURATION_MS).run(1_000);
+
+    assertThat(member.handled).isNotEmpty().hasSize((int) publisher.stored);
+    assertThat(keeper.status().subscriptions().getFirst().lag()).isEqualTo(publisher.stored);
+    world.runUntil("the events have expired", () -> keeper.status().held() == 0);
+
+    keeper.restartAfter(store -> store.put(fillerKey(0), null));
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+  }
+
+  @Test
+  void aConsumerThatCannotCommitEndsWithTheCauseAndItsSubscriptionCanBeDeleted() {
+    SimMember member = world.addMember();
+    world.run(2_000);
+    keeper.restartAfter(LimitsSimTest::fillState);
+    world.addPublisher();
+    world.publishFor(3_000);
+
+    member.command(new SubscriptionMember.Stop());
+    world.run(2_000);
+
+    assertThat(member.failure).contains("no room for further positions");
+    assertThat(world.change(Kind.DELETE, 0)).isInstanceOf(SubscriptionChange.Done.class);
+  }
+
+  /** Fills the state to exactly 64 MiB, with entries of a kind that keepers ignore. */
+  private static void fillState(TopicStore store) {
+    var state = new StateMap();
+    state.put(fillerKey(0), Bytes.EMPTY);
+    long overhead = state.bytes();
+    store.state().forEach(state::put);
+    store.put(fillerKey(0), Bytes.wrap(new byte[(int) (MIB - state.bytes())]));
+    Bytes filler = Bytes.wrap(new byte[(int) (MIB - overhead)]);
+    for (int i = 1; i < 64; i++) {
+      store.put(fillerKey(i), filler);
+    }
+  }
+
+  private static Bytes fillerKey(int index) {
+    return Bytes.wrap(new byte[] {Byte.MAX_VALUE, (byte) index});
+  }
+}
