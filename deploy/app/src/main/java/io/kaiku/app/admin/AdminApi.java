@@ -119,7 +119,7 @@ final class AdminApi {
             .withParameters("periods"),
         new HttpRoute("GET", "/api/diagnosis", Scope.ADMIN, this::diagnose),
         new HttpRoute("PUT", "/api/log-levels/{logger}", AdminApi::logLevel).withBody(Body.PAYLOAD),
-        new HttpRoute("POST", "/api/reload", this::reload));
+        new HttpRoute("POST", "/api/reload", this::reload).withBody(Body.IGNORED));
   }
 
   /** Returns the route that Prometheus scrapes. */
