@@ -477,7 +477,9 @@ final class Publisher {
 
   private void reportUnclaimed(HeldMessage held) {
     GossipMessage message = held.entry.message;
-    context.out.emit(new GossipsubEvent.Unclaimed(message.topic(), message.publishedEvents()));
+    if (!message.isStored()) {
+      context.out.emit(new GossipsubEvent.Unclaimed(message.topic(), message.publishedEvents()));
+    }
   }
 
   private HeldMessage removeOldest(LocalTopic topic) {

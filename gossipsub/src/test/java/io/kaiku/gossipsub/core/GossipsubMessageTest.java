@@ -19,15 +19,19 @@ import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.GossipsubEvent.PublishRejected;
 import io.kaiku.gossipsub.core.GossipsubEvent.Published;
 import io.kaiku.gossipsub.core.GossipsubEvent.Validate;
+import io.kaiku.gossipsub.core.ordering.StreamWriter;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
+import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.machine.In;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.util.List;
+import java.util.SplittableRandom;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -448,6 +452,16 @@ class GossipsubMessageTest {
     router.command(new Configure("t", TopicConfig.unsigned())).withPeers("t", 1, 1);
     assertThat(router.command(new Publish(1, List.of(large, larger))).sentTo(1)).hasSize(1);
     assertThat(router.handle(new In.Fired<>(GossipsubTimer.FLUSH)).sentTo(1)).hasSize(1);
+  }
+
+  @Test
+  void doesNotReportAStoredBatchThatExpiresWithoutASubscriber() {
+    var writer = new StreamWriter("t", router.author, new SplittableRandom(1));
+    writer.add(new Batch.Entry(Bytes.EMPTY, DATA));
+    GossipMessage batch = writer.seal(SignaturePolicy.STRICT_SIGN, false, 1);
+    batch.markStored();
+    router.command(new Publish(5, batch)).heartbeats(11);
+    assertThat(router.events(GossipsubEvent.Unclaimed.class)).isEmpty();
   }
 
   @Test

@@ -41,7 +41,7 @@ final class TestRouter {
   final TestNetworkStatus network = new TestNetworkStatus();
   long nowMs = 1_000_000;
   private final Outbox<Rpc, GossipsubTimer, GossipsubEvent> outbox = new Outbox<>();
-  private final MessageAuthor author = GossipsubNetwork.author(SELF);
+  final MessageAuthor author = GossipsubNetwork.author(SELF);
   private final GossipsubConfig config;
 
   /**

@@ -140,6 +140,7 @@ public final class TopicPublisher
    */
   private void onStored(Batch batch, List<Pending> events) {
     module.publisherMetrics.onStored(topic, events.size());
+    batch.message().markStored();
     CompletionStage<?> gossiped =
         isLive ? pubSub.batches().publishSealed(batch) : CompletableFuture.completedFuture(true);
     DurableModule.CALLBACKS.execute(

@@ -45,6 +45,7 @@ public final class GossipMessage {
   private final boolean isBatch;
   private @Nullable Bytes encoded;
   private boolean detached;
+  private boolean stored;
   private @Nullable CachedId cachedId;
   private @Nullable Bytes digest;
   private @Nullable Batch batch;
@@ -263,6 +264,16 @@ public final class GossipMessage {
   public boolean mayBeCopy() {
     Bytes seqno = fields[SEQNO];
     return !isBatch && seqno != null && seqno.size() == Long.BYTES && (seqno.beLong(0) & 1) == 0;
+  }
+
+  /** Marks a local batch as stored by keepers, before it is published. This is not encoded. */
+  public void markStored() {
+    stored = true;
+  }
+
+  /** Returns whether this local batch is stored, and so needs no live subscriber. */
+  public boolean isStored() {
+    return stored;
   }
 
   /** Returns the number of events that publishing this local message adds to its topic. */
