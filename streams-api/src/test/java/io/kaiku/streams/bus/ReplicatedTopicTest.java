@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
+import org.apache.pekko.stream.javadsl.Sink;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -86,7 +87,10 @@ class ReplicatedTopicTest {
     assertThat(handled).isEqualTo(Orders.numbers(1, 3_000));
     Poll.done(keepers.get("eu").stop());
     Poll.done(keepers.get("us").stop());
-    assertThat(Orders.replay(shop)).isEqualTo(handled);
+    // One keeper of three serves all events, but cannot confirm that there are no more.
+    var replayed =
+        Orders.of(shop).replay(Start.beginning()).source().map(Message::value).take(handled.size());
+    assertThat(Poll.done(replayed.runWith(Sink.<Integer>seq(), BUSES.system()))).isEqualTo(handled);
   }
 
   @Test
