@@ -2,8 +2,8 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.DurablePublisher;
+import io.kaiku.durable.core.client.OpenStream;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
-import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishException;
 import io.kaiku.gossipsub.actor.PublishWindow;
@@ -27,7 +27,7 @@ public final class TopicPublisher
   private final PubSub pubSub;
 
   private final PublishWindow window;
-  private final @Nullable Mailbox mailbox;
+  private final DurableModule.Destination destination;
 
   /** A postbox and dead letters are not gossiped, because their access rules would not apply. */
   private final boolean isLive;
@@ -36,6 +36,9 @@ public final class TopicPublisher
   private List<Pending> queued = new ArrayList<>();
 
   private boolean aborted;
+
+  /** Whether it has ended because it was idle. Guarded by this. */
+  private boolean suspended;
 
   // The following fields are used only in the actor.
   private final Map<Long, Pending> submitted = new HashMap<>();
@@ -62,8 +65,8 @@ public final class TopicPublisher
     this.pubSub = pubSub;
     module.publisherMetrics.register(topic);
     this.window = window;
-    this.mailbox = destination.mailbox();
-    this.isLive = mailbox == null && DeadLetterRecord.originOf(topic).equals(topic);
+    this.destination = destination;
+    this.isLive = destination.mailbox() == null && DeadLetterRecord.originOf(topic).equals(topic);
   }
 
   /**
@@ -80,13 +83,40 @@ public final class TopicPublisher
           new DurableFailure(DurableFailure.Kind.NOT_STORED, String.valueOf(refusal.getMessage())));
       return;
     }
-    synchronized (this) {
-      queued.add(new Pending(entry, outcome));
-      if (aborted) {
-        abort();
-      } else if (queued.size() == 1) {
-        actor().execute(this::submit);
+    var event = new Pending(entry, outcome);
+    try {
+      TopicPublisher current = this;
+      while (!current.enqueue(event)) {
+        current = module.addPublisher(destination, pubSub);
       }
+    } catch (DurableFailure e) {
+      fail(List.of(event), DurableFailure.Kind.NOT_STORED, String.valueOf(e.getMessage()));
+    }
+  }
+
+  /** Returns false if the event has to go to a successor. */
+  private synchronized boolean enqueue(Pending event) {
+    if (suspended) {
+      return false;
+    }
+    queued.add(event);
+    if (aborted) {
+      abort();
+    } else if (queued.size() == 1) {
+      actor().execute(this::submit);
+    }
+    return true;
+  }
+
+  /** Ends the publisher of a mailbox, because a peer can write to any number of them over time. */
+  private synchronized void onIdle(@Nullable OpenStream stream) {
+    if (destination.mailbox() != null && queued.isEmpty()) {
+      suspended = true;
+      if (stream != null) {
+        module.suspended.put(destination, stream);
+      }
+      finish();
+      module.publishers.remove(destination);
     }
   }
 
@@ -111,7 +141,12 @@ public final class TopicPublisher
 
   @Override
   DurablePublisher createMachine(ClientConfig config, RandomGenerator random) {
-    return new DurablePublisher(config, pubSub.batches().author(), mailbox, random);
+    return new DurablePublisher(
+        config,
+        pubSub.batches().author(),
+        destination.mailbox(),
+        module.suspended.take(destination),
+        random);
   }
 
   @Override
@@ -127,6 +162,7 @@ public final class TopicPublisher
           fail(take(tokens), new DurableFailure(DurableFailure.Kind.NOT_STORED, cause, isDenied));
       case DurablePublisher.OutcomeUnknown(List<Long> tokens, String cause) ->
           fail(take(tokens), DurableFailure.Kind.OUTCOME_UNKNOWN, cause);
+      case DurablePublisher.Idle idle -> onIdle(idle.stream());
     }
   }
 

@@ -38,6 +38,22 @@ class IdlePublisherSimTest {
   }
 
   @Test
+  void aSuccessorContinuesTheStreamOfAnIdlePublisher() {
+    var world = new DurableWorld(1, 3);
+    SimPublisher publisher = world.addPublisher();
+    publisher.publish(5);
+    world.runUntil("it is idle", () -> publisher.idle != null);
+    publisher.kill();
+    publisher.resumed = publisher.idle;
+    publisher.start();
+
+    publisher.publish(5);
+
+    assertThat(world.run(1_000).replay(SubscriptionChange.BEGINNING)).hasSize(10);
+    assertThat(world.keeper(0).status().streams()).isEqualTo(1);
+  }
+
+  @Test
   void aLongerRetentionDoesNotReviveAForgottenStream() {
     var world = new DurableWorld(1, 3, MINUTE, Manifest.Access.OPEN);
     world.addPublisher().publish(5);

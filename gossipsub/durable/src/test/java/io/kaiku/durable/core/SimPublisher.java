@@ -3,6 +3,7 @@ package io.kaiku.durable.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.DurablePublisher;
+import io.kaiku.durable.core.client.OpenStream;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -31,6 +32,11 @@ final class SimPublisher
 
   long stored;
   @Nullable Mailbox mailbox;
+
+  /** The stream that it has last reported as idle, and the one that its next start continues. */
+  @Nullable OpenStream idle;
+
+  @Nullable OpenStream resumed;
   int paddingBytes;
   private long published;
 
@@ -47,6 +53,7 @@ final class SimPublisher
         new MessageAuthor(
             id.bytes(), Bytes.EMPTY, signed -> DurableWorld.sign(id.bytes(), signed), 1),
         mailbox,
+        resumed,
         random);
   }
 
@@ -80,6 +87,7 @@ final class SimPublisher
   @Override
   void onEvent(DurablePublisher.Event result) {
     switch (result) {
+      case DurablePublisher.Idle report -> idle = report.stream();
       case DurablePublisher.Stored(Batch batch, List<Long> tokens) -> {
         stored += batch.count();
         close(tokens);

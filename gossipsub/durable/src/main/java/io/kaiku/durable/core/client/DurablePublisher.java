@@ -93,8 +93,8 @@ public final class DurablePublisher
   }
 
   /**
-   * A result. Each event has exactly one, and results arrive in the order of publication, except
-   * that {@link NotStored} can overtake.
+   * An output. Each event has exactly one result, and results arrive in the order of publication,
+   * except that {@link NotStored} can overtake.
    */
   public sealed interface Event {}
 
@@ -111,18 +111,28 @@ public final class DurablePublisher
   /** The events were sent but not acknowledged. They may still be delivered. */
   public record OutcomeUnknown(List<Long> tokens, String cause) implements Event {}
 
+  /**
+   * Nothing has been in progress for a minute, so the publisher can be discarded.
+   *
+   * @param stream the stream that a successor can continue, or null
+   */
+  public record Idle(@Nullable OpenStream stream) implements Event {}
+
   private record Queued(long token, Batch.Entry entry, long deadlineMs) {}
 
   /**
    * Creates a publisher that signs as the local peer.
    *
    * @param mailbox the recipient in a postbox, or null
+   * @param stream the stream of a discarded publisher that was {@link Idle}, or null
    */
   public DurablePublisher(
       ClientConfig config,
       MessageAuthor author,
       @Nullable Mailbox mailbox,
+      @Nullable OpenStream stream,
       RandomGenerator random) {
+    this.stream = stream;
     this.mailbox = mailbox;
     this.config = config;
     this.author = author;
@@ -176,6 +186,7 @@ public final class DurablePublisher
     busyMs = queue.isEmpty() && isAcknowledged() ? busyMs : nowMs;
     ticking = nowMs - busyMs < IDLE_MS;
     if (!ticking) {
+      out.emit(new Idle(stream));
       return;
     }
     out.after(TICK_MS, Timer.TICK);
@@ -289,7 +300,10 @@ public final class DurablePublisher
         tokens.add(event.token);
       }
       Batch batch = writer.seal(SignaturePolicy.STRICT_SIGN, false, clockMs).validBatch();
-      sender = sender == null ? new StreamSender(view, batch.stream().epoch()) : sender;
+      sender =
+          sender == null
+              ? new StreamSender(view, batch.stream().epoch(), batch.first() - 1)
+              : sender;
       sender.add(batch, tokens, deadlineMs);
     }
   }

@@ -54,9 +54,11 @@ final class StreamSender {
     }
   }
 
-  StreamSender(KeeperView view, Bytes epoch) {
+  /** Creates the sender of a stream that is stored up to {@code stable}. */
+  StreamSender(KeeperView view, Bytes epoch, long stable) {
     this.view = view;
     this.epoch = epoch;
+    this.stable = stable;
   }
 
   int batches() {
