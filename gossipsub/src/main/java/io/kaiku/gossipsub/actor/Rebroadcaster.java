@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,9 +54,11 @@ public final class Rebroadcaster {
    * Publishes an encoded message. Blocks until it has been validated and queued, so consecutive
    * messages keep their order.
    *
+   * @param mayPublish receives the topic of a valid message, and returns false to withhold it
    * @return fails with {@link PublishException}
    */
-  public CompletionStage<PublishResult> publish(Bytes encoded, CopyObserver observer) {
+  public CompletionStage<PublishResult> publish(
+      Bytes encoded, Predicate<String> mayPublish, CopyObserver observer) {
     GossipMessage message;
     try {
       message = GossipMessage.decode(encoded).detached();
@@ -87,6 +90,9 @@ public final class Rebroadcaster {
     if (validated != ValidationResult.ACCEPT) {
       return reject(topic, "the topic's validator has not accepted it");
     }
+    if (!mayPublish.test(topic)) {
+      return unconfirmed("the relay has withheld it");
+    }
     if (!pubSub.rebroadcasts.observe(id, Objects.requireNonNull(message.signature()), observer)) {
       return reject(topic, "another message has the same sequence number");
     }
@@ -95,7 +101,7 @@ public final class Rebroadcaster {
 
   /** Returns whether the router passes the messages of a topic to a subscriber of this peer. */
   private boolean isSubscribed(String topic) {
-    return pubSub.state(topic).joined() && !pubSub.topics.get(topic).sinks.isEmpty();
+    return pubSub.state(topic).joined() && PlainInterest.of(pubSub, topic) == PlainInterest.WANTED;
   }
 
   /** Counts this peer as the recipient if it is the only subscriber. */

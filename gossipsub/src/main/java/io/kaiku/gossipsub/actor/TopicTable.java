@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +29,7 @@ final class TopicTable {
   private final Entry absent = new Entry();
   private final Map<String, Entry> entries = new LinkedHashMap<>();
   private final Set<String> changed = new LinkedHashSet<>();
+  private BiConsumer<String, PlainInterest> observer = (topic, interest) -> {};
   private int joinedTopics;
   private long announcedBytes;
   private boolean completed;
@@ -148,6 +150,7 @@ final class TopicTable {
     entry.joins++;
     if (sink != null) {
       entry.sinks.add(sink);
+      observer.accept(topic, plainInterest(topic));
       if (completed) {
         sink.complete();
       }
@@ -159,7 +162,22 @@ final class TopicTable {
             account(topic, -1);
           }
           entry.sinks.remove(sink);
+          observer.accept(topic, plainInterest(topic));
         });
+  }
+
+  synchronized PlainInterest plainInterest(String topic) {
+    List<Sink> sinks = get(topic).sinks;
+    if (sinks.isEmpty()) {
+      return PlainInterest.NONE;
+    }
+    return sinks.stream().allMatch(Sink::ignoresPlainMessages)
+        ? PlainInterest.IGNORED
+        : PlainInterest.WANTED;
+  }
+
+  synchronized void observe(BiConsumer<String, PlainInterest> observer) {
+    this.observer = observer;
   }
 
   /** Completes all sinks, including those that join later. */

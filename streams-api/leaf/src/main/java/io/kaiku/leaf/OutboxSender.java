@@ -227,7 +227,7 @@ final class OutboxSender {
       }
       case REJECTED -> onRejected(result.token(), event, result.reason());
       case NO_SUBSCRIBERS -> decline(event, "no subscriber is online");
-      case UNCONFIRMED -> decline(event, result.reason());
+      case UNCONFIRMED, DECLINED -> decline(event, result.reason());
     }
   }
 

@@ -19,12 +19,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,6 +52,8 @@ public final class DirectoryModule
   private final NavigableMap<Long, CompletableFuture<Boolean>> announcements =
       new ConcurrentSkipListMap<>();
   private final Map<String, CompletableFuture<Boolean>> lookups = new ConcurrentHashMap<>();
+  private final Set<String> hints = new TreeSet<>();
+  private volatile Consumer<Offer> observer = offer -> {};
   private long token;
 
   /** Creates the module of a peer in a data centre. */
@@ -86,6 +91,24 @@ public final class DirectoryModule
   }
 
   /**
+   * Adds or removes a hint, which other peers see as a service. Hints fill only the free slots of
+   * an offer, and a peer without services announces none, so they never add a peer to the
+   * directory.
+   */
+  public synchronized void hint(PeerHandle peer, String name, boolean applies) {
+    boolean changed = applies ? hints.add(name) : hints.remove(name);
+    if (changed && !services.isEmpty()) {
+      token++;
+      peer.protocol(this).tell(localState(peer.self()));
+    }
+  }
+
+  /** Sets the observer of each new or changed offer of a remote peer. It runs in the actor. */
+  public void observeOffers(Consumer<Offer> observer) {
+    this.observer = observer;
+  }
+
+  /**
    * Asks the neighbours for the providers of a service, and completes when they are in the {@link
    * #index}.
    *
@@ -114,10 +137,11 @@ public final class DirectoryModule
   }
 
   private synchronized Command localState(LocalPeer self) {
+    Map<String, Integer> offered = new TreeMap<>(services);
+    int free = services.isEmpty() ? 0 : Math.max(0, Offer.MAX_SERVICES - services.size());
+    hints.stream().limit(free).forEach(hint -> offered.putIfAbsent(hint, 0));
     return new ServiceDirectory.SetLocal(
-        token,
-        services.isEmpty() ? List.of() : self.advertisedAddresses(),
-        new TreeMap<>(services));
+        token, services.isEmpty() ? List.of() : self.advertisedAddresses(), offered);
   }
 
   @Override
@@ -144,7 +168,10 @@ public final class DirectoryModule
   @Override
   protected void happened(Event event, Life<Command, DirectoryMessage> incarnation) {
     switch (event) {
-      case ServiceDirectory.Updated(Offer offer) -> index.set(offer.peer(), offer);
+      case ServiceDirectory.Updated(Offer offer) -> {
+        observer.accept(offer);
+        index.set(offer.peer(), offer);
+      }
       case ServiceDirectory.Removed(PeerId peer) -> index.set(peer, null);
       case ServiceDirectory.Announced(long upTo) ->
           announcements.headMap(upTo, true).values().forEach(announced -> announced.complete(true));

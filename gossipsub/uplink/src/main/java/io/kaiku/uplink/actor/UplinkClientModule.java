@@ -287,7 +287,7 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
       switch (result.status()) {
         case CONFIRMED -> outlet.complete(result.token(), List.of(peerOf(result.relay())));
         case NO_SUBSCRIBERS -> outlet.complete(result.token(), List.of());
-        case REJECTED -> outlet.reject(result.token(), result.reason());
+        case REJECTED, DECLINED -> outlet.reject(result.token(), result.reason());
         case UNCONFIRMED -> outlet.giveUp(result.token(), result.reason());
       }
     }

@@ -8,7 +8,9 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Substream;
+import io.kaiku.kernel.text.Printable;
 import io.kaiku.node.carrier.PeerQuota;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
@@ -28,18 +30,24 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.pekko.actor.typed.Behavior;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs an {@link UplinkRelay}. A restart of the actor resets all uplinks, and their devices send
  * the unconfirmed messages again.
  */
 public final class UplinkRelayModule implements ProtocolModule<Command> {
+  private static final Logger LOG = LoggerFactory.getLogger(UplinkRelayModule.class);
+
   /** The open uplink of a device, and one that it has replaced, until its publishes have ended. */
   private static final int MAX_UPLINKS_PER_PEER = 2;
 
@@ -52,13 +60,19 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
   private final UplinkSettings settings;
   private final GossipsubModule gossipsub;
   private final TrafficControl traffic;
+  private final DeliveryCheck check;
+  private final LogThrottle declinedLog = new LogThrottle();
 
   /** Creates the module. */
   public UplinkRelayModule(
-      UplinkSettings settings, GossipsubModule gossipsub, TrafficControl traffic) {
+      UplinkSettings settings,
+      GossipsubModule gossipsub,
+      TrafficControl traffic,
+      DeliveryCheck check) {
     this.settings = settings;
     this.gossipsub = gossipsub;
     this.traffic = traffic;
+    this.check = check;
   }
 
   @Override
@@ -232,18 +246,17 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
     }
 
     private void publish(Session session, long id, long number, Bytes message) {
-      var copies = new CopyCounter(session.lease(), id, number, message.size());
+      var publication = new Publication(session, id, number, message.size());
       var unused =
           CompletableFuture.supplyAsync(
-                  () -> session.rebroadcaster.publish(message, copies), VALIDATION_THREADS)
+                  () ->
+                      session.rebroadcaster.publish(message, publication::mayPublish, publication),
+                  VALIDATION_THREADS)
               .whenComplete((published, failure) -> submit(new UplinkRelay.Queued(id)))
               .thenCompose(published -> published)
-              .whenComplete(
-                  (result, failure) ->
-                      submit(
-                          failure == null
-                              ? new UplinkRelay.Completed(id, number, statusOf(result), "")
-                              : failed(id, number, SwarmException.causeOf(failure))));
+              .thenCompose(publication::onPublished)
+              .exceptionally(publication::onFailed)
+              .thenAccept(this::submit);
     }
 
     private static @Nullable Status statusOf(PublishResult result) {
@@ -273,36 +286,91 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
       }
     }
 
-    /**
-     * Counts the copies of one message, and reports the first of each kind. It runs in the router's
-     * actor.
-     */
-    private final class CopyCounter implements Rebroadcaster.CopyObserver {
-      private final Lease lease;
+    /** Turns the copies and the result of one message into commands. */
+    private final class Publication implements Rebroadcaster.CopyObserver {
+      private final Session session;
       private final long id;
       private final long number;
       private final int bytes;
+      private volatile String topic = "";
+      private volatile @Nullable String declined;
+
+      // The following fields are used only in the router's actor.
       private boolean anyCopy;
       private boolean anyAcknowledged;
 
-      CopyCounter(Lease lease, long id, long number, int bytes) {
-        this.lease = lease;
+      Publication(Session session, long id, long number, int bytes) {
+        this.session = session;
         this.id = id;
         this.number = number;
         this.bytes = bytes;
       }
 
+      boolean mayPublish(String topic) {
+        this.topic = topic;
+        declined = check.refusalOf(topic);
+        return declined == null;
+      }
+
+      /**
+       * Repeats the check before a confirmation, because a relay that has just started can learn of
+       * a subscriber before it learns of a keeper.
+       */
+      private CompletionStage<Optional<String>> checkAgain() {
+        return check.lookUp(topic).thenApply(done -> Optional.ofNullable(check.refusalOf(topic)));
+      }
+
+      /** Counts a copy, and reports the first of each kind. */
       @Override
       public void onCopy(boolean acknowledged) {
-        lease.count(bytes, 1);
+        session.lease().count(bytes, 1);
         if (anyCopy) {
-          lease.charge(bytes); // pacing has paid for the first copy
+          session.lease().charge(bytes); // pacing has paid for the first copy
         }
         if (!anyCopy || (acknowledged && !anyAcknowledged)) {
-          submit(new UplinkRelay.Copied(id, number, acknowledged));
+          var unused =
+              checkAgain()
+                  .thenAccept(
+                      refusal -> {
+                        if (refusal.isEmpty()) {
+                          submit(new UplinkRelay.Copied(id, number, acknowledged));
+                        }
+                      });
         }
         anyCopy = true;
         anyAcknowledged |= acknowledged;
+      }
+
+      CompletionStage<Command> onPublished(PublishResult result) {
+        Command completed = new UplinkRelay.Completed(id, number, statusOf(result), "");
+        return statusOf(result) == Status.NO_SUBSCRIBERS
+            ? CompletableFuture.completedFuture(completed)
+            : checkAgain()
+                .thenApply(
+                    refusal ->
+                        refusal
+                            .map(reason -> refuse(Status.UNCONFIRMED, reason))
+                            .orElse(completed));
+      }
+
+      Command onFailed(Throwable failure) {
+        String reason = declined;
+        return reason == null
+            ? failed(id, number, SwarmException.causeOf(failure))
+            : refuse(Status.DECLINED, reason);
+      }
+
+      private Command refuse(Status status, String reason) {
+        long count = declinedLog.record(1, context.tools().clock().nowMs());
+        if (count > 0) {
+          LOG.warn(
+              "{} events of devices were not confirmed, the latest from {} on topic {}: {}",
+              count,
+              session.device,
+              Printable.replaceControls(topic, '?'),
+              reason);
+        }
+        return new UplinkRelay.Completed(id, number, status, reason);
       }
     }
   }

@@ -269,9 +269,12 @@ public final class UplinkClient
         finish(publication, Status.CONFIRMED, relay, "", out);
       }
       case REJECTED -> finish(publication, Status.REJECTED, relay, reason, out);
-      case NO_SUBSCRIBERS, UNCONFIRMED -> {
-        if (result.status() == Status.UNCONFIRMED) {
-          publication.declinedAs = Status.UNCONFIRMED;
+      case NO_SUBSCRIBERS, UNCONFIRMED, DECLINED -> {
+        // A message that may still arrive through one relay stays unconfirmed.
+        if (result.status() == Status.UNCONFIRMED
+            || (result.status() == Status.DECLINED
+                && publication.declinedAs != Status.UNCONFIRMED)) {
+          publication.declinedAs = result.status();
           publication.reason = reason;
         }
         publication.declinedBy.set(relay.index);

@@ -45,7 +45,11 @@ public sealed interface UplinkResponse {
     /** No neighbour subscribes to its topic. */
     NO_SUBSCRIBERS(2),
     /** No neighbour is known to have it, but it may still arrive. Unknown codes mean the same. */
-    UNCONFIRMED(3);
+    UNCONFIRMED(3),
+    /**
+     * It is valid, but was not published, because the consumers of its topic would not receive it.
+     */
+    DECLINED(4);
 
     private final int code;
 

@@ -102,6 +102,18 @@ class UplinkClientTest {
   }
 
   @Test
+  void aMessageIsDeclinedUnlessItMayStillArrive() {
+    connect();
+    publish(1);
+    result(0, 1, Status.DECLINED);
+    assertThat(result(1, 1, Status.NO_SUBSCRIBERS))
+        .containsExactly(new Finished(1, Status.DECLINED, 0, "relay: because"));
+    publish(2);
+    result(0, 2, Status.UNCONFIRMED);
+    assertThat(statuses(result(1, 2, Status.DECLINED))).containsExactly(Status.UNCONFIRMED);
+  }
+
+  @Test
   void aRejectedOrOversizedMessageIsNotRepeated() {
     connect();
     publish(1);

@@ -69,6 +69,7 @@ public record PeerProtocols(
     DurableModule durable,
     Optional<ReportRouterModule> overlay,
     UplinkSettings uplink,
+    DirectoryDeliveryCheck deliveryCheck,
     TrafficControl traffic,
     List<ProtocolModule<?>> custom) {
 
@@ -147,6 +148,7 @@ public record PeerProtocols(
     if (!standby.roles().isEmpty()) {
       StandbyServices.requireUsable(peerExchange.enabled(), uplink.isDevice(), node.listen());
     }
+    DurableModule durable = DurableRuntime.createModule(kaiku, node, self, directory);
     PeerProtocols protocols =
         new PeerProtocols(
             identify,
@@ -162,9 +164,10 @@ public record PeerProtocols(
             nat,
             selfHealing,
             directory,
-            DurableRuntime.createModule(kaiku, node, self, directory),
+            durable,
             streams.overlay() ? Optional.of(new ReportRouterModule()) : Optional.empty(),
             uplink,
+            new DirectoryDeliveryCheck(directory, durable, uplink.serviceEnabled()),
             traffic,
             List.copyOf(custom));
     protocols.requireDistinctProtocolIds();
@@ -199,7 +202,7 @@ public record PeerProtocols(
                   .toList(),
               gossipsub));
     } else if (uplink.serviceEnabled()) {
-      all.add(new UplinkRelayModule(uplink, gossipsub, traffic));
+      all.add(new UplinkRelayModule(uplink, gossipsub, traffic, deliveryCheck));
     }
     if (!peerExchange.isEnabled()) {
       all.remove(peerExchange);
