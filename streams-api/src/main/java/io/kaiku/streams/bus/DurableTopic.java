@@ -33,8 +33,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An acknowledged event reaches every named subscription at least once, also one whose consumers
  * were down, as long as the topic's retention keeps it. The events of one publisher with the same
- * key are handled in order. There is no order between publishers or across a publisher's restart.
- * Live subscribers of the topic receive each event once it is stored.
+ * key are handled in order. Those of different publishers, or from before and after a restart, are
+ * merged by timestamp; a failure can reorder them. Live subscribers of the topic receive each event
+ * once it is stored.
  *
  * <p>This class is thread-safe, and only {@link #publish} blocks.
  *

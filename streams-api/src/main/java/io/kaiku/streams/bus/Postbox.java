@@ -88,9 +88,9 @@ public final class Postbox<T> {
    * key with the keepers, so others can send once the consumer is {@linkplain DurableConsumer#ready
    * ready}.
    *
-   * <p>Each message arrives at least once, in the order of its sender. The handler has the
-   * {@linkplain DurableConsumerBuilder defaults of a consumer}: after five failures, the message
-   * goes to the {@link #deadLetters}.
+   * <p>Each message arrives at least once, in the order of the process that has sent it. The
+   * handler has the {@linkplain DurableConsumerBuilder defaults of a consumer}: after five
+   * failures, the message goes to the {@link #deadLetters}.
    */
   public DurableConsumer receive(MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
