@@ -11,14 +11,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses the replica for a call: in the caller's data centre if possible, otherwise in the one
- * with the shortest round trip, and there the replica with the fewest open calls.
+ * with the shortest round trip, and there the replica with the fewest open calls. A suspect replica
+ * is chosen only if no other can be reached soon.
  */
 public final class ReplicaSelector {
   /** The most replicas of one service that a caller connects to. */
   static final int MAX_CONNECTED = 32;
 
   private static final Comparator<Candidate> BY_LOAD =
-      Comparator.comparing(Candidate::suspect).thenComparingInt(Candidate::openCalls);
+      Comparator.comparingInt(Candidate::openCalls);
 
   /** The state of the connection to a replica. */
   public enum Link {
@@ -66,13 +67,34 @@ public final class ReplicaSelector {
    * @param turn a counter that rotates the choice among equally loaded replicas
    */
   public static Choice choose(List<Candidate> candidates, String dataCentre, int turn) {
+    List<Candidate> healthy = filter(candidates, each -> !each.suspect);
+    Choice preferred = chooseAmong(healthy, dataCentre, turn);
+    if (healthy.size() == candidates.size()
+        || preferred.chosen != null
+        || isWorthWaiting(healthy)) {
+      return preferred;
+    }
+    Choice fallback = chooseAmong(candidates, dataCentre, turn);
+    return new Choice(
+        fallback.chosen,
+        Stream.concat(preferred.dial.stream(), fallback.dial.stream()).distinct().toList(),
+        fallback.pending);
+  }
+
+  /** Returns whether the first dial to one of some replicas is recent, or is about to start. */
+  private static boolean isWorthWaiting(List<Candidate> candidates) {
+    return candidates.stream().anyMatch(each -> each.link == Link.DIALING)
+        || (candidates.stream().anyMatch(each -> each.link == Link.IDLE)
+            && !toDial(candidates).isEmpty());
+  }
+
+  private static Choice chooseAmong(List<Candidate> candidates, String dataCentre, int turn) {
     List<Candidate> near = filter(candidates, each -> each.dataCentre.equals(dataCentre));
     List<Candidate> connected = filter(near, each -> each.link == Link.CONNECTED);
     if (!connected.isEmpty()) {
       return new Choice(leastLoaded(connected, turn), toDial(near), false);
     }
-    if (near.stream().anyMatch(each -> each.link == Link.DIALING)
-        || (near.stream().anyMatch(each -> each.link == Link.IDLE) && !toDial(near).isEmpty())) {
+    if (isWorthWaiting(near)) {
       return new Choice(null, toDial(near), true);
     }
     List<Candidate> far = filter(candidates, each -> each.link == Link.CONNECTED);
@@ -82,11 +104,7 @@ public final class ReplicaSelector {
       return new Choice(null, dial, candidates.stream().anyMatch(each -> each.link != Link.DOWN));
     }
     String nearest =
-        Collections.min(
-                far,
-                Comparator.comparing(Candidate::suspect)
-                    .thenComparingLong(Candidate::roundTripNanos))
-            .dataCentre;
+        Collections.min(far, Comparator.comparingLong(Candidate::roundTripNanos)).dataCentre;
     return new Choice(
         leastLoaded(filter(far, each -> each.dataCentre.equals(nearest)), turn), dial, false);
   }

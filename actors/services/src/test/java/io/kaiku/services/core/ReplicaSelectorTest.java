@@ -62,6 +62,19 @@ class ReplicaSelectorTest {
   }
 
   @Test
+  void aHealthyReplicaAnywhereIsPreferredToASuspectOne() {
+    var hung = new Candidate(SimPeer.numbered(90), "eu", Link.CONNECTED, 1, 0, true);
+    var farHung = new Candidate(SimPeer.numbered(91), "us", Link.CONNECTED, 0, 0, true);
+    Candidate far = replica("us", Link.CONNECTED, 40, 5);
+    Candidate farIdle = replica("us", Link.IDLE, 0, 0);
+
+    assertThat(choose(hung, far).chosen()).isEqualTo(far.peer());
+    assertThat(choose(hung, farIdle)).isEqualTo(new Choice(null, List.of(farIdle.peer()), true));
+    assertThat(choose(hung, replica("us", Link.OVERDUE, 0, 0)).chosen()).isEqualTo(hung.peer());
+    assertThat(choose(farHung, hung).chosen()).isEqualTo(hung.peer());
+  }
+
+  @Test
   void theDialsAreBounded() {
     Stream<Candidate> stuck =
         Stream.generate(() -> replica("eu", Link.OVERDUE, 0, 0))
