@@ -11,7 +11,9 @@ import io.kaiku.services.call.Deadline;
 import io.kaiku.services.call.ServerCall;
 import io.kaiku.services.call.ServiceProtocols;
 import io.kaiku.services.core.Backlog.Task;
+import io.kaiku.services.core.GroupFilter;
 import io.kaiku.services.core.GroupMember;
+import io.kaiku.services.core.GroupNotice;
 import io.kaiku.services.core.GroupStatus;
 import io.kaiku.services.core.Offer;
 import io.kaiku.services.core.Status;
@@ -23,6 +25,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadFactory;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +49,7 @@ public final class QueueGroup<E> {
   private final Services services;
   private final PeerHandle peer;
   private final String protocol;
+  private final GroupLog log;
   private final Predicate<PeerId> members;
   private final CallLimits limits;
   private final Runnable onWork;
@@ -68,21 +72,34 @@ public final class QueueGroup<E> {
   /**
    * Creates a member that has not joined yet.
    *
+   * @param compiler see {@link GroupMember#GroupMember}
    * @param members the peers that may be members; it must not block
    * @param onWork called when {@link #poll} or {@link #takeMissed} may have a result; it must not
    *     block
    */
   public QueueGroup(
-      Services services, String topic, String group, Predicate<PeerId> members, Runnable onWork) {
+      Services services,
+      String topic,
+      String group,
+      GroupFilter filter,
+      Function<List<String>, Predicate<String>> compiler,
+      Predicate<PeerId> members,
+      Runnable onWork) {
     this.services = services;
     this.peer = services.environment().peer();
     this.protocol = ServiceProtocols.group(topic, group);
+    this.log =
+        new GroupLog(peer.tools().log(), services.environment().counters(), topic, group, filter);
     this.members = members;
     this.limits = services.settings().limits().withMaxMessageBytes(GroupStatus.MAX_BYTES);
     this.onWork = onWork;
     this.machine =
         new GroupMember<>(
-            peer.tools().random().nextLong(), services.settings().maxBacklogBytes(), nowMs());
+            peer.tools().random().nextLong(),
+            filter,
+            compiler,
+            services.settings().maxBacklogBytes(),
+            nowMs());
   }
 
   /** Joins the group. It fails like {@link Services#serve}. */
@@ -102,20 +119,15 @@ public final class QueueGroup<E> {
     scheduleTick();
   }
 
-  /** Queues the next event of a stream. */
-  public void add(Bytes stream, long sequence, String key, E event, int size) {
+  /** Records the next event of a stream. */
+  public void add(Bytes stream, long sequence, String key, String subject, E event, int size) {
     boolean own;
     synchronized (this) {
-      own = machine.add(stream, sequence, key, event, size, nowMs());
+      own = machine.add(stream, sequence, key, subject, event, size, nowMs());
     }
     if (own) {
       onWork.run();
     }
-  }
-
-  /** Records the next event of a stream, which the group does not handle. */
-  public synchronized void skip(Bytes stream, long sequence) {
-    machine.skip(stream, sequence, nowMs());
   }
 
   /** Starts the next event that this member has to handle, or returns null. */
@@ -124,8 +136,14 @@ public final class QueueGroup<E> {
   }
 
   /** Records that an event has been handled. */
-  public synchronized void complete(Task<E> task) {
-    machine.complete(task);
+  public void complete(Task<E> task) {
+    boolean passedOn;
+    synchronized (this) {
+      passedOn = machine.complete(task);
+    }
+    if (passedOn) {
+      advance();
+    }
   }
 
   /** See {@link GroupMember#takeMissed}. */
@@ -216,8 +234,10 @@ public final class QueueGroup<E> {
    */
   private void advance() {
     Services.Served ended = null;
+    List<GroupNotice> notices;
     boolean needsNoEvents;
     synchronized (this) {
+      notices = machine.takeNotices();
       needsNoEvents = machine.hasHandedOver();
       if (machine.hasLeft() || services.isStopped()) {
         ended = served;
@@ -229,6 +249,7 @@ public final class QueueGroup<E> {
         alive.forEach(this::startIfDue);
       }
     }
+    notices.forEach(log::report);
     if (needsNoEvents) {
       handedOver.complete(null);
     }
@@ -246,7 +267,7 @@ public final class QueueGroup<E> {
             || nowMs() - exchange.startedMs >= GroupMember.STATUS_INTERVAL_MS)) {
       exchange.running = true;
       exchange.startedMs = nowMs();
-      GroupStatus status = machine.status(nowMs());
+      GroupStatus status = machine.status(other, nowMs());
       exchange.counter = status.counter();
       THREADS.newThread(() -> call(other, exchange, status)).start();
     }
@@ -273,14 +294,7 @@ public final class QueueGroup<E> {
       }
     } catch (CallFailure failure) {
       if (failure.status().code() == Status.PERMISSION_DENIED) {
-        peer.tools()
-            .log()
-            .warn(
-                "group.denied",
-                other,
-                () ->
-                    "this member of a queue group does not accept the local peer as a member, so"
-                        + " both handle the same events; give all members the same list");
+        log.refusedBy(other);
       }
     }
     synchronized (this) {
@@ -293,7 +307,7 @@ public final class QueueGroup<E> {
     merge(call.caller(), Objects.requireNonNullElse(call.receive(), Bytes.EMPTY));
     GroupStatus status;
     synchronized (this) {
-      status = machine.status(nowMs());
+      status = machine.status(call.caller(), nowMs());
     }
     call.reply(status.encode());
     advance();

@@ -5,8 +5,9 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Subscription;
-import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
@@ -37,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 public final class ConsumerBuilder<T> {
 
   private final EventTopic<T> topic;
-  private final List<SubjectPattern> subjects = new ArrayList<>();
+  private final Map<String, SubjectPattern> subjects = new LinkedHashMap<>();
   private Buffer buffer = Buffer.spilling();
   private @Nullable String group;
   private @Nullable List<String> members;
@@ -59,14 +60,15 @@ public final class ConsumerBuilder<T> {
    * @throws io.kaiku.streams.KaikuException.Misconfigured if the pattern is malformed
    */
   public ConsumerBuilder<T> subject(String pattern) {
-    subjects.add(SubjectPattern.of(pattern));
+    subjects.put(pattern, SubjectPattern.of(pattern));
     return this;
   }
 
   /**
    * Makes the consumer a member of a queue group, in which one member handles each event. The
    * events of one publisher with the same key are handled in order, also when they move to another
-   * member. All members must filter by the same subjects.
+   * member. If the members filter by different subjects, as during a rolling deployment, each event
+   * goes to a member whose filter matches it.
    *
    * <p>When a member joins or is closed, no event is repeated or lost, unless the shutdown timeout
    * cuts off a backlog that no other member has received. When one crashes, the others take its
@@ -207,13 +209,24 @@ public final class ConsumerBuilder<T> {
     }
     Subscription subscription = null;
     try {
-      var member = new GroupSubscriber<>(topic, name, members, options(), concurrency, handler);
+      var member =
+          new GroupSubscriber<>(
+              topic,
+              name,
+              members,
+              List.copyOf(subjects.keySet()),
+              options(),
+              concurrency,
+              handler);
       subscription = topic.raw().subscribe(buffer, member);
       member.join();
       return subscription;
-    } catch (IllegalArgumentException | IllegalStateException e) {
+    } catch (KaikuException | IllegalArgumentException | IllegalStateException e) {
       if (subscription != null) {
         subscription.close();
+      }
+      if (e instanceof KaikuException) {
+        throw e;
       }
       throw e instanceof IllegalStateException
           ? new KaikuException.Misconfigured(
@@ -225,7 +238,7 @@ public final class ConsumerBuilder<T> {
   }
 
   private MessageSubscriber.Options<T> options() {
-    return new MessageSubscriber.Options<>(List.copyOf(subjects), onMissed, onUnreadable);
+    return new MessageSubscriber.Options<>(List.copyOf(subjects.values()), onMissed, onUnreadable);
   }
 
   private Subscription subscribe(

@@ -301,11 +301,6 @@ public final class EventTopic<T> {
     return publisher.isOrdered();
   }
 
-  /** Returns whether the topic's list of subscribers admits a peer. The topic must be in use. */
-  boolean maySubscribe(PeerId other) {
-    return PeerAccess.durableOf(peer).pubSub().publishConfig(name()).access().maySubscribe(other);
-  }
-
   Peer peer() {
     return peer;
   }

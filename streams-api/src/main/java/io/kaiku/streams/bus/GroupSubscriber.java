@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
@@ -9,11 +10,15 @@ import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.services.QueueGroup;
 import io.kaiku.services.Services;
 import io.kaiku.services.core.Backlog;
+import io.kaiku.services.core.GroupFilter;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.TypeFilter;
+import io.kaiku.streams.internal.peer.PeerAccess;
 import io.kaiku.streams.topic.Received;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 import java.util.function.Predicate;
@@ -28,9 +33,13 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
   private final String topic;
   private final String name;
   private final Services services;
+  private final PubSub pubSub;
   private final QueueGroup<Object> group;
   private final LogThrottle lossLog = new LogThrottle();
   private final LogThrottle plainLog = new LogThrottle();
+
+  /** The topic's list of subscribers, or null for all. The group outlasts the topic's rules. */
+  private volatile @Nullable Set<PeerId> subscribers;
 
   // The stream of the last event, and its ID within the group.
   private @Nullable StreamId stream;
@@ -40,6 +49,7 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
       EventTopic<T> topic,
       String name,
       @Nullable List<String> members,
+      List<String> patterns,
       MessageSubscriber.Options<T> options,
       int concurrency,
       MessageHandler<T> handler) {
@@ -47,6 +57,7 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
     this.topic = topic.name();
     this.name = name;
     this.services = topic.services();
+    PeerAccess.assumedNamesOf(topic.peer()).check("services", "groups", topic.name(), name);
     List<String> configured =
         services.settings().groups().getOrDefault(topic.name(), Map.of()).get(name);
     Predicate<PeerId> permitted =
@@ -58,13 +69,52 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
           "this peer, " + self + ", is not among the members of the group " + name,
           "add it to the list, and give it a key file so that it keeps its ID");
     }
-    this.group = new QueueGroup<>(services, topic.name(), name, permitted, workers::signal);
+    this.pubSub = PeerAccess.durableOf(topic.peer()).pubSub();
+    var filter =
+        GroupFilter.of(patterns, handler instanceof TypeFilter typed ? typed.acceptedType() : "");
+    this.group =
+        new QueueGroup<>(
+            services,
+            topic.name(),
+            name,
+            filter,
+            GroupSubscriber::compile,
+            permitted.and(this::maySubscribe),
+            workers::signal);
+  }
+
+  /** Compiles the patterns of a member. If one is malformed, that member is given no events. */
+  private static Predicate<String> compile(List<String> patterns) {
+    try {
+      List<SubjectPattern> parsed = patterns.stream().map(SubjectPattern::of).toList();
+      return subject -> SubjectPattern.matchesAny(parsed, subject);
+    } catch (KaikuException.Misconfigured malformed) {
+      return subject -> false;
+    }
+  }
+
+  private boolean maySubscribe(PeerId peer) {
+    Set<PeerId> listed = subscribers;
+    return listed == null || listed.contains(peer);
   }
 
   /**
    * Joins the group. The subscription must have started, because the other members then rely on it.
    */
   void join() {
+    subscribers = pubSub.topicConfig(topic).access().subscribers();
+    PeerId self = services.environment().peer().id();
+    if (!maySubscribe(self)) {
+      throw new KaikuException.Misconfigured(
+          "subscribers",
+          "this peer, "
+              + self
+              + ", is not among the subscribers of topic "
+              + topic
+              + ", so it cannot join the group "
+              + name,
+          "add it to the list, and give it a key file so that it keeps its ID");
+    }
     group.join();
   }
 
@@ -82,16 +132,13 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
     }
     long sequence = event.origin().first() + event.index();
     EventAttributes attributes = EventAttributes.decode(event.attributes());
-    if (options.matches(attributes.subject())) {
-      group.add(
-          streamId,
-          sequence,
-          attributes.key(),
-          event,
-          event.attributes().size() + event.payload().size());
-    } else {
-      group.skip(streamId, sequence);
-    }
+    group.add(
+        streamId,
+        sequence,
+        attributes.key(),
+        attributes.subject(),
+        event,
+        event.attributes().size() + event.payload().size());
   }
 
   @Override
@@ -107,7 +154,8 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
           .addKeyValue("topic", topic)
           .log(
               "the group {} has ignored {} plain events of topic {}, because they have no position;"
-                  + " publish them through an EventTopic of a current release",
+                  + " they come from a device, another implementation or a raw topic, and need a"
+                  + " subscriber outside a group",
               name,
               count,
               topic);

@@ -1,6 +1,7 @@
 package io.kaiku.services.core;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.services.core.GroupStatus.EventId;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -9,9 +10,13 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.SequencedMap;
+import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -20,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  * bucket. A bucket runs one event at a time, which keeps the order of each key. Not thread-safe.
  *
  * <p>A member of a group also keeps the events of the other members' buckets, until their positions
- * have passed them. It needs them if it takes a bucket over.
+ * have passed them. It needs them if it takes a bucket over. An event that only another member's
+ * filter accepts is queued as a placeholder, which blocks its bucket until that has been passed on.
  *
  * @param <E> the event type
  */
@@ -47,6 +53,11 @@ public final class Backlog<E> {
   private final long maxBytes;
   private final List<Bucket<E>> buckets = new ArrayList<>();
   private final Map<Bytes, Source> sources = new LinkedHashMap<>();
+
+  /** Events that the positions have passed, but that their owner may have skipped and delegate. */
+  private final SequencedMap<EventId, Task<E>> spare = new LinkedHashMap<>();
+
+  private Predicate<String> keepsSpare = subject -> false;
   private long arrivals;
   private long bytes;
   private long missed;
@@ -62,6 +73,14 @@ public final class Backlog<E> {
     long began;
 
     long received;
+
+    /** The last event that this member had received when it began to leave. */
+    long cutoff;
+
+    /** The first and the last event that the other members are known to have received. */
+    long firstReported = Long.MAX_VALUE;
+
+    long lastReported;
     long activeMs;
 
     private Source(Bytes id, long activeMs) {
@@ -70,19 +89,27 @@ public final class Backlog<E> {
     }
   }
 
-  /** A queued event. */
+  /** A queued event, or the placeholder of one. */
   public static final class Task<E> {
     final Source source;
     final long sequence;
     final long receivedMs;
 
-    private final E event;
-    private final int bucket;
+    final String subject;
+    final int bucket;
+
+    /**
+     * Whether this is the placeholder of an event that a member wanted but has failed to handle.
+     */
+    boolean abandoned;
+
+    private final @Nullable E event;
     private final int bytes;
     private final long arrival;
 
     private Task(
-        E event,
+        @Nullable E event,
+        String subject,
         Source source,
         long sequence,
         int bucket,
@@ -90,6 +117,7 @@ public final class Backlog<E> {
         long arrival,
         long receivedMs) {
       this.event = event;
+      this.subject = subject;
       this.source = source;
       this.sequence = sequence;
       this.bucket = bucket;
@@ -99,7 +127,20 @@ public final class Backlog<E> {
     }
 
     public E event() {
-      return event;
+      return Objects.requireNonNull(event);
+    }
+
+    boolean isPlaceholder() {
+      return event == null;
+    }
+
+    /** Returns whether the position of its bucket has reached this event. */
+    boolean isPassed() {
+      return sequence <= source.positions[bucket];
+    }
+
+    EventId id() {
+      return new EventId(source.id, sequence);
     }
   }
 
@@ -113,8 +154,9 @@ public final class Backlog<E> {
     final Deque<Task<E>> retained = new ArrayDeque<>(0);
 
     final Map<Source, Eviction> evicted = new HashMap<>(0);
+    final SkippedEvents<E> skipped = new SkippedEvents<>();
     long bytes;
-    boolean running;
+    @Nullable Task<E> running;
   }
 
   /**
@@ -147,18 +189,50 @@ public final class Backlog<E> {
 
   /** Queues the next event of a stream, unless it has been handled. */
   public void add(Bytes stream, long sequence, int bucket, E event, int size, long nowMs) {
-    Source source = skip(stream, sequence, nowMs);
-    if (sequence > source.positions[bucket]) {
-      var task =
-          new Task<>(event, source, sequence, bucket, size + OVERHEAD_BYTES, ++arrivals, nowMs);
-      buckets.get(bucket).pending.add(task);
-      account(task, 1);
+    add(stream, sequence, bucket, "", event, size, nowMs);
+  }
+
+  void add(Bytes stream, long sequence, int bucket, String subject, E event, int size, long nowMs) {
+    Source source = receive(stream, sequence, nowMs);
+    var task =
+        new Task<>(
+            event, subject, source, sequence, bucket, size + OVERHEAD_BYTES, ++arrivals, nowMs);
+    if (task.isPassed()) {
+      discard(task);
+    } else {
+      enqueue(task);
+    }
+    evictExcess();
+  }
+
+  /** Records the next event of a stream, and queues a placeholder if another member wants it. */
+  void addPlaceholder(
+      Bytes stream,
+      long sequence,
+      int bucket,
+      String subject,
+      Predicate<Task<E>> wanted,
+      long nowMs) {
+    Source source = receive(stream, sequence, nowMs);
+    var task =
+        new Task<E>(null, subject, source, sequence, bucket, OVERHEAD_BYTES, ++arrivals, nowMs);
+    if (task.isPassed()) {
+      return;
+    }
+    if (wanted.test(task)) {
+      enqueue(task);
       evictExcess();
+    } else {
+      skipped(bucket).addAhead(task);
     }
   }
 
-  /** Records the next event of a stream without queueing it. */
-  Source skip(Bytes stream, long sequence, long nowMs) {
+  private void enqueue(Task<E> task) {
+    buckets.get(task.bucket).pending.add(task);
+    account(task, 1);
+  }
+
+  private Source receive(Bytes stream, long sequence, long nowMs) {
     Source source = sourceOf(stream, nowMs);
     source.began = source.began == 0 ? sequence : source.began;
     source.received = Math.max(source.received, sequence);
@@ -172,15 +246,16 @@ public final class Backlog<E> {
       Bucket<E> bucket = buckets.get(i);
       Deque<Task<E>> queue =
           bucket.retained.isEmpty() && contains(active, i) ? bucket.pending : bucket.retained;
-      if (!bucket.running
+      if (bucket.running == null
           && !queue.isEmpty()
+          && !queue.element().isPlaceholder()
           && (oldest == null || queue.element().arrival < oldest.element().arrival)) {
         oldest = queue;
       }
     }
     Task<E> task = oldest == null ? null : oldest.remove();
     if (task != null) {
-      buckets.get(task.bucket).running = true;
+      buckets.get(task.bucket).running = task;
       account(task, -1);
     }
     return task;
@@ -188,14 +263,18 @@ public final class Backlog<E> {
 
   /** Records that an event from {@link #poll} has been handled. */
   public void complete(Task<E> task) {
-    buckets.get(task.bucket).running = false;
+    buckets.get(task.bucket).running = null;
+    pass(task);
+  }
+
+  private static void pass(Task<?> task) {
     task.source.positions[task.bucket] =
         Math.max(task.source.positions[task.bucket], task.sequence);
   }
 
   /** Returns whether no event runs or is retained, and none waits in some buckets. */
   public boolean isDrained(long active) {
-    return count(active) == 0 && buckets.stream().noneMatch(bucket -> bucket.running);
+    return count(active) == 0 && buckets.stream().noneMatch(bucket -> bucket.running != null);
   }
 
   /** Returns the number of retained events and of those that wait in some buckets. */
@@ -211,11 +290,116 @@ public final class Backlog<E> {
 
   /** Returns whether an event of a bucket runs or is retained. */
   boolean isBusy(int bucket) {
-    return buckets.get(bucket).running || !buckets.get(bucket).retained.isEmpty();
+    return buckets.get(bucket).running != null || !buckets.get(bucket).retained.isEmpty();
   }
 
   Collection<Task<E>> pending(int bucket) {
     return buckets.get(bucket).pending;
+  }
+
+  SkippedEvents<E> skipped(int bucket) {
+    return buckets.get(bucket).skipped;
+  }
+
+  /** Returns the placeholder that keeps an otherwise idle bucket from continuing, or null. */
+  @Nullable Task<E> blocker(int bucket) {
+    Task<E> first = buckets.get(bucket).pending.peek();
+    return first != null && first.isPlaceholder() && !isBusy(bucket) ? first : null;
+  }
+
+  /** Lets those events of a bucket run first that follow no placeholder of their own stream. */
+  void retainUnblocked(int bucket) {
+    Set<Source> blocked = new HashSet<>();
+    trim(
+        bucket,
+        task -> {
+          if (task.isPlaceholder()) {
+            blocked.add(task.source);
+          }
+          return !blocked.contains(task.source);
+        });
+  }
+
+  /** Moves the position of a bucket past its {@link #blocker}. */
+  void skipBlocker(int bucket) {
+    Task<E> task = buckets.get(bucket).pending.remove();
+    account(task, -1);
+    skip(task);
+  }
+
+  private void skip(Task<E> placeholder) {
+    pass(placeholder);
+    skipped(placeholder.bucket).addPassed(placeholder);
+    missed += placeholder.abandoned ? 1 : 0;
+  }
+
+  /** Queues the skipped events of a bucket that are now wanted, if their turn is still to come. */
+  void restore(int index, Predicate<Task<E>> wanted) {
+    Bucket<E> bucket = buckets.get(index);
+    List<Task<E>> restored = bucket.skipped.takeAhead(wanted);
+    if (restored.isEmpty()) {
+      return;
+    }
+    Task<E> running = bucket.running;
+    for (Task<E> task : restored) {
+      if (running != null
+          && running.source.equals(task.source)
+          && running.sequence > task.sequence) {
+        skip(task);
+      } else {
+        enqueue(task);
+      }
+    }
+    List<Task<E>> ordered =
+        bucket.pending.stream().sorted(Comparator.comparingLong(task -> task.arrival)).toList();
+    bucket.pending.clear();
+    bucket.pending.addAll(ordered);
+    evictExcess();
+  }
+
+  /**
+   * Sets the subjects whose events are kept for {@link #adopt} after the positions have passed
+   * them.
+   */
+  void keepSpare(Predicate<String> subjects) {
+    keepsSpare = subjects;
+  }
+
+  /** Releases the spare events that were received up to a time. */
+  void releaseSpare(long receivedMs) {
+    while (!spare.isEmpty() && spare.firstEntry().getValue().receivedMs <= receivedMs) {
+      releaseOldestSpare();
+    }
+  }
+
+  private void releaseOldestSpare() {
+    bytes -= spare.pollFirstEntry().getValue().bytes;
+  }
+
+  private void discard(Task<E> task) {
+    if (!task.isPlaceholder()
+        && keepsSpare.test(task.subject)
+        && spare.putIfAbsent(task.id(), task) == null) {
+      bytes += task.bytes;
+    }
+  }
+
+  /** Retains events that another member has delegated. Those that are gone count as missed. */
+  void adopt(List<EventId> events) {
+    Set<EventId> lacking = new HashSet<>();
+    for (EventId event : events) {
+      Task<E> task = spare.remove(event);
+      if (task == null) {
+        lacking.add(event);
+      } else {
+        buckets.get(task.bucket).retained.add(task);
+        buckets.get(task.bucket).bytes += task.bytes;
+      }
+    }
+    for (int i = 0; i < BUCKETS && !lacking.isEmpty(); i++) {
+      trim(i, task -> !task.isPlaceholder() && lacking.remove(task.id()));
+    }
+    missed += lacking.size();
   }
 
   Collection<Source> sources() {
@@ -261,17 +445,25 @@ public final class Backlog<E> {
     }
   }
 
-  /** Discards the events that the positions of a bucket have passed, except those to retain. */
+  /**
+   * Discards the events that the positions of a bucket have passed, except those to retain. A
+   * placeholder cannot be retained, so it is skipped instead.
+   */
   void trim(int index, Predicate<Task<E>> retain) {
     Bucket<E> bucket = buckets.get(index);
     for (int remaining = bucket.pending.size(); remaining > 0; remaining--) {
       Task<E> task = bucket.pending.remove();
-      if (retain.test(task)) {
-        bucket.retained.add(task);
-      } else if (task.sequence > task.source.positions[index]) {
-        bucket.pending.add(task);
-      } else {
+      boolean retained = retain.test(task);
+      if (retained && task.isPlaceholder()) {
         account(task, -1);
+        skip(task);
+      } else if (retained) {
+        bucket.retained.add(task);
+      } else if (task.isPassed()) {
+        account(task, -1);
+        discard(task);
+      } else {
+        bucket.pending.add(task);
       }
     }
     bucket
@@ -298,6 +490,7 @@ public final class Backlog<E> {
 
   /** Forgets the streams that have long been silent, and their events in the buckets of others. */
   void expire(long owned, long nowMs) {
+    buckets.forEach(bucket -> bucket.skipped.expire(nowMs));
     Predicate<Source> silent = source -> nowMs - source.activeMs >= STREAM_TTL_MS;
     if (sources.values().stream().noneMatch(silent)) {
       return;
@@ -327,6 +520,9 @@ public final class Backlog<E> {
   }
 
   private void evictExcess() {
+    while (bytes > maxBytes && !spare.isEmpty()) {
+      releaseOldestSpare();
+    }
     while (bytes > maxBytes) {
       Bucket<E> largest =
           Collections.max(buckets, Comparator.comparingLong(bucket -> bucket.bytes));

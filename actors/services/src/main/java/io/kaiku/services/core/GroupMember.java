@@ -15,7 +15,12 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +34,9 @@ import org.jspecify.annotations.Nullable;
  * successor has received all that it leaves, so each event is handled once. The bucket of a member
  * that has fallen silent goes to the oldest member, which has received the most. That one starts at
  * the last reported position, and so repeats what was handled after it.
+ *
+ * <p>A bucket leaves its assigned member while that cannot handle its events: because its filter
+ * rejects the next one, or because a stream does not reach it.
  *
  * @param <E> the event type
  */
@@ -57,14 +65,31 @@ public final class GroupMember<E> {
   /** How long a stream counts as active after an event. */
   private static final long ACTIVE_MS = 1_000;
 
+  /** How long an event waits for an owner that receives nothing of its stream. */
+  private static final long STALL_MS = 3_000;
+
+  /**
+   * The same for an owner of release 1.0, whose buckets can only be taken with a risk of repeats.
+   */
+  private static final long SEIZE_MS = 10_000;
+
+  /** How long a bucket stays away from a member whose filter has rejected one of its events. */
+  private static final long HOLD_MS = 5_000;
+
+  /** How long an owner with waiting events keeps a bucket that another member asks for. */
+  private static final long TURN_MS = 1_000;
+
+  private static final int MAX_ASSIGNMENTS = 16;
+
   private final long id;
   private final long startedMs;
   private final Backlog<E> backlog;
   private final List<Ownership> table = new ArrayList<>();
-  private final Map<PeerId, Member> members = new LinkedHashMap<>();
+  private final GroupRoster roster;
+  private final Predicate<String> subjects;
 
-  /** The counter of the latest status that each member has answered. */
-  private final Map<PeerId, Long> confirmed = new HashMap<>();
+  /** A cache of the results of {@link #assign}. */
+  private final Map<List<Long>, long[]> assignments = new HashMap<>();
 
   /**
    * The time on {@link #clockMs} before which no bucket without an owner is taken. It is set after
@@ -89,6 +114,9 @@ public final class GroupMember<E> {
   private boolean leaving;
   private boolean inputEnded;
 
+  /** Whether each peer that offers the group had had time to send its filter at the last tick. */
+  private boolean knowsAllFilters;
+
   /** The counter of the first status that has the last change made here. */
   private long dueCounter;
 
@@ -100,48 +128,55 @@ public final class GroupMember<E> {
 
     /** Whether this member was the previous owner. */
     boolean succeededThis;
-  }
 
-  /**
-   * @param began the first event that the member has received of each stream
-   */
-  private record Member(
-      long id,
-      long startedMs,
-      long counter,
-      boolean leaving,
-      Map<Bytes, Long> began,
-      long lastStatusMs) {
-    long began(Source source) {
-      return began.getOrDefault(source.id, 0L);
-    }
+    /** Whether events of other streams have overtaken a placeholder in this term. */
+    boolean overtaken;
+
+    /** The latest subject that this member accepts and another rejects, and how long it counts. */
+    String disputedSubject = "";
+
+    long disputedUntilMs;
   }
 
   /**
    * Creates a member without buckets.
    *
    * @param id a random number
+   * @param compiler returns the test for the subjects that match any of some patterns, or for all
+   *     if there are none; it must accept malformed patterns
    */
-  public GroupMember(long id, long maxBacklogBytes, long nowMs) {
+  public GroupMember(
+      long id,
+      GroupFilter filter,
+      Function<List<String>, Predicate<String>> compiler,
+      long maxBacklogBytes,
+      long nowMs) {
     this.id = id;
     this.startedMs = nowMs;
     this.lastTickMs = nowMs;
     this.backlog = new Backlog<>(maxBacklogBytes);
+    this.roster = new GroupRoster(filter, compiler);
+    this.subjects = compiler.apply(filter.patterns());
+    backlog.keepSpare(subject -> !knowsAllFilters || roster.anyRejects(subject));
     for (int i = 0; i < Backlog.BUCKETS; i++) {
       table.add(new Ownership());
     }
   }
 
-  /** Queues the next event of a stream. Returns whether it is in a bucket of this member. */
-  public boolean add(Bytes stream, long sequence, String key, E event, int size, long nowMs) {
+  /** Records the next event of a stream. Returns whether this member has to handle it. */
+  public boolean add(
+      Bytes stream, long sequence, String key, String subject, E event, int size, long nowMs) {
     int bucket = Backlog.bucketOf(key, sequence);
-    backlog.add(stream, sequence, bucket, event, size, nowMs);
+    if (!subjects.test(subject)) {
+      backlog.addPlaceholder(stream, sequence, bucket, subject, roster::anyWants, nowMs);
+      return false;
+    }
+    if (roster.anyRejects(subject)) {
+      table.get(bucket).disputedSubject = subject;
+      table.get(bucket).disputedUntilMs = clockMs + HOLD_MS;
+    }
+    backlog.add(stream, sequence, bucket, subject, event, size, nowMs);
     return Backlog.contains(owned, bucket);
-  }
-
-  /** Records the next event of a stream, which the group does not handle. */
-  public void skip(Bytes stream, long sequence, long nowMs) {
-    var unused = backlog.skip(stream, sequence, nowMs);
   }
 
   /** Starts the next event that this member has to handle, or returns null. */
@@ -149,13 +184,19 @@ public final class GroupMember<E> {
     return backlog.poll(owned & ~releasing);
   }
 
-  /** Records that an event from {@link #poll} has been handled. */
-  public void complete(Task<E> task) {
+  /**
+   * Records that an event from {@link #poll} has been handled. Returns whether its bucket has been
+   * passed on, so that a status is due.
+   */
+  public boolean complete(Task<E> task) {
     backlog.complete(task);
+    long before = owned;
+    unblock(task.bucket);
     if (leaving && backlog.isDrained(owned)) {
       // A member that stops later takes over what is left, and needs the final positions.
       dueCounter = counter + 1;
     }
+    return owned != before;
   }
 
   /** Sets the other peers that offer the group, after a lookup in the directory. */
@@ -167,7 +208,12 @@ public final class GroupMember<E> {
 
   /** Returns the peers of the other members that are not silent. */
   public Set<PeerId> peers() {
-    return new LinkedHashSet<>(members.keySet());
+    return roster.peers();
+  }
+
+  /** Returns what has been found out about the other members since the last call. */
+  public List<GroupNotice> takeNotices() {
+    return roster.takeNotices();
   }
 
   /** Returns the number of buckets that this member owns. */
@@ -177,7 +223,7 @@ public final class GroupMember<E> {
 
   /** Returns the number of events that wait for this member. */
   public int waiting() {
-    return backlog.count(owned);
+    return backlog.count(owned) + (leaving ? (int) owed().count() : 0);
   }
 
   /**
@@ -190,8 +236,9 @@ public final class GroupMember<E> {
 
   /** Records that a member has answered the status with a counter. Merge its answer first. */
   public void onConfirmed(PeerId peer, long sentCounter) {
-    if (members.containsKey(peer)) {
-      confirmed.merge(peer, sentCounter, Math::max);
+    RemoteMember member = roster.get(peer);
+    if (member != null) {
+      member.onConfirmed(sentCounter);
     }
   }
 
@@ -212,24 +259,20 @@ public final class GroupMember<E> {
     if (!leaving) {
       return false;
     }
-    if (staying().isEmpty()) {
+    if (roster.staying().isEmpty()) {
       return !expectsMember();
     }
     // A successor that leaves at the same moment reports that in its response.
     return owned == 0
-        && members.entrySet().stream()
-            .allMatch(
-                each ->
-                    each.getValue().leaving
-                        || !isOutdated(confirmed.getOrDefault(each.getKey(), 0L)));
+        && roster.all().stream()
+            .allMatch(member -> member.leaving || !isOutdated(member.confirmed));
   }
 
   /** Returns whether a peer has just offered the group, and has not sent a status yet. */
   private boolean expectsMember() {
     return offeredSinceMs.entrySet().stream()
         .anyMatch(
-            offer ->
-                !members.containsKey(offer.getKey()) && clockMs - offer.getValue() < SILENCE_MS);
+            offer -> roster.get(offer.getKey()) == null && clockMs - offer.getValue() < SILENCE_MS);
   }
 
   /**
@@ -239,6 +282,9 @@ public final class GroupMember<E> {
    *     once this member has received all that its successor has not.
    */
   public void leave(boolean noMoreEvents) {
+    if (!leaving) {
+      backlog.sources().forEach(source -> source.cutoff = source.received);
+    }
     leaving = true;
     inputEnded |= noMoreEvents;
     dueCounter = counter + 1;
@@ -260,25 +306,78 @@ public final class GroupMember<E> {
             .collect(Collectors.toCollection(LinkedHashSet::new));
     return table.stream().allMatch(entry -> entry.term > 0)
         && alive().containsAll(owners)
-        && members.entrySet().stream()
+        && roster.all().stream()
             .allMatch(
-                each ->
-                    (each.getValue().leaving && !owners.contains(each.getValue().id))
-                        || !isOutdated(confirmed.getOrDefault(each.getKey(), 0L)));
+                member ->
+                    (member.leaving && !owners.contains(member.id) && member.delegated.isEmpty())
+                        || !isOutdated(member.confirmed))
+        && owed().findAny().isEmpty();
+  }
+
+  /** Returns the events in the buckets of others that would be lost if this member stopped now. */
+  private Stream<Task<E>> owed() {
+    List<RemoteMember> staying = roster.staying();
+    return roster.all().stream()
+        .filter(owner -> owner.filter != null)
+        .flatMap(
+            owner ->
+                waitingAt(owner)
+                    .filter(
+                        task ->
+                            roster.anyRejects(task.subject)
+                                || owner.received(task.source) < task.sequence))
+        .filter(task -> staying.stream().noneMatch(member -> member.canHandle(task)));
+  }
+
+  /** Returns the events in the buckets of another member that this one would handle. */
+  private Stream<Task<E>> waitingAt(RemoteMember owner) {
+    return IntStream.range(0, Backlog.BUCKETS)
+        .filter(bucket -> table.get(bucket).owner == owner.id)
+        .boxed()
+        .flatMap(bucket -> backlog.pending(bucket).stream())
+        .filter(this::wants);
+  }
+
+  /**
+   * Returns whether this member's filter accepts an event, and it came before the member began to
+   * leave.
+   */
+  private boolean wants(Task<E> task) {
+    return !task.isPlaceholder() && (!leaving || task.sequence <= task.source.cutoff);
   }
 
   /** Detects silent members, and takes or passes on buckets. */
   public void tick(long nowMs) {
     clockMs += Math.min(nowMs - lastTickMs, 5 * TICK_MS);
     lastTickMs = nowMs;
-    members.values().removeIf(member -> clockMs - member.lastStatusMs >= SILENCE_MS);
-    confirmed.keySet().retainAll(members.keySet());
+    for (RemoteMember member : List.copyOf(roster.all())) {
+      if (clockMs - member.lastStatusMs >= SILENCE_MS) {
+        remove(member);
+      }
+    }
+    knowsAllFilters = isSettled();
+    backlog.releaseSpare(
+        knowsAllFilters && !roster.filtersDiffer() ? nowMs : nowMs - 2 * SkippedEvents.TTL_MS);
     backlog.expire(owned, nowMs);
     rebalance();
   }
 
-  /** Returns the status to send to the other members. */
-  public GroupStatus status(long nowMs) {
+  private void remove(RemoteMember member) {
+    roster.remove(member);
+    if (!member.leaving) {
+      roster.notice(GroupNotice.Kind.SILENT, member.peer);
+    }
+    missed += member.delegated.size();
+    for (int bucket = 0; bucket < Backlog.BUCKETS; bucket++) {
+      for (Task<E> task : backlog.pending(bucket)) {
+        task.abandoned |= task.isPlaceholder() && member.wants(task);
+      }
+    }
+  }
+
+  /** Returns the status to send to a peer. */
+  public GroupStatus status(PeerId to, long nowMs) {
+    RemoteMember recipient = roster.get(to);
     List<Source> sources = List.copyOf(backlog.sources());
     Map<Claim, Long> rows = new LinkedHashMap<>();
     for (int i = 0; i < Backlog.BUCKETS; i++) {
@@ -305,7 +404,12 @@ public final class GroupMember<E> {
         sources.stream()
             .map(
                 source ->
-                    new StreamInfo(source.id, Math.max(0, nowMs - source.activeMs), source.began))
+                    new StreamInfo(
+                        source.id,
+                        Math.max(0, nowMs - source.activeMs),
+                        source.began,
+                        source.received,
+                        source.cutoff))
             .toList(),
         rows.entrySet().stream()
             .map(
@@ -315,34 +419,38 @@ public final class GroupMember<E> {
                         row.getKey().term(),
                         row.getKey().owner(),
                         row.getKey().positions()))
-            .toList());
+            .toList(),
+        roster.filterFor(recipient),
+        recipient == null ? 0 : stalledBuckets(recipient, task -> true),
+        recipient == null ? List.of() : List.copyOf(recipient.delegated.keySet()));
   }
 
   /** Merges the status of another member. */
   public void onStatus(PeerId from, GroupStatus status, long nowMs) {
-    Member known = members.get(from);
-    if (known == null
-        ? members.size() >= MAX_MEMBERS - 1
-        : known.id == status.member() && known.counter >= status.counter()) {
+    RemoteMember known = roster.get(from);
+    if (known == null && roster.all().size() >= MAX_MEMBERS - 1) {
+      roster.notice(GroupNotice.Kind.FULL, from);
       return;
     }
-    Map<Bytes, Long> began = new HashMap<>();
+    if (known != null && known.id != status.member()) {
+      remove(known);
+    } else if (known != null && known.counter >= status.counter()) {
+      return;
+    }
+    RemoteMember sender = roster.update(from, status, nowMs);
+    sender.lastStatusMs = clockMs;
     List<@Nullable Source> sources = new ArrayList<>();
     for (StreamInfo stream : status.streams()) {
-      began.put(stream.id(), stream.began());
       // Ignore a stream that is about to expire, or the members would renew it for each other.
       boolean current = stream.idleMs() < Backlog.STREAM_TTL_MS - SUCCESSION_MS;
-      sources.add(current ? backlog.reported(stream.id(), nowMs - stream.idleMs()) : null);
+      Source source = current ? backlog.reported(stream.id(), nowMs - stream.idleMs()) : null;
+      if (source != null && stream.began() > 0) {
+        source.firstReported = Math.min(source.firstReported, stream.began());
+        source.lastReported =
+            Math.max(source.lastReported, Math.max(stream.began(), stream.received()));
+      }
+      sources.add(source);
     }
-    var sender =
-        new Member(
-            status.member(),
-            status.startedMs(),
-            status.counter(),
-            status.leaving(),
-            began,
-            clockMs);
-    members.put(from, sender);
     long merged = 0;
     for (Claim claim : status.claims()) {
       for (int bucket = 0; bucket < Backlog.BUCKETS; bucket++) {
@@ -352,11 +460,77 @@ public final class GroupMember<E> {
       }
       merged |= claim.buckets();
     }
+    backlog.adopt(sender.newDelegations(status));
+    if (roster.filtersDiffer()) {
+      reviewSkipped();
+    }
+    checkStall(sender, nowMs);
     rebalance();
   }
 
+  /**
+   * Queues the skipped events that a member now wants, or delegates them if their turn has passed.
+   */
+  private void reviewSkipped() {
+    for (int bucket = 0; bucket < Backlog.BUCKETS; bucket++) {
+      SkippedEvents<E> skipped = backlog.skipped(bucket);
+      skipped.onPassedLocally();
+      backlog.restore(bucket, roster::anyWants);
+      for (Task<E> task :
+          skipped.takePassed(each -> roster.anyWants(each) && !roster.handlersOf(each).isEmpty())) {
+        RemoteMember handler = roster.handlersOf(task).getFirst();
+        if (handler.delegated.size() < GroupStatus.MAX_DELEGATED) {
+          dueCounter = counter + 1;
+          handler.delegated.put(task.id(), dueCounter);
+        } else {
+          missed++;
+        }
+      }
+    }
+  }
+
+  /**
+   * Checks whether an owner lacks events that wait in its buckets. The next status then asks for
+   * these buckets. Release 1.0 ignores that request, so the oldest member that has the events takes
+   * them.
+   */
+  private void checkStall(RemoteMember owner, long nowMs) {
+    boolean before = owner.isStalled();
+    long timeoutMs = owner.filter == null ? SEIZE_MS : STALL_MS;
+    waitingAt(owner).forEach(task -> owner.checkStall(task, timeoutMs, nowMs));
+    if (!before && owner.isStalled() && !owner.leaving) {
+      roster.notice(GroupNotice.Kind.STALLED, owner.peer);
+    }
+    if (owner.filter == null) {
+      long seized =
+          stalledBuckets(
+              owner,
+              task ->
+                  roster.all().stream()
+                      .noneMatch(
+                          other -> other.isOlderThan(startedMs, id) && other.canHandle(task)));
+      for (int bucket = 0; bucket < Backlog.BUCKETS; bucket++) {
+        if (Backlog.contains(seized, bucket)) {
+          passTo(bucket, id);
+        }
+      }
+    }
+  }
+
+  /** Returns the buckets of a stalled owner in which some events wait that it lacks. */
+  private long stalledBuckets(RemoteMember owner, Predicate<Task<E>> selected) {
+    if (!owner.isStalled()) {
+      return 0;
+    }
+    return waitingAt(owner)
+        .filter(owner::isStalledBefore)
+        .filter(selected)
+        .mapToLong(task -> 1L << task.bucket)
+        .reduce(0, (first, second) -> first | second);
+  }
+
   private void merge(
-      int bucket, Claim claim, List<@Nullable Source> sources, Member sender, long nowMs) {
+      int bucket, Claim claim, List<@Nullable Source> sources, RemoteMember sender, long nowMs) {
     Ownership entry = table.get(bucket);
     boolean newer =
         claim.term() > entry.term || (claim.term() == entry.term && claim.owner() > entry.owner);
@@ -372,12 +546,15 @@ public final class GroupMember<E> {
     if (checksSuccessor && sender.id != entry.owner) {
       return;
     }
+    backlog.skipped(bucket).onPassedLocally();
     for (int i = 0; i < sources.size(); i++) {
       Source source = sources.get(i);
       if (source != null && (!checksSuccessor || source.received >= sender.began(source) - 1)) {
         source.positions[bucket] = Math.max(source.positions[bucket], claim.positions().get(i));
+        source.lastReported = Math.max(source.lastReported, source.positions[bucket]);
       }
     }
+    backlog.skipped(bucket).onPassedRemotely();
     backlog.trim(
         bucket,
         task ->
@@ -393,6 +570,7 @@ public final class GroupMember<E> {
     entry.term = term;
     entry.owner = owner;
     entry.sinceMs = clockMs;
+    entry.overtaken = false;
     owned = owner == id ? owned | 1L << bucket : owned & ~(1L << bucket);
   }
 
@@ -401,57 +579,130 @@ public final class GroupMember<E> {
     dueCounter = counter + 1;
   }
 
-  /** Returns the other members that are not leaving, the oldest first. */
-  private List<Member> staying() {
-    return members.values().stream()
-        .filter(member -> !member.leaving)
-        .sorted(Comparator.comparingLong(Member::startedMs).thenComparingLong(Member::id))
-        .toList();
-  }
-
   private void rebalance() {
     // Leaving members count, because all members must agree on the one that takes over.
-    if (members.values().stream()
-        .allMatch(
-            other ->
-                startedMs < other.startedMs || (startedMs == other.startedMs && id < other.id))) {
+    if (roster.all().stream().noneMatch(other -> other.isOlderThan(startedMs, id))) {
       takeOver();
     }
-    List<Member> others = staying();
-    Member oldest = others.isEmpty() ? null : others.getFirst();
     releasing = 0;
-    if (oldest == null || owned == 0) {
+    if (owned == 0) {
       return;
     }
-    Map<Long, Member> byId = new HashMap<>();
-    others.forEach(member -> byId.put(member.id, member));
-    long[] targets =
-        assign(
-            Stream.concat(byId.keySet().stream(), leaving ? Stream.empty() : Stream.of(id))
-                .toList());
+    List<RemoteMember> others = roster.staying();
+    IntFunction<@Nullable RemoteMember> targets = assignment(others, !leaving);
     for (int bucket = 0; bucket < Backlog.BUCKETS; bucket++) {
-      Member target = byId.get(targets[bucket]);
-      if (target != null && Backlog.contains(owned, bucket)) {
-        if (meets(bucket, target) && hasPendingEvents(bucket, target)) {
-          release(bucket, target);
-        } else if (leaving
-            && (inputEnded || meets(bucket, oldest))
-            && hasPendingEvents(bucket, oldest)) {
-          release(bucket, oldest);
-        }
+      unblock(bucket);
+      RemoteMember successor =
+          Backlog.contains(owned, bucket)
+              ? successorOf(bucket, targets.apply(bucket), others)
+              : null;
+      if (successor != null) {
+        release(bucket, successor);
       }
     }
   }
 
-  /** Returns whether another member has received all events that wait in a bucket. */
-  private boolean hasPendingEvents(int bucket, Member other) {
-    return backlog.pending(bucket).stream()
-        .allMatch(
-            task -> other.began(task.source) != 0 && other.began(task.source) <= task.sequence);
+  /** Returns the member to which an own bucket should go now, or null. */
+  private @Nullable RemoteMember successorOf(
+      int bucket, @Nullable RemoteMember assigned, List<RemoteMember> staying) {
+    Ownership entry = table.get(bucket);
+    for (RemoteMember other : roster.all()) {
+      if (Backlog.contains(other.requested, bucket)
+          && (backlog.pending(bucket).isEmpty() || clockMs - entry.sinceMs >= TURN_MS)) {
+        return other;
+      }
+    }
+    RemoteMember target = assigned;
+    Predicate<RemoteMember> accepts = other -> other.subjects.test(entry.disputedSubject);
+    if (target != null && clockMs < entry.disputedUntilMs && !accepts.test(target)) {
+      target = assignment(staying.stream().filter(accepts).toList(), !leaving).apply(bucket);
+    }
+    if (target != null
+        && !target.isStalled()
+        && meets(bucket, target)
+        && canContinue(bucket, target)) {
+      return target;
+    }
+    if (!leaving) {
+      return null;
+    }
+    return staying.stream()
+        .filter(other -> (inputEnded || meets(bucket, other)) && canContinue(bucket, other))
+        .findFirst()
+        .orElse(null);
+  }
+
+  /** Shares the buckets among some members. The result is null for those that no other one gets. */
+  private IntFunction<@Nullable RemoteMember> assignment(
+      List<RemoteMember> others, boolean withThis) {
+    if (others.isEmpty()) {
+      return bucket -> null;
+    }
+    Map<Long, RemoteMember> byId = new HashMap<>();
+    others.forEach(other -> byId.put(other.id, other));
+    Set<Long> ids = new TreeSet<>(byId.keySet());
+    if (withThis) {
+      ids.add(id);
+    }
+    if (assignments.size() >= MAX_ASSIGNMENTS) {
+      assignments.clear();
+    }
+    long[] owners = assignments.computeIfAbsent(List.copyOf(ids), GroupMember::assign);
+    return bucket -> byId.get(owners[bucket]);
+  }
+
+  /**
+   * Passes an own bucket on if its next event is one that only other members handle. It skips the
+   * event if none of them receives it in time.
+   */
+  private void unblock(int bucket) {
+    while (Backlog.contains(owned, bucket)) {
+      Task<E> next = backlog.blocker(bucket);
+      if (next == null) {
+        return;
+      }
+      if (!table.get(bucket).overtaken) {
+        // Members interleave the streams differently, so each could otherwise wait for the other.
+        table.get(bucket).overtaken = true;
+        backlog.retainUnblocked(bucket);
+        continue;
+      }
+      boolean overdue = lastTickMs - next.receivedMs >= ORPHAN_MS;
+      RemoteMember handler = assignment(roster.handlersOf(next), false).apply(bucket);
+      if (handler != null) {
+        if (overdue || inputEnded || meets(bucket, handler)) {
+          // The events that the successor lacks start their streams, so they can run first.
+          backlog.trim(bucket, task -> !handler.beganBy(task));
+          release(bucket, handler);
+        }
+        return;
+      }
+      if (!overdue && roster.anyWants(next)) {
+        return;
+      }
+      next.abandoned |=
+          roster.all().stream()
+              .anyMatch(other -> other.wants(next) && other.knownSinceMs < next.receivedMs);
+      backlog.skipBlocker(bucket);
+    }
+  }
+
+  /**
+   * Returns whether another member receives all events that wait in a bucket, and accepts those
+   * that this one wants.
+   */
+  private boolean canContinue(int bucket, RemoteMember other) {
+    for (Task<E> task : backlog.pending(bucket)) {
+      boolean rejects = roster.anyRejects(task.subject) && !other.subjects.test(task.subject);
+      if (!other.beganBy(task) || (wants(task) && (rejects || other.isStalledBefore(task)))) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /** Passes a bucket on, once none of its events is running. */
-  private void release(int bucket, Member successor) {
+  private void release(int bucket, RemoteMember successor) {
     if (backlog.isBusy(bucket)) {
       releasing |= 1L << bucket;
     } else {
@@ -465,7 +716,7 @@ public final class GroupMember<E> {
    * Returns whether this member has received each of its streams up to where another one begins.
    * That is not known yet for an active stream of which the other has nothing.
    */
-  private boolean meets(int bucket, Member successor) {
+  private boolean meets(int bucket, RemoteMember successor) {
     return backlog.sources().stream()
         .allMatch(
             source ->
@@ -478,13 +729,17 @@ public final class GroupMember<E> {
 
   private Set<Long> alive() {
     Set<Long> alive = new HashSet<>(List.of(id));
-    members.values().forEach(member -> alive.add(member.id));
+    roster.all().forEach(member -> alive.add(member.id));
     return alive;
+  }
+
+  private boolean isSettled() {
+    return clockMs >= settledMs && !expectsMember();
   }
 
   /** Takes the buckets that have no owner, or whose owner is silent. */
   private void takeOver() {
-    boolean settled = clockMs >= settledMs && !expectsMember();
+    boolean settled = isSettled();
     Set<Long> alive = alive();
     Map<Source, Long> gaps = new HashMap<>();
     for (int bucket = 0; bucket < Backlog.BUCKETS; bucket++) {
@@ -492,15 +747,30 @@ public final class GroupMember<E> {
       if (entry.term == 0
           ? settled
           : !alive.contains(entry.owner) && clockMs - entry.sinceMs >= SILENCE_MS) {
-        passTo(bucket, id);
-        for (Source source : backlog.sources()) {
-          if (source.positions[bucket] > 0) {
-            gaps.merge(source, Math.max(0, source.began - 1 - source.positions[bucket]), Math::max);
+        if (entry.term > 0) {
+          for (Source source : backlog.sources()) {
+            gaps.merge(source, giveUpGap(source, bucket), Math::max);
           }
         }
+        passTo(bucket, id);
       }
     }
     missed += gaps.values().stream().mapToLong(Long::longValue).sum();
+  }
+
+  /**
+   * Returns at most how many events of a stream a failed owner has left in a bucket that this
+   * member has not received.
+   */
+  private long giveUpGap(Source source, int bucket) {
+    long handled =
+        source.positions[bucket] > 0 ? source.positions[bucket] : source.firstReported - 1;
+    long last = source.began == 0 ? source.lastReported : source.began - 1;
+    if (last > handled && roster.all().stream().allMatch(other -> other.began(source) == 0)) {
+      // No member has these events, and the next takeover must not report them again.
+      source.positions[bucket] = last;
+    }
+    return Math.max(0, last - handled);
   }
 
   /** Returns the intended owner of each bucket, by rendezvous hashing with equal loads. */

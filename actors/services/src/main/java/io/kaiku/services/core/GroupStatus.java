@@ -7,6 +7,7 @@ import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.services.proto.Wire;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The status that a member of a queue group sends to the other members: the owner of each bucket,
@@ -15,6 +16,10 @@ import java.util.List;
  * @param member a random number that identifies this run of the member
  * @param startedMs when it joined, by its own clock
  * @param counter increases with each status of the member
+ * @param filter null from a member of release 1.0
+ * @param requested the recipient's buckets that the sender asks for, because it has events that the
+ *     recipient lacks
+ * @param delegated the events that the sender has skipped and the recipient is to handle
  */
 public record GroupStatus(
     long member,
@@ -22,15 +27,20 @@ public record GroupStatus(
     long counter,
     boolean leaving,
     List<StreamInfo> streams,
-    List<Claim> claims) {
+    List<Claim> claims,
+    @Nullable GroupFilter filter,
+    long requested,
+    List<EventId> delegated) {
   /** The size limit of the encoding. */
   public static final int MAX_BYTES = 4 << 20;
+
+  static final int MAX_DELEGATED = Backlog.BUCKETS * SkippedEvents.MAX_EVENTS;
 
   private static final long MAX_NUMBER = 1L << 60;
   private static final ProtoLimits LIMITS =
       ProtoLimits.message("GroupStatus")
           .maxBytes(MAX_BYTES)
-          .maxFields(8 * Backlog.MAX_STREAMS)
+          .maxFields(8 * Backlog.MAX_STREAMS + 3 * MAX_DELEGATED)
           .scalar(1)
           .scalar(2)
           .scalar(3)
@@ -38,7 +48,13 @@ public record GroupStatus(
           .repeated(
               5,
               Backlog.MAX_STREAMS,
-              ProtoLimits.message("Stream").bytes(1, 32).scalar(2).scalar(3).build())
+              ProtoLimits.message("Stream")
+                  .bytes(1, 32)
+                  .scalar(2)
+                  .scalar(3)
+                  .scalar(4)
+                  .scalar(5)
+                  .build())
           .repeated(
               6,
               Backlog.BUCKETS,
@@ -49,6 +65,15 @@ public record GroupStatus(
                   .scalar(3)
                   .bytes(4, 10 * Backlog.MAX_STREAMS)
                   .build())
+          .nested(
+              7,
+              ProtoLimits.message("Filter")
+                  .maxBytes(MAX_BYTES)
+                  .bytes(1, MAX_BYTES)
+                  .bytes(2, 65_535)
+                  .build())
+          .scalar(8)
+          .repeated(9, MAX_DELEGATED, ProtoLimits.message("EventId").bytes(1, 32).scalar(2).build())
           .build();
 
   /**
@@ -56,8 +81,13 @@ public record GroupStatus(
    *
    * @param idleMs the time since any member has received an event of it
    * @param began the first event that the sender has received; 0 if there is none
+   * @param received the last event that the sender has received; 0 if there is none
+   * @param cutoff the last event that a leaving sender had received when it began to leave
    */
-  public record StreamInfo(Bytes id, long idleMs, long began) {}
+  public record StreamInfo(Bytes id, long idleMs, long began, long received, long cutoff) {}
+
+  /** Identifies an event by its stream and its number. */
+  public record EventId(Bytes stream, long sequence) {}
 
   /**
    * The state of some buckets.
@@ -76,13 +106,26 @@ public record GroupStatus(
             .setMember(member)
             .setStartedMs(startedMs)
             .setCounter(counter)
-            .setLeaving(leaving);
+            .setLeaving(leaving)
+            .setRequested(requested);
+    if (filter != null) {
+      status.setFilter(
+          Wire.Filter.newBuilder().setSubjects(filter.subjects()).setType(filter.type()));
+    }
+    for (EventId event : delegated) {
+      status.addDelegated(
+          Wire.EventId.newBuilder()
+              .setStream(ProtoBytes.toByteString(event.stream))
+              .setSequence(event.sequence));
+    }
     for (StreamInfo stream : streams) {
       status.addStreams(
           Wire.Stream.newBuilder()
               .setId(ProtoBytes.toByteString(stream.id))
               .setIdleMs(stream.idleMs)
-              .setBegan(stream.began));
+              .setBegan(stream.began)
+              .setReceived(stream.received)
+              .setCutoff(stream.cutoff));
     }
     for (Claim claim : claims) {
       status.addClaims(
@@ -104,7 +147,9 @@ public record GroupStatus(
           new StreamInfo(
               ProtoBytes.fromByteString(stream.getId()),
               inRange(stream.getIdleMs()),
-              inRange(stream.getBegan())));
+              inRange(stream.getBegan()),
+              inRange(stream.getReceived()),
+              inRange(stream.getCutoff())));
     }
     List<Claim> claims = new ArrayList<>();
     for (Wire.Claim claim : status.getClaimsList()) {
@@ -121,13 +166,23 @@ public record GroupStatus(
               claim.getOwner(),
               claim.getPositionsList()));
     }
+    List<EventId> delegated = new ArrayList<>();
+    for (Wire.EventId event : status.getDelegatedList()) {
+      delegated.add(
+          new EventId(ProtoBytes.fromByteString(event.getStream()), inRange(event.getSequence())));
+    }
     return new GroupStatus(
         status.getMember(),
         inRange(status.getStartedMs()),
         inRange(status.getCounter()),
         status.getLeaving(),
         streams,
-        claims);
+        claims,
+        status.hasFilter()
+            ? new GroupFilter(status.getFilter().getSubjects(), status.getFilter().getType())
+            : null,
+        status.getRequested(),
+        delegated);
   }
 
   private static long inRange(long number) throws MalformedException {

@@ -208,7 +208,7 @@ class GroupMemberSimTest {
     group.finish();
     IntStream.range(0, 30).forEach(i -> group.skip(Backlog.STREAM_TTL_MS / 30).run(1_000));
 
-    assertThat(group.nodes).allMatch(node -> node.member.status(0).streams().isEmpty());
+    assertThat(group.nodes).allMatch(node -> node.member.status(node.peer, 0).streams().isEmpty());
   }
 
   @Test

@@ -14,9 +14,11 @@ import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.PriorityQueue;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -32,6 +34,9 @@ final class GroupSimulation {
   int maxHandlerMs = 10;
   long backlogBytes = 64 << 20;
 
+  /** The subjects of the published events, of which each gets a random one. */
+  List<String> subjects = List.of("placed");
+
   /** Whether two members can exchange their status. */
   BiPredicate<Node, Node> connected = (first, second) -> true;
 
@@ -43,11 +48,13 @@ final class GroupSimulation {
 
   private record Timed(long atMs, long order, Runnable action) {}
 
-  record Event(int publisher, long number, String key) {}
+  record Event(int publisher, long number, String key, String subject) {}
 
   final class Node {
     final PeerId peer = SimPeer.numbered(nodes.size());
-    final GroupMember<Event> member = new GroupMember<>(random.nextLong(), backlogBytes, nowMs);
+    final GroupMember<Event> member;
+    final List<GroupNotice.Kind> notices = new ArrayList<>();
+    final Predicate<String> filter;
     boolean running = true;
     boolean receiving = true;
     boolean staying = true;
@@ -58,6 +65,12 @@ final class GroupSimulation {
     /** The delay of events on their way to this member. */
     int lagMs = 5;
 
+    /** Whether it sends and reads only the fields of release 1.0. */
+    boolean oldWireFormat;
+
+    /** The publishers whose events do not reach this member. */
+    Set<Integer> cutOffFrom = Set.of();
+
     /** When it learns which peers offer the group. */
     private long lookedUpMs;
 
@@ -66,6 +79,17 @@ final class GroupSimulation {
     private int busy;
     private long statusMs;
     private long sentCounter;
+
+    Node(String... patterns) {
+      filter = filterOf(List.of(patterns));
+      member =
+          new GroupMember<>(
+              random.nextLong(),
+              GroupFilter.of(List.of(patterns), ""),
+              GroupSimulation::filterOf,
+              backlogBytes,
+              nowMs);
+    }
 
     void delayLookup(long delayMs) {
       lookedUpMs = nowMs + delayMs;
@@ -109,25 +133,25 @@ final class GroupSimulation {
       boolean left = member.hasLeft();
       if (member.isOutdated(sentCounter) || nowMs - statusMs >= GroupMember.STATUS_INTERVAL_MS) {
         statusMs = nowMs;
-        GroupStatus status = member.status(nowMs);
-        sentCounter = status.counter();
-        nodes.stream()
-            .filter(other -> !other.equals(this))
-            .forEach(
-                other ->
-                    send(
-                        this,
-                        other,
-                        status,
-                        () ->
-                            send(
-                                other,
-                                this,
-                                other.member.status(nowMs),
-                                () -> member.onConfirmed(other.peer, status.counter()))));
+        for (Node other :
+            nodes.stream().filter(node -> node.running && !node.equals(this)).toList()) {
+          GroupStatus status = member.status(other.peer, nowMs);
+          sentCounter = status.counter();
+          send(
+              this,
+              other,
+              status,
+              () ->
+                  send(
+                      other,
+                      this,
+                      other.member.status(peer, nowMs),
+                      () -> member.onConfirmed(other.peer, status.counter())));
+        }
       }
       running = !left;
       missed += member.takeMissed();
+      member.takeNotices().forEach(notice -> notices.add(notice.kind()));
       work();
     }
 
@@ -145,7 +169,7 @@ final class GroupSimulation {
               checker.handled("p" + task.event().publisher, task.event().number, task.event().key);
               handled++;
               busy--;
-              member.complete(task);
+              var unused = member.complete(task);
               work();
             });
       }
@@ -156,8 +180,13 @@ final class GroupSimulation {
     this.random = new SplittableRandom(seed);
   }
 
-  Node join() {
-    var node = new Node();
+  /** Matches subjects literally. */
+  static Predicate<String> filterOf(List<String> patterns) {
+    return subject -> patterns.isEmpty() || patterns.contains(subject);
+  }
+
+  Node join(String... patterns) {
+    var node = new Node(patterns);
     nodes.add(node);
     return node;
   }
@@ -201,7 +230,8 @@ final class GroupSimulation {
         new Event(
             publisher,
             ++published[publisher],
-            random.nextInt(10) == 0 ? "" : "k" + random.nextInt(200));
+            random.nextInt(10) == 0 ? "" : "k" + random.nextInt(200),
+            subjects.get(subjects.size() == 1 ? 0 : random.nextInt(subjects.size())));
     checker.published("p" + publisher, event.number);
     for (Node node : nodes) {
       node.arrivalMs[publisher] =
@@ -210,10 +240,17 @@ final class GroupSimulation {
           node.arrivalMs[publisher] - nowMs,
           node,
           () -> {
-            if (node.receiving) {
+            if (node.receiving && !node.cutOffFrom.contains(publisher)) {
+
               var unused =
                   node.member.add(
-                      Bytes.utf8("p" + publisher), event.number, event.key, event, 100, nowMs);
+                      Bytes.utf8("p" + publisher),
+                      event.number,
+                      event.key,
+                      event.subject,
+                      event,
+                      100,
+                      nowMs);
             }
           });
     }
@@ -225,7 +262,9 @@ final class GroupSimulation {
           random.nextInt(60),
           to,
           () -> {
-            to.member.onStatus(from.peer, decode(status.encode()), nowMs);
+            GroupStatus sent =
+                from.oldWireFormat || to.oldWireFormat ? withOldFields(status) : status;
+            to.member.onStatus(from.peer, decode(sent.encode()), nowMs);
             then.run();
           });
     }
@@ -239,6 +278,21 @@ final class GroupSimulation {
   GroupSimulation skip(long durationMs) {
     nowMs += durationMs;
     return this;
+  }
+
+  private static GroupStatus withOldFields(GroupStatus status) {
+    return new GroupStatus(
+        status.member(),
+        status.startedMs(),
+        status.counter(),
+        status.leaving(),
+        status.streams().stream()
+            .map(each -> new GroupStatus.StreamInfo(each.id(), each.idleMs(), each.began(), 0, 0))
+            .toList(),
+        status.claims(),
+        null,
+        0,
+        List.of());
   }
 
   private static GroupStatus decode(Bytes encoded) {

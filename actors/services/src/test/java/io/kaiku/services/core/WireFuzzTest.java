@@ -118,18 +118,19 @@ class WireFuzzTest {
     GroupSimulation group = new GroupSimulation(1);
     GroupMember<GroupSimulation.Event> sender = group.join().member;
     group.join();
-    Bytes valid = group.run(2_000).nodes.getFirst().member.status(0).encode();
+    Bytes valid = group.run(2_000).nodes.getFirst().member.status(SimPeer.numbered(1), 0).encode();
     assertThat(sender.buckets()).isEqualTo(32);
 
     fuzz(
         valid,
         encoded -> {
-          var member = new GroupMember<String>(1, 1 << 20, 0);
-          var unused = member.add(Bytes.utf8("p0"), 1, "k", "event", 1, 0);
+          var member =
+              new GroupMember<String>(1, GroupFilter.ALL, GroupSimulation::filterOf, 1 << 20, 0);
+          var unused = member.add(Bytes.utf8("p0"), 1, "k", "", "event", 1, 0);
           member.onStatus(SimPeer.numbered(1), GroupStatus.decode(encoded), 0);
           member.tick(100);
           assertThat(
-                  member.status(100).claims().stream()
+                  member.status(SimPeer.numbered(1), 100).claims().stream()
                       .mapToInt(claim -> Long.bitCount(claim.buckets()))
                       .sum())
               .isLessThanOrEqualTo(Backlog.BUCKETS);

@@ -1,0 +1,141 @@
+package io.kaiku.services.core;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.services.core.Backlog.Task;
+import io.kaiku.services.core.GroupNotice.Kind;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The other members of a queue group, and how their filters differ from the local one. Not
+ * thread-safe.
+ */
+final class GroupRoster {
+  /** Release 1.0 rejects a status that has more than 4 KiB of fields that it does not know. */
+  private static final int SHORT_FILTER_BYTES = 4_000;
+
+  private final GroupFilter filter;
+  private final boolean filterIsShort;
+  private final Function<List<String>, Predicate<String>> compiler;
+  private final Map<PeerId, RemoteMember> members = new LinkedHashMap<>();
+  private final List<GroupNotice> notices = new ArrayList<>();
+
+  /** The members that have declared other subjects. Outside a rollout, there are none. */
+  private final List<RemoteMember> differing = new ArrayList<>();
+
+  GroupRoster(GroupFilter filter, Function<List<String>, Predicate<String>> compiler) {
+    this.filter = filter;
+    this.filterIsShort = Bytes.utf8(filter.subjects() + filter.type()).size() <= SHORT_FILTER_BYTES;
+    this.compiler = compiler;
+  }
+
+  @Nullable RemoteMember get(PeerId peer) {
+    return members.get(peer);
+  }
+
+  Collection<RemoteMember> all() {
+    return members.values();
+  }
+
+  Set<PeerId> peers() {
+    return new LinkedHashSet<>(members.keySet());
+  }
+
+  /** Returns the members that are not leaving, the oldest first. */
+  List<RemoteMember> staying() {
+    return all().stream()
+        .filter(member -> !member.leaving)
+        .sorted(
+            Comparator.<RemoteMember>comparingLong(member -> member.startedMs)
+                .thenComparingLong(member -> member.id))
+        .toList();
+  }
+
+  /** Records a status, and returns its sender. An earlier run of it must have been removed. */
+  RemoteMember update(PeerId from, GroupStatus status, long nowMs) {
+    GroupFilter declared = status.filter();
+    if (declared == null && !members.containsKey(from)) {
+      notice(Kind.UNDECLARED, from);
+    }
+    RemoteMember member =
+        members.computeIfAbsent(from, peer -> new RemoteMember(peer, status, nowMs));
+    member.update(status, nowMs);
+    if (declared != null && !declared.equals(member.filter)) {
+      setFilter(member, declared);
+    }
+    return member;
+  }
+
+  private void setFilter(RemoteMember member, GroupFilter declared) {
+    if (declared.equals(GroupFilter.WITHHELD)) {
+      if (member.filter == null) {
+        member.filter = declared;
+        differing.add(member);
+      }
+      return;
+    }
+    member.filter = declared;
+    member.subjects = compiler.apply(declared.patterns());
+    differing.remove(member);
+    if (!declared.subjects().equals(filter.subjects())) {
+      differing.add(member);
+      notices.add(new GroupNotice(Kind.OTHER_SUBJECTS, member.peer, declared.subjects()));
+    }
+    if (!declared.type().equals(filter.type())) {
+      notices.add(new GroupNotice(Kind.OTHER_TYPE, member.peer, declared.type()));
+    }
+  }
+
+  void remove(RemoteMember member) {
+    members.remove(member.peer);
+    differing.remove(member);
+  }
+
+  /** Returns the local filter, unless it is long and the recipient may run release 1.0. */
+  GroupFilter filterFor(@Nullable RemoteMember recipient) {
+    return filterIsShort || (recipient != null && recipient.filter != null)
+        ? filter
+        : GroupFilter.WITHHELD;
+  }
+
+  boolean filtersDiffer() {
+    return !differing.isEmpty();
+  }
+
+  /** Returns whether the filter of some member rejects a subject that the local filter accepts. */
+  boolean anyRejects(String subject) {
+    return filtersDiffer() && differing.stream().anyMatch(member -> !member.subjects.test(subject));
+  }
+
+  /** Returns whether some member wants an event that the local filter rejects. */
+  boolean anyWants(Task<?> task) {
+    return filtersDiffer() && differing.stream().anyMatch(member -> member.wants(task));
+  }
+
+  /** Returns the members that can handle an event, with leaving ones only if no other can. */
+  List<RemoteMember> handlersOf(Task<?> task) {
+    List<RemoteMember> able = all().stream().filter(member -> member.canHandle(task)).toList();
+    List<RemoteMember> staying = able.stream().filter(member -> !member.leaving).toList();
+    return staying.isEmpty() ? able : staying;
+  }
+
+  void notice(Kind kind, PeerId peer) {
+    notices.add(new GroupNotice(kind, peer, ""));
+  }
+
+  List<GroupNotice> takeNotices() {
+    List<GroupNotice> taken = List.copyOf(notices);
+    notices.clear();
+    return taken;
+  }
+}
