@@ -35,7 +35,7 @@
     <kaiku.url />
     <kaiku.scm />
 
-    <netty.version>4.2.18.Final</netty.version>
+    <netty.version>4.2.22.Final</netty.version>
     <pekko.version>1.7.0</pekko.version>
     <kamon.version>2.7.7</kamon.version>
     <kafka.version>4.4.0</kafka.version>

@@ -14,7 +14,7 @@
 
   <properties>
     <java.version>21</java.version>
-    <netty.version>4.2.18.Final</netty.version>
+    <netty.version>4.2.22.Final</netty.version>
   </properties>
 
   <dependencies>

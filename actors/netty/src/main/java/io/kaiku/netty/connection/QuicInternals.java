@@ -21,12 +21,11 @@ import org.jspecify.annotations.Nullable;
  * but more slowly, with more memory or without datagrams; {@link #warning} says which.
  */
 public final class QuicInternals {
-  /**
-   * The only version of the codec to which {@link #receiveDirectly} passes raw pointers. A matching
-   * signature does not prove that the pointers still mean the same, and a wrong one crashes the
-   * JVM.
-   */
-  static final String TESTED_VERSION = "4.2.18.Final";
+  /** The version of the codec that Kaiku is built with. */
+static final String TESTED_VERSION = "4.2.22.Final";
+
+/** The versions of the codec whose native pointers Kaiku uses. A matching signature does not prove that a pointer still means the same, and a wrong one crashes the JVM, so the code of each version has been compared. */
+static final List<String> COMPARED_VERSIONS = List.of("4.2.18.Final", "4.2.19.Final", "4.2.20.Final", "4.2.21.Final", TESTED_VERSION);
 
   private static final String CODEC = "io.netty.handler.codec.quic.";
 
@@ -278,11 +277,11 @@ public final class QuicInternals {
   }
 
   /**
-   * Finds quiche's native receive function. Returns null for any codec version but the tested one;
+   * Finds quiche's native receive function. Returns null for a codec version that has not been compared;
    * all packets then go through the codec.
    */
   static @Nullable MethodHandle findReceive(String codecVersion) {
-    if (!codecVersion.equals(TESTED_VERSION)) {
+    if (!COMPARED_VERSIONS.contains(codecVersion)) {
       return null;
     }
     MethodHandle address =

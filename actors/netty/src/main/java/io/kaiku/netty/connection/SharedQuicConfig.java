@@ -66,8 +66,7 @@ public final class SharedQuicConfig {
   }
 
   /**
-   * Returns the current event loop's configuration for a transport, or empty on any version of
-   * Netty but the tested one.
+   * Returns the current event loop's configuration for a transport, or empty on a version of Netty that has not been compared.
    *
    * @param builder has the settings, which must be the same in all calls for this loop and
    *     transport
@@ -113,7 +112,7 @@ public final class SharedQuicConfig {
   }
 
   static @Nullable Access findAccess(String codecVersion) {
-    if (!codecVersion.equals(QuicInternals.TESTED_VERSION)) {
+    if (!QuicInternals.COMPARED_VERSIONS.contains(codecVersion)) {
       return null;
     }
     try {

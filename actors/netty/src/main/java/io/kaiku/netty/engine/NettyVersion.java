@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Requirements are checked by looking for the API, because shading loses version metadata.
  */
 public final class NettyVersion {
-  private static final int TESTED_PATCH = 18;
-  private static final String TESTED = "4.2." + TESTED_PATCH + ".Final";
+  private static final int OLDEST_TESTED_PATCH = 18;
+private static final String TESTED = "4.2.22.Final";
   private static final Pattern RELEASE = Pattern.compile("4\\.2\\.(\\d{1,4})\\.Final");
 
   /** Instructions for getting the Netty version that Kaiku is tested with. */
@@ -55,7 +55,7 @@ public final class NettyVersion {
 
   static Optional<String> warning(@Nullable String version) {
     Matcher release = RELEASE.matcher(version == null ? "" : version);
-    if (!release.matches() || Integer.parseInt(release.group(1)) >= TESTED_PATCH) {
+    if (!release.matches() || Integer.parseInt(release.group(1)) >= OLDEST_TESTED_PATCH) {
       return Optional.empty();
     }
     return Optional.of(

@@ -17,7 +17,7 @@ class QuicInternalsTest {
         .as(
             "after an upgrade of Netty, compare findReceive with QuicheQuicChannel.connectionRecv,"
                 + " check that SharedQuicConfig knows every use of QuicheConfig,"
-                + " update TESTED_VERSION and run the QUIC tests")
+                + " update TESTED_VERSION and COMPARED_VERSIONS, and run the QUIC tests")
         .isEqualTo(QuicInternals.TESTED_VERSION);
   }
 
@@ -34,6 +34,12 @@ class QuicInternalsTest {
   }
 
   @Test
+void theOldestVersionWithoutAWarningHasTheFastPaths() {
+assertThat(QuicInternals.findReceive("4.2.18.Final")).isNotNull();
+assertThat(SharedQuicConfig.findAccess("4.2.18.Final")).isNotNull();
+}
+
+@Test
   void rawPointersAreNotPassedToOtherVersions() {
     assertThat(QuicInternals.findReceive("4.2.99.Final")).isNull();
     assertThat(QuicInternals.findReceive("unknown")).isNull();

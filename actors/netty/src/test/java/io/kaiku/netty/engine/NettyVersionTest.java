@@ -25,8 +25,8 @@ class NettyVersionTest {
 
   @ParameterizedTest
   @NullSource
-  @ValueSource(strings = {"4.2.100.Final", "5.0.0.Final", "1.0-SNAPSHOT", "4.2.1"})
-  void ignoresNewerReleasesAndTheVersionOfAShadedJar(String version) {
+  @ValueSource(strings = {"4.2.18.Final", "4.2.100.Final", "5.0.0.Final", "1.0-SNAPSHOT", "4.2.1"})
+  void ignoresTestedAndNewerReleasesAndTheVersionOfAShadedJar(String version) {
     assertThat(NettyVersion.warning(version)).isEmpty();
   }
 }
