@@ -18,11 +18,32 @@ final class BatchTable {
   private static final String AT_OR_BEFORE =
       OF_STREAM + " AND first <= ? ORDER BY first DESC LIMIT 1";
 
+  /** The cost of deleting a row, in addition to its body and in bytes of a body. */
+  private static final int ROW_COST = 8 << 10;
+
+  // The cost of one step of expiry, which must end well within the socket timeout.
+  private static final long MIN_STEP_COST = 64 << 20;
+  private static final long MAX_STEP_COST = 512 << 20;
+
+  /** Selects the rows of the next step. Their order is total, so each use selects the same. */
+  private static final String WITH_STEP =
+      """
+      WITH step AS (SELECT * FROM (
+        SELECT *, sum(size + ?) OVER (ORDER BY time_ms, first, stream) AS cost FROM (
+          SELECT ctid AS address, stream, first, count, time_ms, octet_length(body) AS size
+          FROM kaiku_batches WHERE topic = ? AND time_ms < ?
+          ORDER BY time_ms, first, stream LIMIT ?) AS oldest) AS summed
+        WHERE cost <= ?)
+      """;
+
   private final Session session;
   private final String name;
   private final int topic;
   private final StreamTable streams;
   private final List<StoredBatch> unwritten = new ArrayList<>();
+
+  /** It grows by what was appended since the last step, so that expiry keeps up with publishers. */
+  private long stepCost = MIN_STEP_COST;
 
   BatchTable(Session session, String name, int topic, StreamTable streams) {
     this.session = session;
@@ -33,6 +54,7 @@ final class BatchTable {
 
   void append(StoredBatch batch) {
     unwritten.add(batch);
+    stepCost = Math.min(MAX_STEP_COST, stepCost + ROW_COST + batch.body().size());
     streams.add(
         new StreamTable.Summary(
             batch.stream(),
@@ -118,48 +140,55 @@ final class BatchTable {
 
   SortedMap<StreamId, Long> expiring(long horizonMs) throws SQLException {
     SortedMap<StreamId, Long> highest = new TreeMap<>();
-    session
-        .query(
-            """
-            SELECT stream, max(first + count - 1) FROM kaiku_batches
-            WHERE topic = ? AND time_ms < ? GROUP BY stream\
-            """,
+    queryStep(
+            "SELECT stream, max(first + count - 1) FROM step GROUP BY stream",
             row -> Map.entry(Columns.stream(name, row.getBytes(1)), row.getLong(2)),
-            topic,
             horizonMs)
         .forEach(entry -> highest.put(entry.getKey(), entry.getValue()));
     return highest;
   }
 
-  /** Deletes batches in the current transaction. */
+  /** Deletes one step of the oldest batches in the current transaction. */
   void dropBefore(long horizonMs) throws SQLException {
     String delete =
         """
-        WITH deleted AS (DELETE FROM kaiku_batches WHERE topic = ? AND time_ms < ?
+        , deleted AS (DELETE FROM kaiku_batches WHERE ctid = ANY (ARRAY(SELECT address FROM step))
           RETURNING stream, first, count, time_ms, octet_length(body) AS size)
         """;
-    session
-        .query(
+    queryStep(
             delete + StreamTable.SUMMARISE + " FROM deleted GROUP BY stream",
             streams::summary,
-            topic,
             horizonMs)
         .forEach(streams::remove);
+    stepCost = MIN_STEP_COST;
   }
 
+  private <T> List<T> queryStep(String sql, Session.Mapper<T> mapper, long horizonMs)
+      throws SQLException {
+    return session.query(
+        WITH_STEP + sql, mapper, ROW_COST, topic, horizonMs, stepCost / ROW_COST, stepCost);
+  }
+
+  /** Reads no more rows than the largest step deletes. */
   long horizonToFree(long bytes) throws SQLException {
     String horizon =
         """
+        WITH oldest AS (
+          SELECT time_ms, sum(octet_length(body) + ?) OVER (ORDER BY time_ms) AS freed
+          FROM kaiku_batches WHERE topic = ? ORDER BY time_ms LIMIT ?)
         SELECT coalesce(
-          (SELECT time_ms + 1 FROM (
-            SELECT time_ms, sum(octet_length(body) + ?) OVER (ORDER BY time_ms) AS freed
-            FROM kaiku_batches WHERE topic = ?) AS oldest_first
-          WHERE freed >= ? ORDER BY time_ms LIMIT 1),
-          (SELECT max(time_ms) + 1 FROM kaiku_batches WHERE topic = ?),
+          (SELECT time_ms + 1 FROM oldest WHERE freed >= ? ORDER BY time_ms LIMIT 1),
+          (SELECT max(time_ms) + 1 FROM oldest),
           -1)
         """;
     return session
-        .query(horizon, row -> row.getLong(1), StreamTable.ROW_BYTES, topic, bytes, topic)
+        .query(
+            horizon,
+            row -> row.getLong(1),
+            StreamTable.ROW_BYTES,
+            topic,
+            MAX_STEP_COST / ROW_COST,
+            bytes)
         .getFirst();
   }
 

@@ -8,17 +8,42 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The one database connection of a store, which holds its advisory lock. It is never replaced:
- * after any error the store stops, because another process may have taken the lock.
+ * after any error the store stops, because another process may have taken the lock and changed the
+ * tables.
  */
 final class Session {
   /** The arguments of the advisory lock: "Kaik" in ASCII, and the schema. */
   private static final int LOCK_CLASS = 0x4b61696b;
 
   private static final int FETCH_ROWS = 32;
+
+  /** The silence after which the server ends the session. A keeper queries it every second. */
+  private static final int TIMEOUT_SECONDS = 30;
+
+  /**
+   * The settings that release the lock of a lost or frozen keeper. The idle timeouts also work
+   * through a proxy. Those of TCP cover a server that is sending, or has received only a part of a
+   * request.
+   */
+  private static final Map<String, String> TIMEOUTS =
+      Map.of(
+          "idle_session_timeout",
+          TIMEOUT_SECONDS + "s",
+          "idle_in_transaction_session_timeout",
+          TIMEOUT_SECONDS + "s",
+          "tcp_user_timeout",
+          TIMEOUT_SECONDS + "s",
+          "tcp_keepalives_idle",
+          "15s",
+          "tcp_keepalives_interval",
+          "5s",
+          "tcp_keepalives_count",
+          "3");
 
   /** An operation that returns a result. */
   interface Call<T> {
@@ -66,15 +91,37 @@ final class Session {
     if (server.version < 14) {
       throw stop("needs PostgreSQL 14 or newer, but the server is " + server.version, null);
     }
+    for (var setting : TIMEOUTS.entrySet()) {
+      update("SELECT set_config(?, ?, false)", setting.getKey(), setting.getValue());
+    }
     if (!query(
             "SELECT pg_try_advisory_lock(?, ?)",
             row -> row.getBoolean(1),
             LOCK_CLASS,
             server.schema)
         .getFirst()) {
-      throw stop("is already open; give each keeper a database of its own", null);
+      throw stop(
+          "is already open"
+              + describeHolder(server.schema)
+              + "; if that is another keeper, give each a database of its own. If it is this keeper"
+              + " on a lost host, the lock expires after "
+              + TIMEOUT_SECONDS
+              + " s, or when pg_terminate_backend ends that process",
+          null);
     }
     lockedSchema = server.schema;
+  }
+
+  /** Names the session that holds the lock, unless it has just ended. */
+  private String describeHolder(int schema) throws SQLException {
+    String holder =
+        """
+        SELECT concat(' in server process ', pid, ' for the client ' || host(client_addr))
+        FROM pg_locks JOIN pg_stat_activity USING (pid)
+        WHERE locktype = 'advisory' AND granted AND datname = current_database()
+          AND classid::int = ? AND objid::int = ? AND objsubid = 2
+        """;
+    return String.join("", query(holder, row -> row.getString(1), LOCK_CLASS, schema));
   }
 
   /** Throws if the store has stopped. */
@@ -99,10 +146,9 @@ final class Session {
           e instanceof SQLException sql && sql.getNextException() != null
               ? sql.getNextException()
               : e;
-      throw stop(
-          "has stopped after an error (" + cause + "); check the database, then restart", cause);
+      throw stop("has stopped after an error (" + cause + "); check the database", cause);
     } catch (Error e) {
-      stop("has stopped after an error (" + e + "); restart", e);
+      stop("has stopped after an error (" + e + ")", e);
       throw e;
     }
   }
@@ -198,7 +244,7 @@ final class Session {
     return failure;
   }
 
-  /** Releases the lock explicitly, because a pool keeps the connection open. */
+  /** Releases the lock and resets the timeouts, because a pool keeps the connection open. */
   void close() {
     stop("is closed", null);
     try (connection) {
@@ -208,6 +254,9 @@ final class Session {
       }
       if (lockedSchema != null) {
         update("SELECT pg_advisory_unlock(?, ?)", LOCK_CLASS, lockedSchema);
+      }
+      for (String setting : TIMEOUTS.keySet()) {
+        update("RESET " + setting);
       }
     } catch (SQLException e) {
       // The connection is closed or broken, and the server releases the lock with it.

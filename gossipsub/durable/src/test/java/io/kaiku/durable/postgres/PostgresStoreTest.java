@@ -13,12 +13,14 @@ import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.EventStoreContract;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.kernel.bytes.Bytes;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -77,7 +79,7 @@ class PostgresStoreTest extends EventStoreContract {
     server.killAndRestart();
     assertThatThrownBy(topic::sync)
         .isInstanceOf(StoreException.Failed.class)
-        .hasMessageContainingAll(schema, "restart");
+        .hasMessageContainingAll(schema, "check the database");
     assertThatThrownBy(() -> topic.held(A)).isInstanceOf(StoreException.Failed.class);
     reopen();
     assertThat(readAll(topic))
@@ -114,10 +116,57 @@ class PostgresStoreTest extends EventStoreContract {
   void refusesASecondOpener() {
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreException.Failed.class)
-        .hasMessageContainingAll(schema, "already open");
+        .hasMessageContainingAll(schema, "already open", "127.0.0.1", "30 s");
     topic.append(event(A, 1));
     topic.sync();
     assertThatThrownBy(this::open).hasMessageContaining("already open");
+  }
+
+  @Test
+  void theServerEndsASessionWhoseHostIsLost() throws Exception {
+    store.close();
+    Connection connection = server.dataSource(schema).getConnection();
+    store = PostgresStore.open(() -> connection);
+
+    assertThat(sessionSettings(connection))
+        .contains(
+            "idle_session_timeout=30000",
+            "idle_in_transaction_session_timeout=30000",
+            "tcp_user_timeout=30000",
+            "tcp_keepalives_idle=15");
+  }
+
+  @Test
+  void expiresALargeTopicInSteps() throws Exception {
+    for (int number = 1; number <= 5_000; number++) {
+      topic.append(batch(A, number, 1, 10, 1));
+      topic.append(batch(B, number, 1, 10, 1));
+    }
+    topic.append(batch(B, 5_001, 1, 20, 1));
+    reopen();
+
+    var first = topic.expiring(20);
+    topic.dropBefore(20);
+
+    assertThat(topic.held(A).count() + topic.held(B).count()).isBetween(1_000L, 3_000L);
+    assertThat(topic.held(A)).isEqualTo(Ranges.of(first.get(A) + 1, 5_000));
+    assertThat(topic.held(B)).isEqualTo(Ranges.of(first.get(B) + 1, 5_001));
+    topic.dropBefore(20);
+    reopen();
+    assertThat(readAll(topic)).containsExactly(batch(B, 5_001, 1, 20, 1));
+  }
+
+  @Test
+  void aStepOfExpiryIsLimitedInBytesButKeepsUpWithAppends() throws Exception {
+    Bytes body = Bytes.wrap(new byte[2 << 20]);
+    for (int number = 1; number <= 36; number++) {
+      topic.append(new StoredBatch(A, number, 1, number, body));
+    }
+    assertThat(topic.expiring(100)).containsExactly(entry(A, 36L));
+
+    topic.dropBefore(0);
+
+    assertThat(topic.expiring(100)).containsExactly(entry(A, 31L));
   }
 
   @Test
@@ -132,6 +181,7 @@ class PostgresStoreTest extends EventStoreContract {
       PostgresStore.open(() -> lent).close();
       openTopic();
       assertThat(pooled.isClosed()).isFalse();
+      assertThat(sessionSettings(pooled)).noneMatch(setting -> setting.matches("(idle|tcp)_.*"));
     }
   }
 
@@ -209,6 +259,13 @@ class PostgresStoreTest extends EventStoreContract {
         .isInstanceOf(StoreException.Failed.class)
         .hasMessageContaining("no space")
         .hasMessageNotContaining("INSERT");
+  }
+
+  private static List<String> sessionSettings(Connection connection) throws SQLException {
+    return new Session(connection)
+        .query(
+            "SELECT name || '=' || setting FROM pg_settings WHERE source = 'session'",
+            row -> row.getString(1));
   }
 
   private static <T> T proxy(Class<T> type, InvocationHandler handler) {

@@ -83,14 +83,15 @@ public interface TopicStore {
 
   /**
    * Deletes batches whose timestamp is before a time. The store may keep some for longer, because
-   * it deletes in larger units, but repeated calls with a later time delete all in the end. A crash
-   * may undo a deletion. It works on a full disk.
+   * it deletes in larger units or in limited steps, but repeated calls with a later time delete all
+   * in the end. A crash may undo a deletion. It works on a full disk.
    */
   void dropBefore(long horizonMs);
 
   /**
    * Returns the earliest horizon for which {@link #dropBefore} frees at least this much space or
-   * deletes everything, or -1 if there are no batches.
+   * deletes everything, or -1 if there are no batches. It may return an earlier horizon if that
+   * takes more than one call.
    */
   long horizonToFree(long bytes);
 
@@ -106,8 +107,8 @@ public interface TopicStore {
   /** Returns an unmodifiable copy of all state, including unsynced changes. */
   SortedMap<Bytes, Bytes> state();
 
-/** Returns the size of the state as {@link StateMap} counts it, without I/O. */
-long stateBytes();
+  /** Returns the size of the state as {@link StateMap} counts it, without I/O. */
+  long stateBytes();
 
   /**
    * Sets a value of the state, or removes it if it is null. This keeps working for a long time when
