@@ -118,7 +118,8 @@ public final class StoreCommand extends CommandGroup {
         throw new CommandException(
             ExitCode.FAILED,
             "the store is damaged; check its disk. When started, its keeper repairs it from the"
-                + " other keepers. If there are none, start it on a backup, or use `kaiku store"
+                + " other keepers: the state at once, and events and indexes when they are read or"
+                + " within a day. If there are no others, start it on a backup, or use `kaiku store"
                 + " give-up`");
       }
       output.event(

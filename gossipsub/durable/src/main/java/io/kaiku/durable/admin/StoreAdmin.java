@@ -29,7 +29,8 @@ public final class StoreAdmin {
   /**
    * What a store holds.
    *
-   * @param damagedFiles the damaged files other than segments, relative to the store
+   * @param damagedFiles the damaged files other than segments, relative to the store, or the
+   *     damaged tables
    */
   public record Report(List<TopicAudit.Result> topics, List<String> damagedFiles) {}
 
@@ -89,7 +90,11 @@ public final class StoreAdmin {
     }
     try (EventStore source = location.open()) {
       return new Report(
-          audit(source, copying).stream().map(audit -> audit.result(false)).toList(), List.of());
+          audit(source, copying).stream().map(audit -> audit.result(false)).toList(),
+          source.topics().stream()
+              .flatMap(name -> source.topic(name).damagedState().stream())
+              .distinct()
+              .toList());
     }
   }
 

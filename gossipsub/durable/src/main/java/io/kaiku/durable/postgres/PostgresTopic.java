@@ -196,9 +196,19 @@ final class PostgresTopic implements TopicStore {
     return streams.bytes();
   }
 
-  @Override public long stateBytes() {session.check(); return state.values().bytes();}
+  @Override
+  public Optional<String> damagedState() {
+    session.check();
+    return state.wasDamaged() ? Optional.of("kaiku_state") : Optional.empty();
+  }
 
-@Override
+  @Override
+  public long stateBytes() {
+    session.check();
+    return state.values().bytes();
+  }
+
+  @Override
   public SortedMap<Bytes, Bytes> state() {
     session.check();
     return state.values().snapshot();

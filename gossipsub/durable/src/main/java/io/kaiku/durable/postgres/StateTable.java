@@ -12,25 +12,42 @@ import org.jspecify.annotations.Nullable;
 
 /** The state of a topic, with the changes that have not been written yet. */
 final class StateTable {
+  private static final String DELETE = "DELETE FROM kaiku_state WHERE topic = ? AND digest = ?";
+
   private final Session session;
   private final int topic;
   private final StateMap values = new StateMap();
   private final TreeMap<Bytes, Optional<Bytes>> changed = new TreeMap<>();
+  private final boolean wasDamaged;
 
-  /** Loads the values that are intact. */
+  /** Loads the values that are intact, and deletes the others in the current transaction. */
   StateTable(Session session, int topic) throws SQLException {
     this.session = session;
     this.topic = topic;
-    record Row(Bytes key, Bytes value, int crc) {}
+    record Row(Bytes key, Bytes value, int crc, Bytes digest) {}
+    List<List<Object>> damaged = new ArrayList<>();
     for (Row stored :
         session.query(
-            "SELECT key, value, crc FROM kaiku_state WHERE topic = ?",
-            row -> new Row(Bytes.wrap(row.getBytes(1)), Bytes.wrap(row.getBytes(2)), row.getInt(3)),
+            "SELECT key, value, crc, digest FROM kaiku_state WHERE topic = ?",
+            row ->
+                new Row(
+                    Bytes.wrap(row.getBytes(1)),
+                    Bytes.wrap(row.getBytes(2)),
+                    row.getInt(3),
+                    Bytes.wrap(row.getBytes(4))),
             topic)) {
       if (stored.crc == Columns.crc(stored.key, stored.value)) {
         values.put(stored.key, stored.value);
+      } else {
+        damaged.add(List.of(topic, stored.digest));
       }
     }
+    session.updateEach(DELETE, damaged);
+    wasDamaged = !damaged.isEmpty();
+  }
+
+  boolean wasDamaged() {
+    return wasDamaged;
   }
 
   StateMap values() {
@@ -53,7 +70,7 @@ final class StateTable {
                     updated.add(
                         List.of(topic, Sha256.of(key), key, value, Columns.crc(key, value))),
                 () -> deleted.add(List.of(topic, Sha256.of(key)))));
-    session.updateEach("DELETE FROM kaiku_state WHERE topic = ? AND digest = ?", deleted);
+    session.updateEach(DELETE, deleted);
     session.updateEach(
         """
         INSERT INTO kaiku_state VALUES (?, ?, ?, ?, ?) ON CONFLICT (topic, digest)

@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Finds the damage that opening a log store passes over in silence: in the markers, the indexes and
+ * Finds the damage that opening a log store repairs or passes over: in the markers, the indexes and
  * the state logs.
  */
 public final class FileAudit {

@@ -6,6 +6,7 @@ import io.kaiku.kernel.disk.Disk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +35,7 @@ final class StateLog {
   private long end;
   private long retryCompactionAt;
   private boolean dirty;
+  private @Nullable String damagedFile;
 
   /** Recovers the state from a directory whose listing is durable. */
   StateLog(Volume volume, String directory, List<String> listing) throws IOException {
@@ -50,8 +52,35 @@ final class StateLog {
       number = name.number();
     }
     if (file != null) {
-      end = file.recover(volume.reserve, this::replay, metadata -> {});
+      recover(file);
+    } else if (!FileName.select(listing, Segment.SUFFIX).isEmpty()) {
+      // A keeper stores its manifest before its first batch.
+      damagedFile = directory + "/*" + SUFFIX;
     }
+  }
+
+  /** Replays a file. It cuts off damage at the end, and replaces a file with damage elsewhere. */
+  private void recover(RecordFile found) throws IOException {
+    long size = disk.size(found.path());
+    long[] intactBytes = {0};
+    end =
+        found.recover(
+            volume.reserve,
+            entry -> {
+              intactBytes[0] += entry.encoded().size();
+              replay(entry);
+            },
+            metadata -> {});
+    if (intactBytes[0] < size) {
+      damagedFile = found.path();
+    }
+    if (intactBytes[0] < end) {
+      compactIfItFits();
+    }
+  }
+
+  Optional<String> damagedFile() {
+    return Optional.ofNullable(damagedFile);
   }
 
   StateMap values() {
@@ -60,12 +89,7 @@ final class StateLog {
 
   void put(Bytes key, @Nullable Bytes value) throws IOException {
     if (file != null && end > Math.max(retryCompactionAt, 2 * values.bytes() + slack)) {
-      try {
-        volume.reserve.use(this::compact);
-      } catch (Disk.Full full) {
-        // The change itself may still fit.
-        retryCompactionAt = end + slack;
-      }
+      compactIfItFits();
     }
     volume.reserve.use(() -> end += append(file == null ? compact() : file, end, key, value));
     dirty = true;
@@ -76,6 +100,15 @@ final class StateLog {
     if (dirty && file != null) {
       disk.sync(file.path());
       dirty = false;
+    }
+  }
+
+  private void compactIfItFits() throws IOException {
+    try {
+      volume.reserve.use(this::compact);
+    } catch (Disk.Full full) {
+      // The old file stays usable, and single changes may still fit.
+      retryCompactionAt = end + slack;
     }
   }
 

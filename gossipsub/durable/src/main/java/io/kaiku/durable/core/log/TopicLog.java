@@ -103,9 +103,19 @@ final class TopicLog implements TopicStore {
     return volume.call(batches::bytes);
   }
 
-  @Override public long stateBytes() {volume.check(); return state.values().bytes();}
+  @Override
+  public Optional<String> damagedState() {
+    volume.check();
+    return state.damagedFile();
+  }
 
-@Override
+  @Override
+  public long stateBytes() {
+    volume.check();
+    return state.values().bytes();
+  }
+
+  @Override
   public SortedMap<Bytes, Bytes> state() {
     return volume.call(() -> state.values().snapshot());
   }

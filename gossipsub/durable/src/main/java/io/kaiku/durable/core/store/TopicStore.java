@@ -3,6 +3,7 @@ package io.kaiku.durable.core.store;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
@@ -109,6 +110,12 @@ public interface TopicStore {
 
   /** Returns the size of the state as {@link StateMap} counts it, without I/O. */
   long stateBytes();
+
+  /**
+   * Returns the name of the file or table in which opening has found damaged or incomplete state.
+   * Opening also removes the damage, if there is space.
+   */
+  Optional<String> damagedState();
 
   /**
    * Sets a value of the state, or removes it if it is null. This keeps working for a long time when

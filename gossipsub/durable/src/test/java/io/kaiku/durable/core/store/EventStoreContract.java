@@ -75,6 +75,22 @@ public abstract class EventStoreContract {
   }
 
   @Test
+  void damagedStateIsReportedOnceAndTheRestIsKept() throws Exception {
+    topic.put(Bytes.utf8("damaged"), Batches.noise(7, 50));
+    topic.put(KEY, KEY);
+    reopen();
+    assertThat(topic.damagedState()).isEmpty();
+
+    damage(Batches.noise(7, 50));
+    reopen();
+    assertThat(topic.damagedState()).get().asString().endsWith("state");
+
+    crashAndReopen();
+    assertThat(topic.damagedState()).isEmpty();
+    assertThat(topic.state()).containsOnlyKeys(KEY);
+  }
+
+  @Test
   void keepsItsIdAndTopicsThroughACrash() throws Exception {
     Bytes id = store.id();
     assertThat(store.topic("audit")).isSameAs(store.topic("audit"));
