@@ -31,7 +31,7 @@ check_contents() {
   for directory in "$release"/io/kaiku/*/"$kaiku_version"; do
     check_artifact "$directory" || return
   done
-  tar -xzf "$dist.tar.gz" --strip-components=1 && check_sbom && check_no_local_paths
+  check_downloads && tar -xzf "$dist.tar.gz" --strip-components=1 && check_sbom && check_licences && check_no_local_paths
 }
 
 # Applies the rules of Maven Central, except for the signatures and the project's address.
@@ -39,10 +39,7 @@ check_artifact() {
   local artifact name pom file element suffixes=(.pom)
   artifact=$(basename "${1%/*}")
   name=$artifact-$kaiku_version pom=$1/$name.pom
-  if [[ $artifact == kaiku ]]; then
-    suffixes+=(.tar.gz -cyclonedx.json)
-    [[ ! -f $dist-image.tar.gz ]] || suffixes+=(-image.tar.gz)
-  elif [[ $(element packaging "$pom") != pom ]]; then
+  if [[ $(element packaging "$pom") != pom ]]; then
     suffixes+=(.jar -sources.jar -javadoc.jar)
     [[ $(unzip -Z1 "$1/$name.jar") == *.class* ]] || report "$name.jar has no classes" || return
   fi
@@ -62,6 +59,26 @@ check_artifact() {
   done
 }
 
+# Maven Central limits the bytes that a project uploads in a month, so the large files must stay outside the repository.
+check_downloads() {
+  (($(du -sm "$release/io" | cut -f1) < 80)) || report "the Maven repository has 80 MB or more" || return
+  mkdir downloads
+  ln -s "$dist"*.tar.gz "$dist-cyclonedx.json" downloads
+  write_checksums downloads/*
+  diff -rq downloads "$release/downloads" >&2 || report "downloads/ has a missing or an unexpected file, or a wrong checksum"
+}
+
+# A library needs a licence text in its jar or in licences/, unless it has Kaiku's licence or one that requires no notice.
+check_licences() {
+  local libraries name
+  libraries=$(jq -er '.components[] | select(.licenses | tostring | test("Apache|MIT-0") | not) | .name' sbom.cdx.json) \
+    || report "jq cannot read the SBOM" || return
+  for name in $libraries; do
+    [[ $(unzip -Z1 lib/"$name"-[0-9]*.jar) == *META-INF/LICENSE* ]] || compgen -G "licences/${name%%-*}-*" > /dev/null \
+      || grep -Fq "$name" licences/*.txt || report "the tarball lacks the licence of $name" || return
+  done
+}
+
 check_sbom() {
   local jar
   cmp -s sbom.cdx.json "$dist-cyclonedx.json" || report "the tarball has another SBOM than the repository" || return
@@ -73,7 +90,7 @@ check_sbom() {
 # Looks for the build directory, the local repository, the JDK and a mirror in the text of everything that Kaiku has built.
 check_no_local_paths() {
   local file
-  for file in "$release"/io/kaiku/*/*/*.{jar,pom,json} lib/kaiku-*.jar; do
+  for file in "$release"/io/kaiku/*/*/*.{jar,pom} "$dist-cyclonedx.json" lib/kaiku-*.jar; do
     case $file in *.jar) unzip -p "$file" ;; *) cat "$file" ;; esac > content || report "$file is unreadable" || return
     ! grep -aFo -m1 -e /kaiku-release. -e "$HOME/.m2" -e "${java%/bin/java}" -e repository_url= content >&2 \
       || report "$file names a path or a repository of the build machine" || return
