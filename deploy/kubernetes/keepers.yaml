@@ -48,9 +48,11 @@ spec:
       containers:
         - name: kaiku
           image: kaiku:1.1.0-SNAPSHOT
+          args: [node, --key, /run/kaiku-keeper.key]
           env:
             - {name: KAIKU_DATA_CENTRE, value: eu}
             - {name: KAIKU_CONFIG, value: /etc/kaiku/keeper.conf}
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: KAIKU_KEEP, value: orders}
             - {name: KAIKU_SEED, value: "kaiku:4001 kaiku-keeper:4001"}
             - {name: KAIKU_NETWORK_KEY, value: /run/kaiku/network.key}
@@ -79,16 +81,17 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kaiku}
-            - {name: keepers, mountPath: /run/kaiku-keepers, readOnly: true}
+            - {name: manifest, mountPath: /run/kaiku-keepers, readOnly: true}
+            - {name: keys, mountPath: /run/kaiku-keeper.key, subPathExpr: $(POD_NAME).key, readOnly: true} # only this pod's key
             - {name: secrets, mountPath: /run/kaiku, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - name: secrets
           secret: {secretName: kaiku, defaultMode: 0440}
-        - name: keepers
-          projected:
-            defaultMode: 0440
-            sources: [{secret: {name: kaiku-keepers}}, {configMap: {name: kaiku-keepers}}]
+        - name: keys
+          secret: {secretName: kaiku-keepers, defaultMode: 0440}
+        - name: manifest
+          configMap: {name: kaiku-keepers}
         - name: tmp # for native libraries
           emptyDir: {medium: Memory, sizeLimit: 64Mi}
   volumeClaimTemplates:
