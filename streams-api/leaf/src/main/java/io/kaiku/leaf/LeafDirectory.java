@@ -12,7 +12,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 
 /** Opens the directory of a leaf, and the private key in it. */
@@ -41,15 +40,14 @@ final class LeafDirectory {
     Path file = directory.resolve(KEY);
     if (disk.size(KEY) < 0) {
       disk.delete(NEW_KEY);
-      Files.createFile(
-          directory.resolve(NEW_KEY),
-          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+      Files.createFile(directory.resolve(NEW_KEY), FileDisk.permissions(directory, "rw-------"));
       disk.write(NEW_KEY, 0, Identity.generate(KeyType.ED25519, random).encoded());
       disk.sync(NEW_KEY);
       disk.rename(NEW_KEY, KEY);
       disk.syncDirectory("");
     }
-    if (Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ)) {
+    if (FileDisk.isPosix(file)
+        && Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ)) {
       throw new IOException("other users can read the private key; run: chmod 600 " + file);
     }
     try {

@@ -10,15 +10,16 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 
 /**
- * A locked directory of a POSIX file system. It keeps at most {@value #MAX_OPEN_FILES} files open,
- * with up to two descriptors each. Interrupting a thread does not affect it. If the process has no
- * descriptor left, a method waits for one.
+ * A locked directory. It keeps at most {@value #MAX_OPEN_FILES} files open, with up to two
+ * descriptors each. Interrupting a thread does not affect it. If the process has no descriptor
+ * left, a method waits for one.
  */
 public final class FileDisk implements Disk {
   static final int MAX_OPEN_FILES = 128;
@@ -59,6 +60,23 @@ public final class FileDisk implements Disk {
     }
   }
 
+  /** Returns whether the file system of a path has POSIX attributes. */
+  public static boolean isPosix(Path path) {
+    return path.getFileSystem().supportedFileAttributeViews().contains("posix");
+  }
+
+  /**
+   * Returns the attributes that give a new file POSIX permissions. On other file systems there are
+   * none, and the file inherits the access rights of its directory.
+   */
+  public static FileAttribute<?>[] permissions(Path path, String permissions) {
+    return isPosix(path)
+        ? new FileAttribute<?>[] {
+          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions))
+        }
+        : new FileAttribute<?>[0];
+  }
+
   private static void createDurably(Path directory) throws IOException {
     Path parent = directory.getParent();
     if (parent == null) {
@@ -66,12 +84,10 @@ public final class FileDisk implements Disk {
     }
     if (!Files.isDirectory(directory)) {
       createDurably(parent);
-      Files.createDirectories(
-          directory,
-          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+      Files.createDirectories(directory, permissions(directory, "rwx------"));
     }
     // An existing directory may be just as new, if a process was killed or a script created it.
-    if (Files.isReadable(parent) && Files.isWritable(parent)) {
+    if (isPosix(parent) && Files.isReadable(parent) && Files.isWritable(parent)) {
       force(openDirectory(parent));
     }
   }
@@ -150,7 +166,11 @@ public final class FileDisk implements Disk {
 
   @Override
   public void syncDirectory(String directory) throws IOException {
-    force(shortage.retry(() -> openDirectory(resolve(directory))));
+    Path path = resolve(directory);
+    // Java cannot open a directory on Windows, so names depend on the journal of the file system.
+    if (isPosix(path)) {
+      force(shortage.retry(() -> openDirectory(path)));
+    }
   }
 
   @Override

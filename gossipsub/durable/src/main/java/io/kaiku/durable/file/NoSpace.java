@@ -14,8 +14,15 @@ import java.util.List;
  */
 final class NoSpace {
   private static final String ENGLISH = "No space left on device";
+  private static final String WINDOWS = "There is not enough space on the disk";
   private static final List<String> REASONS =
-      List.of(localText(), ENGLISH, "Disk quota exceeded", "Disc quota exceeded", "Quota exceeded");
+      List.of(
+          localText(),
+          ENGLISH,
+          "Disk quota exceeded",
+          "Disc quota exceeded",
+          "Quota exceeded",
+          WINDOWS);
 
   private NoSpace() {}
 

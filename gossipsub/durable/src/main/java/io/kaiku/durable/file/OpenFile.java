@@ -4,11 +4,15 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
 import java.nio.channels.AsynchronousFileChannel;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,7 +22,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class OpenFile {
   private final Path path;
-  private final RandomAccessFile file;
+
+  /** Null on a file system other than the default one, where the channel does everything. */
+  private final @Nullable RandomAccessFile file;
 
   /** Opened before the first change, because Linux reports only later write errors to it. */
   private @Nullable AsynchronousFileChannel syncChannel;
@@ -28,7 +34,10 @@ final class OpenFile {
   OpenFile(Path path) throws IOException {
     this.path = path;
     checkExists();
-    this.file = new RandomAccessFile(path.toFile(), "rw");
+    this.file =
+        path.getFileSystem().equals(FileSystems.getDefault())
+            ? new RandomAccessFile(path.toFile(), "rw")
+            : null;
   }
 
   boolean isDirty() {
@@ -37,10 +46,9 @@ final class OpenFile {
 
   Bytes read(long position, int length) throws IOException {
     byte[] data = new byte[length];
-    file.seek(position);
     int size = 0;
     while (size < length) {
-      int read = file.read(data, size, length - size);
+      int read = readSome(position + size, data, size);
       if (read < 0) {
         break;
       }
@@ -49,16 +57,44 @@ final class OpenFile {
     return Bytes.wrap(data, 0, size);
   }
 
-  void write(long position, Bytes data) throws IOException {
-    beginChange();
+  private int readSome(long position, byte[] data, int offset) throws IOException {
+    if (file == null) {
+      return await(openForChanges().read(ByteBuffer.wrap(data).position(offset), position));
+    }
     file.seek(position);
-    file.write(data.array(), data.offset(), data.size());
+    return file.read(data, offset, data.length - offset);
+  }
+
+  void write(long position, Bytes data) throws IOException {
+    AsynchronousFileChannel channel = beginChange();
+    if (file == null) {
+      for (int written = 0; written < data.size(); ) {
+        written += await(channel.write(data.slice(written).asByteBuffer(), position + written));
+      }
+    } else {
+      file.seek(position);
+      file.write(data.array(), data.offset(), data.size());
+    }
+  }
+
+  /** Waits for a transfer, and keeps an interrupt for the caller. */
+  private static int await(Future<Integer> transfer) throws IOException {
+    try {
+      return transfer.get();
+    } catch (ExecutionException e) {
+      throw e.getCause() instanceof IOException cause ? cause : new IOException(e);
+    } catch (InterruptedException e) {
+      try {
+        return await(transfer);
+      } finally {
+        Thread.currentThread().interrupt();
+      }
+    }
   }
 
   void truncate(long size) throws IOException {
-    if (size < file.length()) {
-      beginChange();
-      file.setLength(size);
+    if (size < openForChanges().size()) {
+      beginChange().truncate(size);
     }
   }
 
@@ -70,7 +106,9 @@ final class OpenFile {
   }
 
   void close() {
-    closeQuietly(file);
+    if (file != null) {
+      closeQuietly(file);
+    }
     if (syncChannel != null) {
       closeQuietly(syncChannel);
     }
@@ -87,7 +125,8 @@ final class OpenFile {
   /** Opens the second descriptor, unless it is open. */
   AsynchronousFileChannel openForChanges() throws IOException {
     if (syncChannel == null) {
-      syncChannel = AsynchronousFileChannel.open(path, StandardOpenOption.WRITE);
+      syncChannel =
+          AsynchronousFileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE);
     }
     return syncChannel;
   }

@@ -49,7 +49,11 @@ class FileStoreTest extends EventStoreContract {
 
   @Override
   protected void damage(Bytes stored) throws IOException {
-    for (Path file : files()) {
+    damage(directory, stored);
+  }
+
+  static void damage(Path directory, Bytes stored) throws IOException {
+    for (Path file : files(directory)) {
       byte[] content = Files.readAllBytes(file);
       int position = Disks.indexOf(Bytes.wrap(content), stored);
       if (position >= 0) {
@@ -102,7 +106,7 @@ class FileStoreTest extends EventStoreContract {
   @Test
   void doesNotAcknowledgeWritesToADeletedFile() throws IOException {
     topic.append(event(A, 1));
-    for (Path file : files()) {
+    for (Path file : files(directory)) {
       Files.delete(file);
     }
     assertThatThrownBy(topic::sync)
@@ -128,7 +132,7 @@ class FileStoreTest extends EventStoreContract {
         .hasMessageContaining("needs a writable directory");
   }
 
-  private List<Path> files() throws IOException {
+  private static List<Path> files(Path directory) throws IOException {
     try (var paths = Files.walk(directory)) {
       return paths.filter(Files::isRegularFile).toList();
     }
