@@ -151,7 +151,7 @@ enum DurableFault {
   private static void holdWithFailedStore(DurableTrial trial) {
     holdWithoutKeeper(trial, FAILED);
     trial.awaitGrowth("live", VICTIM);
-    requireLogged(trial, "check the disk, then restart");
+    requireLogged(trial, "; check the disk");
   }
 
   private static void requireLogged(DurableTrial trial, String text) {

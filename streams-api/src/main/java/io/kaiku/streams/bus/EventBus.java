@@ -138,8 +138,8 @@ public final class EventBus implements AutoCloseable {
 
   /**
    * Returns why the store of the topics that this service keeps has failed, if it has. The service
-   * then keeps nothing until it is restarted, so its liveness check should fail. A full disk is not
-   * a failure.
+   * then refuses their events, so its health check should fail. It reopens the store by itself,
+   * after which the result is empty again. A full disk is not a failure.
    */
   public Optional<String> storeFailure() {
     return PeerAccess.durableOf(peer).module().storeFailure();

@@ -9,7 +9,6 @@ import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Mailbox;
-import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.file.FileSnapshot;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
@@ -186,17 +185,12 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
                               name, self, dataCentre, lists.configuredFor(topic), verifier::verify)
                           .withDeclared(lists.declaredFor(name))));
     }
-    EventStore store = null;
+
     try {
-      store = settings.store.open();
-      keeper = new KeeperActor(topics, store, finder);
+      keeper = new KeeperActor(topics, settings.store, finder);
     } catch (StoreException e) {
       throw new UnusableFileException(
           "kaiku.durable", "this peer cannot keep its topics", String.valueOf(e.getMessage()), e);
-    } finally {
-      if (keeper == null && store != null) {
-        store.close();
-      }
     }
   }
 

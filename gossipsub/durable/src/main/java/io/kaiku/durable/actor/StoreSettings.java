@@ -3,7 +3,9 @@ package io.kaiku.durable.actor;
 import com.typesafe.config.Config;
 import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.file.FileDisk;
+import io.kaiku.durable.file.FileSnapshot;
 import io.kaiku.durable.postgres.PostgresStore;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.UnusableFileException;
@@ -54,12 +56,11 @@ public record StoreSettings(
   /**
    * Opens the store, or creates it.
    *
-   * @throws io.kaiku.durable.core.store.StoreException if it is in use or cannot be read
+   * @throws StoreException if it is in use or cannot be read
    */
   public EventStore open() {
     if (!url.isEmpty()) {
-      Properties properties = connectionProperties();
-      return PostgresStore.open(() -> DriverManager.getConnection(url, properties));
+      return PostgresStore.open(connector());
     }
     Path path =
         directory.orElseThrow(
@@ -72,7 +73,27 @@ public record StoreSettings(
     return LogStore.open(FileDisk.open(path), new SecureRandom(), LogStore.Options.DEFAULT);
   }
 
-  private Properties connectionProperties() {
+  /**
+   * Opens the store after a failure. It creates none, because an empty store would take the place
+   * of a volume or a database that is only absent for a while. It reads the password file again.
+   */
+  EventStore reopen() {
+    if (!url.isEmpty()) {
+      return PostgresStore.openExisting(connector());
+    }
+    Path path = directory.orElseThrow();
+    if (!FileSnapshot.isStore(path)) {
+      throw new StoreException.Failed(
+          "the store in "
+              + path
+              + " is missing or unreadable; mount its volume, or restart this peer to create an"
+              + " empty store",
+          null);
+    }
+    return open();
+  }
+
+  private PostgresStore.Connector connector() {
     try {
       var unused = DriverManager.getDriver(url);
     } catch (SQLException e) {
@@ -91,7 +112,7 @@ public record StoreSettings(
     if (!passwordFile.isEmpty()) {
       properties.setProperty("password", readPassword());
     }
-    return properties;
+    return () -> DriverManager.getConnection(url, properties);
   }
 
   /** Returns the first line of the password file, including its spaces. */

@@ -66,6 +66,15 @@ public final class PostgresStore implements EventStore {
    *     unreachable or runs with {@code fsync=off}
    */
   public static PostgresStore open(Connector connector) {
+    return connect(connector, true);
+  }
+
+  /** Opens the store as {@link #open} does, but fails if it has no tables. */
+  public static PostgresStore openExisting(Connector connector) {
+    return connect(connector, false);
+  }
+
+  private static PostgresStore connect(Connector connector, boolean creates) {
     Session session;
     try {
       session = new Session(connector.connect());
@@ -75,7 +84,7 @@ public final class PostgresStore implements EventStore {
     var store = new PostgresStore(session);
     try {
       session.run(session::lock);
-      session.run(() -> session.transaction(store::load));
+      session.run(() -> session.transaction(() -> store.load(creates)));
       return store;
     } catch (RuntimeException | Error e) {
       session.close();
@@ -83,9 +92,13 @@ public final class PostgresStore implements EventStore {
     }
   }
 
-  private void load() throws SQLException {
+  private void load(boolean creates) throws SQLException {
     String marker = "SELECT 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename = ?";
     if (session.query(marker, row -> true, "kaiku_store").isEmpty()) {
+      if (!creates) {
+        throw session.stop(
+            "is missing; restore its tables, or restart this peer to create an empty store", null);
+      }
       byte[] fresh = new byte[ID_BYTES];
       new SecureRandom().nextBytes(fresh);
       session.update(SCHEMA);
@@ -112,6 +125,11 @@ public final class PostgresStore implements EventStore {
             "SELECT name, id FROM kaiku_topics",
             row -> Map.entry(Bytes.wrap(row.getBytes(1)).utf8(), row.getInt(2)))
         .forEach(topic -> topicIds.put(topic.getKey(), topic.getValue()));
+  }
+
+  /** Returns whether another store is open on the same server. */
+  public boolean sharesServer() {
+    return session.call(session::sharesServer);
   }
 
   @Override

@@ -112,6 +112,16 @@ final class Session {
     lockedSchema = server.schema;
   }
 
+  /** Returns whether another store is open in any database of the server. */
+  boolean sharesServer() throws SQLException {
+    String others =
+        """
+        SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND classid::int = ? AND objsubid = 2
+          AND pid <> pg_backend_pid() LIMIT 1
+        """;
+    return !query(others, row -> true, LOCK_CLASS).isEmpty();
+  }
+
   /** Names the session that holds the lock, unless it has just ended. */
   private String describeHolder(int schema) throws SQLException {
     String holder =

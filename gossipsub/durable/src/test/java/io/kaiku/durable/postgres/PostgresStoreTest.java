@@ -170,6 +170,15 @@ class PostgresStoreTest extends EventStoreContract {
   }
 
   @Test
+  void detectsAnotherStoreOnItsServer() {
+    try (var other = PostgresStore.open(server.dataSource("public")::getConnection)) {
+      assertThat(other.sharesServer()).isTrue();
+      store.close();
+      assertThat(other.sharesServer()).isFalse();
+    }
+  }
+
+  @Test
   void releasesItsLockWhenAPoolKeepsTheConnection() throws Exception {
     store.close();
     try (Connection pooled = server.dataSource(schema).getConnection()) {

@@ -13,13 +13,13 @@ public sealed interface KeeperEvent {
   /** The keeper refuses new events, or changes of subscriptions, until there is space. */
   record Full(String cause) implements KeeperEvent {}
 
-  /** The store has failed, and the keeper refuses all requests until it is restarted. */
+  /** The store has failed, and the keeper refuses all requests until a new one replaces it. */
   record Failed(String cause) implements KeeperEvent {}
 
   /** A condition that the operator should act on. The keeper limits how often it repeats one. */
-record Warning(String text) implements KeeperEvent {}
+  record Warning(String text) implements KeeperEvent {}
 
-/** A batch was refused. */
+  /** A batch was refused. */
   record Rejected(PeerId from, Refusal refusal) implements KeeperEvent {}
 
   /** Another keeper has a different manifest with the same version. */

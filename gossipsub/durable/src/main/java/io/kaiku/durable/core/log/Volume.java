@@ -57,10 +57,10 @@ final class Volume {
     } catch (StoreException.Failed refusal) {
       throw refusal;
     } catch (IOException | RuntimeException e) {
-      throw stop("has stopped after an error (" + e + "); check the disk, then restart", e);
+      throw stop("has stopped after an error (" + e + "); check the disk", e);
     } catch (Error e) {
       // The files and the memory may disagree now.
-      stop("has stopped after an error (" + e + "); restart", e);
+      stop("has stopped after an error (" + e + ")", e);
       throw e;
     }
   }

@@ -20,8 +20,8 @@ public abstract sealed class StoreException extends RuntimeException {
   }
 
   /**
-   * The store cannot be opened, or has stopped for good. A failed sync is never retried, because
-   * the operating system may have dropped the data.
+   * The store cannot be opened, or has stopped and must be opened anew. A failed sync is never
+   * retried, because the operating system may have dropped the data.
    */
   public static final class Failed extends StoreException {
     private static final long serialVersionUID = 1;

@@ -251,7 +251,7 @@ class LogStoreTest extends EventStoreContract {
         List.<Runnable>of(topic::sync, other::sync, () -> topic.held(A), store::topics)) {
       assertThatThrownBy(call::run)
           .isInstanceOf(StoreException.Failed.class)
-          .hasMessageContainingAll("a simulated disk", "Input/output error", "restart");
+          .hasMessageContainingAll("a simulated disk", "Input/output error", "check the disk");
     }
     store.close();
     assertThat(disk.operations()).isEqualTo(operations);
