@@ -3,6 +3,7 @@ package io.kaiku.kafka;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
@@ -17,6 +18,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -24,9 +26,12 @@ import org.apache.kafka.common.InvalidRecordException;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.header.Header;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** Converts between the events and the Kafka records of one bridge. Immutable. */
+/** Converts between the events and the Kafka records of one bridge. Thread-safe. */
 final class RecordMapping {
+  private static final Logger LOG = LoggerFactory.getLogger(RecordMapping.class);
   private static final String SUBJECT = "kaiku-subject";
   private static final String TIMESTAMP = "kafka-timestamp";
 
@@ -36,12 +41,17 @@ final class RecordMapping {
   /** Lists the headers of an event whose values are in Base64, and {@link #KEY} for its key. */
   private static final String BASE64 = "kaiku-base64";
 
+  /** Lists the names of an event's headers that have capitals in Kafka, which is case-sensitive. */
+  private static final String SPELLING = "kaiku-spelling";
+
   /** No header of an event can have this name. */
   private static final String KEY = ":key";
 
   private final String topic;
   private final String kafkaTopic;
   private final String hop;
+  private final AtomicBoolean reportedLoop = new AtomicBoolean();
+  private final AtomicBoolean reportedSpelling = new AtomicBoolean();
 
   RecordMapping(String name, String topic, String kafkaTopic) {
     this.topic = URLEncoder.encode(topic, UTF_8);
@@ -61,6 +71,7 @@ final class RecordMapping {
       return null;
     }
     List<String> binary = words(headers.remove(BASE64));
+    List<String> spellings = words(headers.remove(SPELLING));
     boolean isTombstone = headers.remove(KafkaBridge.TOMBSTONE) != null && event.value().isEmpty();
     headers.compute(SUBJECT, (name, given) -> event.subject().isEmpty() ? null : event.subject());
     var record =
@@ -73,6 +84,14 @@ final class RecordMapping {
     headers.forEach(
         (name, value) ->
             record.headers().add(withPrefix(name, "ce-", "ce_"), toBytes(name, value, binary)));
+    // The name in lower case stays, because consumers may rely on it.
+    for (String spelling : spellings) {
+      String name = eventNameOf(spelling);
+      String value = hasCapitals(spelling) ? headers.remove(name) : null;
+      if (value != null) {
+        record.headers().add(spelling, toBytes(name, value, binary));
+      }
+    }
     return record;
   }
 
@@ -84,8 +103,12 @@ final class RecordMapping {
   @Nullable Meta toMeta(ConsumerRecord<byte[], byte[]> record, Uuid topicId) {
     Map<String, String> headers = new LinkedHashMap<>();
     Set<String> binary = new LinkedHashSet<>();
+    Set<String> spellings = new LinkedHashSet<>();
     for (Header header : record.headers()) {
-      String name = withPrefix(header.key().toLowerCase(Locale.ROOT), "ce_", "ce-");
+      String name = eventNameOf(header.key());
+      if (hasCapitals(header.key())) {
+        spellings.add(header.key());
+      }
       headers.put(name, toText(name, header.value(), binary));
     }
     // An offset is used again in a new topic of the same name, and after an unclean election.
@@ -113,7 +136,30 @@ final class RecordMapping {
     headers.put(TIMESTAMP, Long.toString(record.timestamp()));
     headers.compute(KafkaBridge.TOMBSTONE, (name, old) -> record.value() == null ? "true" : null);
     headers.compute(BASE64, (name, old) -> binary.isEmpty() ? null : String.join(" ", binary));
-    return (subject == null ? meta : meta.subject(subject)).headers(headers);
+    return withSpellings(
+        (subject == null ? meta : meta.subject(subject)).headers(headers), spellings);
+  }
+
+  private Meta withSpellings(Meta meta, Set<String> spellings) {
+    try {
+      return spellings.isEmpty() ? meta : meta.header(SPELLING, String.join(" ", spellings));
+    } catch (KaikuException.Misconfigured full) {
+      if (!reportedSpelling.getAndSet(true)) {
+        LOG.warn(
+            "the bridge {} copies a record without the spelling of its headers: {}",
+            hop,
+            full.getMessage());
+      }
+      return meta;
+    }
+  }
+
+  private static String eventNameOf(String kafkaName) {
+    return withPrefix(kafkaName.toLowerCase(Locale.ROOT), "ce_", "ce-");
+  }
+
+  private static boolean hasCapitals(String name) {
+    return !name.equals(name.toLowerCase(Locale.ROOT));
   }
 
   /**
@@ -131,7 +177,17 @@ final class RecordMapping {
     }
     headers.putIfAbsent(KafkaBridge.ORIGIN, id);
     headers.put(VIA, String.join(" ", hops) + " " + hop);
-    return !hops.contains(hop);
+    boolean looped = hops.contains(hop);
+    if (looped && !reportedLoop.getAndSet(true)) {
+      LOG.info(
+          "the bridge {} skips {} and any later copy that names it in {}; unless the topic is"
+              + " bridged in both directions, another bridge has the same name or a service passes"
+              + " that header on",
+          hop,
+          id,
+          VIA);
+    }
+    return !looped;
   }
 
   private static List<String> words(@Nullable String text) {
