@@ -5,6 +5,7 @@ import io.kaiku.durable.actor.HandlerRunner;
 import io.kaiku.durable.core.client.MemberEvent;
 import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.jdbc.EffectLog;
 import io.kaiku.streams.internal.jdbc.EventIdentity;
@@ -268,9 +269,10 @@ public final class DurableConsumerBuilder<T> {
     }
 
     private static void reject(Delivery.Unreadable<?> event) {
+      Throwable cause = Objects.requireNonNull(event.why().getCause());
       throw new HandlerRunner.PermanentException(
-          "the codec cannot decode it: "
-              + Objects.requireNonNull(event.why().getCause()).getMessage());
+          (cause instanceof DurableException ? "" : "the codec cannot decode it: ")
+              + cause.getMessage());
     }
 
     @Override

@@ -42,6 +42,7 @@ public final class HandlerRunner {
   private final Tools tools;
   private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
   private final LogThrottle failureLog = new LogThrottle();
+  private final LogThrottle permanentLog = new LogThrottle();
   private final LogThrottle timeoutLog = new LogThrottle();
   private final LogThrottle outageLog = new LogThrottle();
   private final AtomicLong pauseMs = new AtomicLong(MIN_PAUSE_MS);
@@ -243,6 +244,14 @@ public final class HandlerRunner {
     } catch (OutageException e) {
       throw e;
     } catch (PermanentException e) {
+      long count = permanentLog.record(1, tools.clock().nowMs());
+      if (count > 0) {
+        LOG.warn(
+            "{} has rejected {} events since the last warning; the latest cause is: {}",
+            description,
+            count,
+            e.getMessage());
+      }
       return new SubscriptionMember.Failure(String.valueOf(e.getMessage()), true);
     } catch (Exception | Error e) {
       if (stopping && e instanceof CancellationException) {
