@@ -5,10 +5,12 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.node.metrics.Counters;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
+import io.kaiku.streams.internal.ContentTypeDecoder;
 import io.kaiku.streams.internal.ContentTypes;
 import io.kaiku.streams.internal.OrderedEvent;
 import io.kaiku.streams.internal.flow.Blocking;
@@ -17,18 +19,25 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Decodes the events of one subscription, and counts the gaps between them. It runs on the
  * subscription's virtual thread, so a slow codec cannot stall the router. Not thread-safe.
  */
 final class EventDecoder<T> {
+  private static final Logger LOG = LoggerFactory.getLogger(EventDecoder.class);
+
+  /** Shared, because a durable consumer creates a decoder for each task. */
+  private static final LogThrottle KRYO_LOG = new LogThrottle();
 
   private final String topic;
   private final Codec<T> codec;
   private final Peer peer;
   private final Counters counters;
   private final String contentType;
+  private final boolean needsContentType;
 
   /**
    * Whether the content type is compared before decoding, as for the built-in protobuf codec. Other
@@ -52,6 +61,7 @@ final class EventDecoder<T> {
     this.peer = peer;
     this.counters = counters;
     this.contentType = Objects.requireNonNullElse(codec.contentType(), ContentTypes.BYTES);
+    this.needsContentType = codec instanceof ContentTypeDecoder;
     this.checksFirst =
         contentType.startsWith(ContentTypes.PROTOBUF)
             && codec.getClass().getPackageName().equals(Codec.class.getPackageName());
@@ -65,9 +75,7 @@ final class EventDecoder<T> {
   /** Returns an {@link Event} or a {@link Delivery.Unreadable}. */
   Delivery<T> decode(TopicMessage message) {
     return decode(
-        publisherOf(message.author().orElse(null), message.receivedAtMs()),
-        message.data(),
-        Bytes.EMPTY);
+        publisherOf(message.author().orElse(null), message.receivedAtMs()), message.data(), null);
   }
 
   /** Returns an {@link Event} or a {@link Delivery.Unreadable}. */
@@ -76,17 +84,25 @@ final class EventDecoder<T> {
     if (event.origin() != origin) {
       origin = event.origin();
       publisher = publisherOf(origin.stream().author(), origin.receivedAtMs());
+      if (contentType.startsWith(ContentTypes.KRYO)) {
+        compareKryoClasses(contentTypeOf(event.attributes()));
+      }
     }
     return decode(publisher, event.payload(), event.attributes());
   }
 
-  private Delivery<T> decode(Publisher from, Bytes payload, Bytes attributes) {
+  /** Decodes an event. A plain one has null as its attributes. */
+  @SuppressWarnings("unchecked") // A codec decodes the same type through both interfaces.
+  private Delivery<T> decode(Publisher from, Bytes payload, @Nullable Bytes attributes) {
     T value;
     try {
       if (checksFirst && mismatchOf(attributes) != null) {
         throw new CodecException("the event was not decoded");
       }
-      value = codec.decode(payload);
+      value =
+          needsContentType && attributes != null
+              ? ((ContentTypeDecoder<T>) codec).decode(payload, contentTypeOf(attributes))
+              : codec.decode(payload);
     } catch (RuntimeException e) {
       // Not only CodecException: a remote payload must never end a subscription.
       counters.count("event.unreadable");
@@ -103,9 +119,29 @@ final class EventDecoder<T> {
     return new Event<>(topic, from.id, from.dataCentre, from.receivedAt, value, missed);
   }
 
-  private @Nullable String mismatchOf(Bytes attributes) {
-    return ContentTypes.mismatch(
-        EventAttributes.decode(attributes).headers().get(ContentTypes.HEADER), contentType);
+  /** Only warns, because a class that was renamed or registered last does no harm. */
+  private void compareKryoClasses(@Nullable String written) {
+    if (written != null
+        && written.startsWith(ContentTypes.KRYO)
+        && !written.equals(contentType)
+        && KRYO_LOG.record(1, publisher.receivedAt.toEpochMilli()) > 0) {
+      LOG.warn(
+          "{} publishes to topic {} with another list of Kryo classes, so its values may be read as"
+              + " the wrong class; register the same classes in the same order, and add new ones"
+              + " last",
+          publisher.id,
+          topic);
+    }
+  }
+
+  private @Nullable String mismatchOf(@Nullable Bytes attributes) {
+    return attributes == null
+        ? null
+        : ContentTypes.mismatch(contentTypeOf(attributes), contentType);
+  }
+
+  private static @Nullable String contentTypeOf(Bytes attributes) {
+    return EventAttributes.decode(attributes).headers().get(ContentTypes.HEADER);
   }
 
   private Publisher publisherOf(@Nullable PeerId author, long receivedAtMs) {

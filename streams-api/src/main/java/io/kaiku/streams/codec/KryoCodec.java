@@ -9,6 +9,7 @@ import com.esotericsoftware.kryo.io.Output;
 import com.esotericsoftware.kryo.util.DefaultClassResolver;
 import com.esotericsoftware.kryo.util.Pool;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.internal.ContentTypes;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -37,6 +38,7 @@ public final class KryoCodec<T> implements Codec<T> {
 
   private final Class<T> type;
   private final int maxBytes;
+  private final String contentType;
 
   /**
    * The idle Kryo instances. An instance that has thrown is not returned to the pool, because it
@@ -48,6 +50,10 @@ public final class KryoCodec<T> implements Codec<T> {
     type = builder.type;
     maxBytes = builder.maxBytes;
     var registered = List.copyOf(builder.registered);
+    contentType =
+        ContentTypes.KRYO
+            + Integer.toHexString(
+                registered.stream().map(Class::getSimpleName).toList().hashCode());
     pool =
         new Pool<>(true, true, 2 * Runtime.getRuntime().availableProcessors()) {
           @Override
@@ -114,7 +120,7 @@ public final class KryoCodec<T> implements Codec<T> {
 
   @Override
   public String contentType() {
-    return "application/x-kryo";
+    return contentType;
   }
 
   @Override

@@ -19,6 +19,9 @@ public final class ContentTypes {
   /** The media type of protobuf. Its parameter {@code proto} names the message. */
   public static final String PROTOBUF = "application/protobuf";
 
+  /** The content type of Kryo, which a hash of the registered classes completes. */
+  public static final String KRYO = "application/x-kryo; classes=";
+
   private static final Pattern PROTO = Pattern.compile(";\\s*proto=\"?([\\w.]+)");
 
   private ContentTypes() {}

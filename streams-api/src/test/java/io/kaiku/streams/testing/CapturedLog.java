@@ -4,6 +4,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
+import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.slf4j.LoggerFactory;
@@ -27,6 +28,11 @@ public final class CapturedLog extends AppenderBase<ILoggingEvent> implements Au
   private static Logger kaikuLogger() {
     Poll.until("SLF4J is initialised", () -> LoggerFactory.getLogger("io.kaiku") instanceof Logger);
     return (Logger) LoggerFactory.getLogger("io.kaiku");
+  }
+
+  /** Returns the messages so far. */
+  public List<String> lines() {
+    return List.copyOf(lines);
   }
 
   /** Waits for a message that contains all of these texts. */
