@@ -69,12 +69,13 @@ public interface Codec<T> {
    *   <li>The property {@code "@type"} identifies a subtype by its simple class name, unless {@code
    *       JsonTypeInfo}, {@code JsonSubTypes} or {@code JsonTypeName} specify otherwise. A class
    *       named in the data is never loaded.
+   *   <li>A class whose values cannot be read back is reported once in the log.
    * </ul>
    *
    * @throws IllegalArgumentException if two subtypes of a sealed type have the same name in JSON
    */
   static <T> Codec<T> json(Class<T> type) {
-    return json(type, JsonCodec.MAPPER);
+    return JsonCodec.of(type);
   }
 
   /**
@@ -82,7 +83,7 @@ public interface Codec<T> {
    * TypeReference<List<Order>>() {}}.
    */
   static <T> Codec<T> json(TypeReference<T> type) {
-    return json(type, JsonCodec.MAPPER);
+    return JsonCodec.of(type.getType());
   }
 
   /** Returns a JSON codec that uses the given Jackson 2 mapper. */

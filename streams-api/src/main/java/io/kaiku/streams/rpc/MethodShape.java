@@ -6,15 +6,13 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.ContentTypes;
-import java.lang.reflect.GenericArrayType;
+import io.kaiku.streams.internal.json.JavaTypes;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
-import java.lang.reflect.TypeVariable;
 import java.lang.reflect.WildcardType;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -139,21 +137,10 @@ record MethodShape(
     return element instanceof WildcardType wildcard ? wildcard.getUpperBounds()[0] : element;
   }
 
-  private static boolean hasVariable(Type type) {
-    return switch (type) {
-      case TypeVariable<?> variable -> true;
-      case ParameterizedType generic ->
-          Arrays.stream(generic.getActualTypeArguments()).anyMatch(MethodShape::hasVariable);
-      case GenericArrayType array -> hasVariable(array.getGenericComponentType());
-      case WildcardType wildcard -> hasVariable(wildcard.getUpperBounds()[0]);
-      default -> false;
-    };
-  }
-
   @SuppressWarnings("unchecked") // Reflection passes each codec only values of its type.
   private static Codec<Object> codecOf(Method method, Type type, ServiceRules rules) {
     Class<?> raw = rawOf(type);
-    if (hasVariable(type)) {
+    if (JavaTypes.hasVariable(type)) {
       throw invalid(
           method,
           "uses the type variable in " + type.getTypeName(),
