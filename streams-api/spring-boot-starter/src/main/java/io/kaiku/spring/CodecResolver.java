@@ -17,7 +17,8 @@ public interface CodecResolver {
 
   /**
    * Returns the default: {@code Bytes} as they are, strings as UTF-8, protobuf messages as
-   * protobuf, and all else as JSON.
+   * protobuf, and all else as JSON. If a resolver bean returns one of these codecs, the properties
+   * below {@code kaiku.bus.codecs} apply to it.
    */
   static CodecResolver defaults() {
     return type -> {
@@ -30,13 +31,15 @@ public interface CodecResolver {
       if (type instanceof Class<?> plain && MessageLite.class.isAssignableFrom(plain)) {
         return Codec.protobuf(plain.asSubclass(MessageLite.class));
       }
-      return Codec.json(
-          new TypeReference<Object>() {
-            @Override
-            public Type getType() {
-              return type;
-            }
-          });
+      return new PayloadCodecs.DefaultJson(
+          type,
+          Codec.json(
+              new TypeReference<Object>() {
+                @Override
+                public Type getType() {
+                  return type;
+                }
+              }));
     };
   }
 }

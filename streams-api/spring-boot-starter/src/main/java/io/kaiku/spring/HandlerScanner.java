@@ -20,6 +20,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.GenericTypeResolver;
@@ -41,6 +42,13 @@ final class HandlerScanner {
 
   private static final List<Class<?>> ASYNCHRONOUS =
       List.of(CompletionStage.class, Future.class, Flow.Publisher.class, Publisher.class);
+
+  private static final List<Class<? extends Annotation>> HANDLERS =
+      List.of(
+          KaikuListener.class,
+          KaikuDurableListener.class,
+          KaikuDeadLetterListener.class,
+          KaikuResponder.class);
 
   final List<Annotated<KaikuListener>> listeners = new ArrayList<>();
   final List<Annotated<KaikuDurableListener>> durableListeners = new ArrayList<>();
@@ -147,9 +155,7 @@ final class HandlerScanner {
           beans.containsSingleton(name) && !beans.isFactoryBean(name)
               ? AopProxyUtils.ultimateTargetClass(beans.getBean(name))
               : beans.getType(name, false);
-      if (type != null
-          && AnnotationUtils.isCandidateClass(type, KaikuListener.class)
-          && !type.getName().startsWith("org.springframework.")) {
+      if (type != null && isCandidate(type)) {
         find(type, KaikuListener.class, () -> beans.getBean(name), listeners);
         find(type, KaikuDurableListener.class, () -> beans.getBean(name), durableListeners);
         find(type, KaikuDeadLetterListener.class, () -> beans.getBean(name), deadLetterListeners);
@@ -157,6 +163,7 @@ final class HandlerScanner {
         findServices(type, () -> beans.getBean(name));
       }
     }
+    rejectOtherScopes(beans);
     listeners.forEach(Annotated::checkListener);
     durableListeners.forEach(Annotated::checkAcknowledgingListener);
     for (Annotated<KaikuDeadLetterListener> listener : deadLetterListeners) {
@@ -176,6 +183,46 @@ final class HandlerScanner {
             "return the response itself; the method may block");
       }
     }
+  }
+
+  /** Rejects the handlers that would never be called. A scoped proxy is itself a singleton. */
+  private static void rejectOtherScopes(ConfigurableListableBeanFactory beans) {
+    for (String name : beans.getBeanDefinitionNames()) {
+      var definition = beans.getMergedBeanDefinition(name);
+      if (definition.isSingleton()
+          || definition.isAbstract()
+          || ScopedProxyUtils.isScopedTarget(name)) {
+        continue;
+      }
+      Class<?> type = beans.getType(name, false);
+      if (type != null
+          && hasHandlers(type)
+          && beans.getBeanNamesForType(type, false, false).length == 0) {
+        throw new KaikuException.Misconfigured(
+            "@Scope",
+            "the bean "
+                + name
+                + " has the scope "
+                + definition.getScope()
+                + ", so its Kaiku handlers would never be called",
+            "move the handlers to a singleton bean");
+      }
+    }
+  }
+
+  /** Returns whether a class has one of Kaiku's annotations. */
+  static boolean hasHandlers(Class<?> type) {
+    ReflectionUtils.MethodFilter isHandler =
+        method ->
+            HANDLERS.stream().anyMatch(kind -> AnnotatedElementUtils.hasAnnotation(method, kind));
+    return isCandidate(type)
+        && (AnnotatedElementUtils.hasAnnotation(type, KaikuService.class)
+            || !MethodIntrospector.selectMethods(type, isHandler).isEmpty());
+  }
+
+  private static boolean isCandidate(Class<?> type) {
+    return AnnotationUtils.isCandidateClass(type, KaikuListener.class)
+        && !type.getName().startsWith("org.springframework.");
   }
 
   private static boolean isAny(Class<?> type, List<Class<?>> supertypes) {
@@ -198,6 +245,12 @@ final class HandlerScanner {
 
   private void findServices(Class<?> type, Supplier<Object> bean) {
     KaikuService annotation = AnnotatedElementUtils.findMergedAnnotation(type, KaikuService.class);
+    if (annotation != null && annotation.serves().length == 0) {
+      throw new KaikuException.Misconfigured(
+          "@KaikuService",
+          type.getName() + " serves no interface",
+          "list its interfaces in serves");
+    }
     for (Class<?> served : annotation == null ? new Class<?>[0] : annotation.serves()) {
       if (!served.isAssignableFrom(type)) {
         throw new KaikuException.Misconfigured(

@@ -9,7 +9,8 @@ import java.lang.annotation.Target;
 /**
  * Passes the dead letters of a named subscription to a method of a singleton bean. Its one
  * parameter is a {@link io.kaiku.streams.bus.DeadLetter}, or a {@link io.kaiku.streams.bus.Message}
- * of it, and it returns {@code void}. The attributes may have {@code ${…}} placeholders.
+ * of it, and it returns {@code void}. The attributes may have {@code ${…}} placeholders and {@code
+ * #{…}} expressions.
  *
  * <p>Dead letters are stored, and replicas share them. If the method throws, it is called again
  * without a limit.
@@ -20,7 +21,7 @@ import java.lang.annotation.Target;
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.METHOD)
 public @interface KaikuDeadLetterListener {
-  /** Returns the name of the durable topic. */
+  /** Returns the name of the durable topic. A placeholder or an expression may list several. */
   String topic();
 
   /** Returns the name of the subscription that has given up on the events. */

@@ -9,7 +9,8 @@ import java.lang.annotation.Target;
 /**
  * Makes a method of a singleton bean a consumer of a named subscription, which also receives the
  * events that were published while the application was down. The method is declared like a {@link
- * KaikuListener}, and text attributes may have {@code ${…}} placeholders.
+ * KaikuListener}, and text attributes may have {@code ${…}} placeholders and {@code #{…}}
+ * expressions.
  *
  * <pre>{@code
  * @KaikuDurableListener(topic = "orders", subscription = "billing")
@@ -26,7 +27,10 @@ import java.lang.annotation.Target;
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.METHOD)
 public @interface KaikuDurableListener {
-  /** Returns the name of the durable topic. */
+  /**
+   * Returns the name of the durable topic. A placeholder or an expression may list several, each of
+   * which gets its own consumer.
+   */
   String topic();
 
   /**
@@ -36,8 +40,8 @@ public @interface KaikuDurableListener {
   String subscription();
 
   /**
-   * Returns where a new subscription starts: {@code beginning}, {@code now}, or a time such as
-   * {@code 2030-01-31T12:00:00Z}.
+   * Returns where a new subscription starts: {@code beginning}, {@code now}, an age such as {@code
+   * 2h}, or a time such as {@code 2030-01-31T12:00:00Z}.
    */
   String start() default "beginning";
 

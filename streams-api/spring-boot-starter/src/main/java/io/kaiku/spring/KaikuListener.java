@@ -9,7 +9,7 @@ import java.lang.annotation.Target;
 /**
  * Subscribes a method of a singleton bean to a topic. Its one parameter is the event, or a {@link
  * io.kaiku.streams.bus.Message} of it, and it returns {@code void}. Text attributes may have {@code
- * ${…}} placeholders.
+ * ${…}} placeholders and {@code #{…}} expressions.
  *
  * <pre>{@code
  * @KaikuListener(topic = "orders", group = "billing")
@@ -22,7 +22,10 @@ import java.lang.annotation.Target;
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.METHOD)
 public @interface KaikuListener {
-  /** Returns the name of the topic. */
+  /**
+   * Returns the name of the topic. A placeholder or an expression may list several, each of which
+   * gets its own consumer.
+   */
   String topic();
 
   /**
@@ -31,7 +34,10 @@ public @interface KaikuListener {
    */
   String group() default "";
 
-  /** Returns patterns, of which one must match an event's subject. */
+  /**
+   * Returns patterns, of which one must match an event's subject. A placeholder or an expression
+   * may list several.
+   */
   String[] subjects() default {};
 
   /** Returns how many events with different keys may be handled at a time. */

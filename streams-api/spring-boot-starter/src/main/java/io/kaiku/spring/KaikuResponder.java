@@ -16,6 +16,9 @@ import java.lang.annotation.Target;
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.METHOD)
 public @interface KaikuResponder {
-  /** Returns the name of the subject, which may have {@code ${…}} placeholders. */
+  /**
+   * Returns the name of the subject, which may have {@code ${…}} placeholders and {@code #{…}}
+   * expressions. These may list several.
+   */
   String value();
 }

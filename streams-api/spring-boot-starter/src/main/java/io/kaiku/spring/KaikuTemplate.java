@@ -6,14 +6,12 @@ import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Published;
 import io.kaiku.streams.bus.Stored;
-import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.streams.rpc.RequestTopic;
 import io.micrometer.observation.transport.Kind;
 import java.lang.reflect.Type;
-import java.util.Arrays;
 import java.util.concurrent.CompletionStage;
-import java.util.stream.Stream;
+import org.springframework.core.ParameterizedTypeReference;
 import org.springframework.util.ConcurrentLruCache;
 
 /**
@@ -25,24 +23,35 @@ public class KaikuTemplate {
   static final int MAX_CACHED = 1_024;
 
   private final EventBus bus;
+  private final PayloadCodecs codecs;
   private final Observations observations;
   private final ConcurrentLruCache<Destination, EventTopic<Object>> topics;
   private final ConcurrentLruCache<Destination, DurableTopic<Object>> durableTopics;
   private final ConcurrentLruCache<Destination, RequestTopic<Object, Object>> subjects;
 
-  private record Destination(String name, Class<?> sent, Class<?> received) {}
+  private record Destination(String name, Class<?> sent, Type received) {}
 
   KaikuTemplate(EventBus bus, PayloadCodecs codecs, Observations observations) {
     this.bus = bus;
+    this.codecs = codecs;
     this.observations = observations;
-    this.topics =
-        new ConcurrentLruCache<>(MAX_CACHED, key -> bus.topic(key.name, codecs.of(key.sent)));
+    this.topics = new ConcurrentLruCache<>(MAX_CACHED, this::topicOf);
     this.durableTopics = new ConcurrentLruCache<>(MAX_CACHED, key -> topics.get(key).durable());
     this.subjects =
         new ConcurrentLruCache<>(
             MAX_CACHED,
             key ->
-                bus.requests(key.name, codecs.of(key.sent), codecs.of(key.received)));
+                bus.requests(
+                    key.name,
+                    codecs.selfDescribing(key.sent),
+                    codecs.selfDescribing(key.received)));
+  }
+
+  private EventTopic<Object> topicOf(Destination destination) {
+    EventTopic<Object> topic = bus.topic(destination.name, codecs.of(destination.sent));
+    return topic.isOrdered()
+        ? topic
+        : bus.topic(destination.name, codecs.selfDescribing(destination.sent));
   }
 
   /**
@@ -87,9 +96,23 @@ public class KaikuTemplate {
   }
 
   /** Sends a request with a timeout, headers or other options. */
-  @SuppressWarnings("unchecked") // The codec of the response type has decoded it.
   public <R> CompletionStage<R> request(
       String subject, Object request, Class<R> responseType, CallOptions options) {
+    return send(subject, request, responseType, options);
+  }
+
+  /** Sends a request whose response has a generic type, such as {@code List<Order>}. */
+  public <R> CompletionStage<R> request(
+      String subject,
+      Object request,
+      ParameterizedTypeReference<R> responseType,
+      CallOptions options) {
+    return send(subject, request, responseType.getType(), options);
+  }
+
+  @SuppressWarnings("unchecked") // The codec of the response type has decoded it.
+  private <R> CompletionStage<R> send(
+      String subject, Object request, Type responseType, CallOptions options) {
     RequestTopic<Object, Object> target =
         subjects.get(new Destination(subject, request.getClass(), responseType));
     return (CompletionStage<R>)
@@ -102,7 +125,8 @@ public class KaikuTemplate {
 
   /**
    * Returns a client of an RPC interface whose calls are observed. It is thread-safe, so declare it
-   * as a bean. It uses the codecs of RPC, not those of the {@link CodecResolver}.
+   * as a bean. It uses the codecs of RPC with the JSON mapper of events, not those of the {@link
+   * CodecResolver}.
    *
    * @see io.kaiku.streams.rpc.ServiceDefinition
    */
@@ -112,7 +136,7 @@ public class KaikuTemplate {
 
   /** Returns an observed client with a timeout, headers or other options. */
   public <S> S client(Class<S> type, CallOptions options) {
-    return ObservedRpc.client(type, bus.rpc().service(type), options, observations);
+    return ObservedRpc.client(
+        type, bus.rpc().service(type, codecs.serviceRules()), options, observations);
   }
-
 }

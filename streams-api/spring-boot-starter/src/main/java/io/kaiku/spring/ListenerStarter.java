@@ -1,7 +1,9 @@
 package io.kaiku.spring;
 
 import io.kaiku.spring.HandlerScanner.Annotated;
+import io.kaiku.streams.CallException;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.ConsumerBuilder;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.DurableConsumerBuilder;
@@ -13,67 +15,86 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.topic.Subscription;
-import io.micrometer.observation.transport.Kind;
-import java.time.Duration;
-import java.time.Instant;
-import java.time.format.DateTimeParseException;
-import java.util.Arrays;
-import java.util.List;
-import java.util.Objects;
-import java.lang.reflect.Type;
-import io.kaiku.streams.CallException;
-import io.kaiku.streams.Registration;
+import io.kaiku.streams.internal.TimeParser;
+import io.kaiku.streams.internal.TypeFilter;
+import io.kaiku.streams.internal.json.SealedTypes;
 import io.kaiku.streams.rpc.Request;
 import io.kaiku.streams.rpc.ServiceDefinition;
-import org.springframework.boot.convert.DurationStyle;
+import io.kaiku.streams.topic.Subscription;
+import io.micrometer.observation.transport.Kind;
+import java.lang.reflect.Type;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Objects;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.ResolvableType;
 import org.springframework.util.ClassUtils;
 
-/** Starts the consumer that the annotation of a listener describes. */
+/** Starts the consumers, responders and services that annotations describe. */
 final class ListenerStarter {
   private final EventBus bus;
   private final PayloadCodecs codecs;
   private final Observations observations;
   private final ApplicationContext context;
   private final DurableConsumers consumers;
+  private final AttributeResolver attributes;
 
   ListenerStarter(
       EventBus bus,
       PayloadCodecs codecs,
       Observations observations,
-      ApplicationContext context,
+      ConfigurableApplicationContext context,
       DurableConsumers consumers) {
     this.bus = bus;
     this.codecs = codecs;
     this.observations = observations;
     this.context = context;
     this.consumers = consumers;
+    this.attributes = new AttributeResolver(context);
   }
 
   List<Subscription> startLive(Annotated<KaikuListener> listener) {
+    return attributes.all("topic", listener.annotation().topic()).stream()
+        .map(name -> startLive(listener, name))
+        .toList();
+  }
+
+  private Subscription startLive(Annotated<KaikuListener> listener, String name) {
     KaikuListener options = listener.annotation();
-    EventTopic<Object> topic = topicOf(listener, options.topic());
+    EventTopic<Object> topic = topicOf(listener, name);
     ConsumerBuilder<Object> consumer = topic.consumer().concurrency(options.concurrency());
-    Arrays.stream(options.subjects()).map(this::resolve).forEach(consumer::subject);
-    String group = resolve(options.group());
-    return List.of((group.isEmpty() ? consumer : consumer.group(group))
-        .start(handlerOf(listener, topic.name())));
+    attributes.all("subjects", options.subjects()).forEach(consumer::subject);
+    String group = attributes.one("group", options.group());
+    Class<?> wanted = ResolvableType.forType(listener.payloadType(Message.class)).toClass();
+    String subtype = SealedTypes.rootOf(wanted) == wanted ? "" : wanted.getSimpleName();
+    return (group.isEmpty() ? consumer : consumer.group(group))
+        .start(new FilteringHandler(handlerOf(listener, name), subtype));
   }
 
   void startDurable(Annotated<KaikuDurableListener> listener) {
+    attributes
+        .all("topic", listener.annotation().topic())
+        .forEach(name -> startDurable(listener, name));
+  }
+
+  private void startDurable(Annotated<KaikuDurableListener> listener, String name) {
     KaikuDurableListener options = listener.annotation();
-    DurableTopic<Object> topic = topicOf(listener, options.topic()).durable();
-    String subscription = resolve(options.subscription());
+    DurableTopic<Object> topic = topicOf(listener, name).durable();
+    String subscription = attributes.one("subscription", options.subscription());
     DurableConsumerBuilder<Object> consumer =
         topic
             .consumer(subscription)
-            .from(parseStart(resolve(options.start())))
+            .from(attributes.one("start", options.start(), ListenerStarter::parseStart))
             .concurrency(options.concurrency())
-            .retry(options.attempts(), parseDuration("backoff", resolve(options.backoff())))
-            .timeout(parseDuration("timeout", resolve(options.timeout())));
-    Arrays.stream(options.subjects()).map(this::resolve).forEach(consumer::subject);
+            .retry(
+                options.attempts(),
+                attributes.one("backoff", options.backoff(), ListenerStarter::parseDuration))
+            .timeout(attributes.one("timeout", options.timeout(), ListenerStarter::parseDuration));
+    attributes.all("subjects", options.subjects()).forEach(consumer::subject);
     MessageHandler<Object> handler = handlerOf(listener, topic.name());
     consumers.start(
         topic,
@@ -85,24 +106,32 @@ final class ListenerStarter {
   }
 
   void startDeadLetters(Annotated<KaikuDeadLetterListener> listener) {
+    attributes
+        .all("topic", listener.annotation().topic())
+        .forEach(name -> startDeadLetters(listener, name));
+  }
+
+  private void startDeadLetters(Annotated<KaikuDeadLetterListener> listener, String name) {
     KaikuDeadLetterListener options = listener.annotation();
-    DurableTopic<?> topic = bus.topic(resolve(options.topic()), Codec.bytes()).durable();
-    String subscription = resolve(options.subscription());
+    DurableTopic<?> topic = bus.topic(name, Codec.bytes()).durable();
+    String subscription = attributes.one("subscription", options.subscription());
     MessageHandler<DeadLetter> handler = handlerOf(listener, topic.deadLetters().name());
     consumers.start(
         topic.deadLetters(), subscription, () -> topic.deadLetters(subscription).start(handler));
   }
 
   List<Registration> respond(Annotated<KaikuResponder> responder) {
-    String subject =
-        context.getEnvironment().resolveRequiredPlaceholders(responder.annotation().value());
+    return attributes.all("subject", responder.annotation().value()).stream()
+        .map(subject -> respond(responder, subject))
+        .toList();
+  }
+
+  private Registration respond(Annotated<KaikuResponder> responder, String subject) {
     boolean wrapped = responder.takes(Request.class);
     Type type = responder.payloadType(Request.class);
     Class<?> wanted = ResolvableType.forType(type).toClass();
-    return List.of(bus.requests(
-            subject,
-            codecs.of(type),
-            codecs.of(responder.resultType()))
+    return bus.requests(
+            subject, codecs.selfDescribing(type), codecs.selfDescribing(responder.resultType()))
         .respond(
             request -> {
               if (!ClassUtils.isAssignableValue(wanted, request.value())) {
@@ -118,17 +147,17 @@ final class ListenerStarter {
                       request.headers(),
                       () -> responder.invoke(wrapped ? request : request.value())),
                   "the responder returned null");
-            }));
+            });
   }
 
   <S> Registration serve(Class<S> type, Object bean) {
-    ServiceDefinition<S> service = bus.rpc().service(type);
+    ServiceDefinition<S> service = bus.rpc().service(type, codecs.serviceRules());
     return service.serve(ObservedRpc.server(type, service, type.cast(bean), observations));
   }
 
   private EventTopic<Object> topicOf(Annotated<?> listener, String name) {
-    return bus.topic(
-        resolve(name), codecs.of(listener.payloadType(Message.class)));
+    Type type = listener.payloadType(Message.class);
+    return bus.topic(name, SubtypeCodec.of(codecs.of(type), name, type));
   }
 
   /** Returns a handler that throws whatever the method throws, so that the bus can retry it. */
@@ -157,34 +186,19 @@ final class ListenerStarter {
   }
 
   private static Start parseStart(String text) {
-    try {
-      return switch (text) {
-        case "beginning" -> Start.beginning();
-        case "now" -> Start.now();
-        default -> Start.at(Instant.parse(text));
-      };
-    } catch (DateTimeParseException e) {
-      throw new KaikuException.Misconfigured(
-          "start",
-          "the start is \"" + text + "\"",
-          "use beginning, now, or a time such as 2030-01-31T12:00:00Z",
-          e);
-    }
+    return Start.at(TimeParser.start(text, Instant.now(), ZoneId.systemDefault()));
   }
 
-  private static Duration parseDuration(String attribute, String text) {
-    try {
-      return DurationStyle.detectAndParse(text);
-    } catch (IllegalArgumentException e) {
-      throw new KaikuException.Misconfigured(
-          attribute,
-          "the " + attribute + " is \"" + text + "\"",
-          "use a duration such as 500ms or 30s",
-          e);
-    }
+  private static Duration parseDuration(String text) {
+    return TimeParser.duration(text, ChronoUnit.MILLIS);
   }
 
-  private String resolve(String text) {
-    return context.getEnvironment().resolveRequiredPlaceholders(text);
+  /** A handler that declares its subtype to the other members of its queue group. */
+  private record FilteringHandler(MessageHandler<Object> delegate, String acceptedType)
+      implements MessageHandler<Object>, TypeFilter {
+    @Override
+    public void on(Message<Object> message) throws Exception {
+      delegate.on(message);
+    }
   }
 }
