@@ -24,7 +24,8 @@ import java.util.function.Predicate;
  *
  * <p>Departs from the spec: a newly grafted peer gets an IHAVE for recent messages at once, so that
  * it does not lose those published while it was joining. Kaiku peers also get IHAVEs between
- * heartbeats, for messages that were not pushed to them.
+ * heartbeats, for messages that were not pushed to them. Web pages get every IHAVE, because they
+ * usually have no other neighbour, and cannot repair a loss.
  */
 final class GossipEmitter {
   private final RouterContext context;
@@ -152,11 +153,13 @@ final class GossipEmitter {
                 && !topic.fanout.contains(peer)
                 && acceptsGossip(topic, peer);
     List<Neighbour> local =
-        context.peers.select(topic.peers, peer -> !peer.remote && outside.test(peer));
+        context.peers.select(
+            topic.peers, peer -> !peer.remote && !isPage(peer) && outside.test(peer));
     List<Neighbour> targets =
         new ArrayList<>(
             context.shufflePrefix(
                 local, Math.max(params.dLazy(), (int) (params.factor() * local.size()))));
+    targets.addAll(context.peers.select(topic.peers, peer -> isPage(peer) && outside.test(peer)));
     if (!topic.bridges.isEmpty()) {
       int localPeers =
           context
@@ -186,6 +189,10 @@ final class GossipEmitter {
       }
     }
     return params.historyGossip();
+  }
+
+  private static boolean isPage(Neighbour peer) {
+    return peer.browser && !peer.kaiku && !peer.remote;
   }
 
   private boolean acceptsGossip(LocalTopic topic, Neighbour peer) {

@@ -2,6 +2,7 @@ package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.PeerLink;
@@ -16,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The connected peers that speak gossipsub. The swarm's connection limits bound their number. */
 final class NeighbourTable {
+  private static final List<Protocol> BROWSER_TRANSPORTS =
+      List.of(Protocol.WS, Protocol.WSS, Protocol.WEBTRANSPORT, Protocol.WEBRTC_DIRECT);
+
   private final Map<PeerId, Neighbour> byId = new LinkedHashMap<>();
 
   /** The neighbours by {@link Neighbour#index}; null where an index is free. */
@@ -39,6 +43,9 @@ final class NeighbourTable {
      * mesh and score.
      */
     final boolean direct;
+
+    /** Whether the peer has connected over a transport that web pages use. */
+    final boolean browser;
 
     /** The short id of the peer in {@link Extension.Served} lists. */
     final int mark;
@@ -115,6 +122,7 @@ final class NeighbourTable {
       this.outbound = link.direction() == Direction.OUTBOUND;
       this.minorVersion = Gossipsub.minorVersionOf(link.protocol());
       this.direct = direct;
+      this.browser = !outbound && BROWSER_TRANSPORTS.stream().anyMatch(link.address()::has);
       this.mark = Extension.Served.markOf(id);
       this.stats = stats;
     }
