@@ -28,6 +28,7 @@ final class OrderingMetrics {
   private final Map<Counter, Counters> counters = new EnumMap<>(Counter.class);
   private final Consumer<Map<String, Double>> usage;
   private final LogThrottle copiesLog = new LogThrottle();
+  private final LogThrottle tooLargeLog = new LogThrottle();
 
   OrderingMetrics(PeerId self, Tools tools, TopicCounters topicCounters) {
     this.tools = tools;
@@ -40,6 +41,13 @@ final class OrderingMetrics {
     counters.computeIfAbsent(event.counter(), this::register).count(event.topic(), event.count());
     if (!event.topic().isEmpty()) {
       topicCounters.of(event.topic()).add(event.counter(), event.count());
+    }
+    if (event.counter() == Counter.TOO_LARGE
+        && tooLargeLog.record(event.count(), tools.clock().nowMs()) > 0) {
+      LOG.warn(
+          "received events of topic {} are dropped because they exceed its max-data-bytes; give the"
+              + " topic the same limit at all peers",
+          event.topic());
     }
   }
 

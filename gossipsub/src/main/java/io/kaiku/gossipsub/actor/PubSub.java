@@ -19,6 +19,7 @@ import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
 import java.util.List;
@@ -82,6 +83,8 @@ public final class PubSub {
   private final GossipsubSettings settings;
 
   private final MessageAuthor author;
+  private final LogThrottle unlistedLog = new LogThrottle();
+  private final LogThrottle partsLog = new LogThrottle();
   private final TopicCounters counters = new TopicCounters();
   private final Map<String, BiConsumer<PeerId, Extension.Partial>> partialHandlers =
       new ConcurrentHashMap<>();
@@ -264,6 +267,14 @@ public final class PubSub {
           "this peer publishes through an uplink and joins no mesh, so it cannot subscribe:"
               + " subscribe on a peer without an uplink");
     }
+    if (!publishConfig(topic).access().maySubscribe(self)
+        && unlistedLog.record(1, tools.clock().nowMs()) > 0) {
+      LOG.warn(
+          "this peer joins the topic {} but is not among its subscribers, so peers with the same"
+              + " list send it nothing; add {} to the list",
+          topic,
+          self);
+    }
     return topics.join(checkName(topic), sink);
   }
 
@@ -340,6 +351,13 @@ public final class PubSub {
     if (partialHandlers.putIfAbsent(topic, handler) != null) {
       throw new IllegalStateException(
           "the topic already has a handler for partial messages: close that exchange first");
+    }
+    if (topicConfig(topic).access().publishers() != null
+        && partsLog.record(1, tools.clock().nowMs()) > 0) {
+      LOG.warn(
+          "the publishers of topic {} do not restrict its partial messages, which have no author;"
+              + " authenticate them in the handler",
+          topic);
     }
     Registration joined = join(topic, null);
     return () -> {

@@ -218,7 +218,13 @@ final class RouterMetrics
       case BROKEN_PROMISE -> penalties.count("broken_promise");
       case QUEUE_FULL, THROTTLED, GRAYLISTED, CHURN, IHAVE_FLOOD, IWANT_FLOOD, IDONTWANT_FLOOD ->
           throttled.count(event.reason().name().toLowerCase(Locale.ROOT));
-      case NOT_JOINED, OUR_OWN, VERDICT_LATE, TOPIC_NAME, TOPIC_LIMIT, UNKNOWN_PEER -> {}
+      case NOT_JOINED,
+          NO_SUBSCRIBER,
+          OUR_OWN,
+          VERDICT_LATE,
+          TOPIC_NAME,
+          TOPIC_LIMIT,
+          UNKNOWN_PEER -> {}
     }
     warn(event);
   }
@@ -237,29 +243,45 @@ final class RouterMetrics
                           + " kaiku.gossipsub.limits.peer.max-topics or max-other-topics-bytes if"
                           + " the peer is trusted");
       case POLICY ->
-          tools
-              .log()
-              .warn(
-                  "gossipsub.policy",
-                  event.from(),
-                  () ->
-                      "the peer's events in topic "
-                          + event.topic()
-                          + " are dropped because they violate its signature policy: give the topic"
-                          + " the same signature-policy, message-id and ordered at all peers");
+          warnOfLoss(
+              event,
+              "they violate its signature policy: give the topic the same signature-policy,"
+                  + " message-id and ordered at all peers");
       case QUEUE_FULL ->
+          warnOfLoss(
+              event,
+              "the validation queue is full: make the validator faster, or raise max-pending");
+      case NO_PUBLISHER ->
+          warnOfLoss(
+              event,
+              "their author is not among its publishers: give the topic the same list at all"
+                  + " peers");
+      case TOO_LARGE ->
+          warnOfLoss(
+              event, "they exceed its max-data-bytes: give the topic the same limit at all peers");
+      case NO_ID ->
+          warnOfLoss(event, "its message ID function has failed or returned an invalid ID");
+      case NO_SUBSCRIBER ->
           tools
               .log()
               .warn(
-                  "gossipsub.queue_full",
+                  "gossipsub.no_subscriber",
                   event.from(),
                   () ->
-                      "the peer's events in topic "
+                      "the peer is sent no events of topic "
                           + event.topic()
-                          + " are dropped because the validation queue is full: make the validator"
-                          + " faster, or raise max-pending");
+                          + " because it is not among its subscribers");
       default -> {}
     }
+  }
+
+  private void warnOfLoss(GossipsubEvent.Dropped event, String cause) {
+    tools
+        .log()
+        .warn(
+            "gossipsub." + event.reason().name().toLowerCase(Locale.ROOT),
+            event.from(),
+            () -> "the peer's events in topic " + event.topic() + " are dropped because " + cause);
   }
 
   /** Updates the score gauges and warns about negative scores. Called at each heartbeat. */

@@ -106,6 +106,8 @@ public sealed interface GossipsubEvent {
     POLICY,
     /** The author is not on the topic's publisher allow-list. */
     NO_PUBLISHER,
+    /** A subscription is from a peer that is not on the topic's subscriber allow-list. */
+    NO_SUBSCRIBER,
     /** The payload exceeds the limit of the topic. */
     TOO_LARGE,
     /** The sequence number is at or below the author's high-water mark. */

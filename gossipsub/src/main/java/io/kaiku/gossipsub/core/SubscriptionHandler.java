@@ -169,6 +169,9 @@ final class SubscriptionHandler {
           boolean subscribes =
               subscription.subscribe() && topic.config.access().maySubscribe(from.id);
           changed(topic, from, subscribes);
+          if (subscription.subscribe() && !subscribes) {
+            context.reportDrop(from.id, DropReason.NO_SUBSCRIBER, 1, name);
+          }
         } else {
           churn++;
         }

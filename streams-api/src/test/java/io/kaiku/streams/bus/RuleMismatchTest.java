@@ -1,0 +1,94 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.topic.TopicRules;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.ResourceLock;
+
+/** Checks that a peer reports the events and subscriptions that its rules make it ignore. */
+@ResourceLock(CapturedLog.LOCK)
+class RuleMismatchTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final EventBus STRICT = BUSES.start("eu", "");
+  private static final EventBus LAX = BUSES.start("eu", "", STRICT);
+
+  private final CapturedLog log = new CapturedLog();
+
+  @AfterAll
+  static void stop() {
+    BUSES.close();
+  }
+
+  @AfterEach
+  void closeLog() {
+    log.close();
+  }
+
+  private static EventTopic<String> subscribedWith(String topic, TopicRules rules) {
+    EventTopic<String> strict = STRICT.topic(topic, Codec.utf8(), rules);
+    var unused = strict.subscribe(event -> {});
+    Poll.done(strict.ready(0, Duration.ofMinutes(1)));
+    return LAX.topic(topic, Codec.utf8());
+  }
+
+  @Test
+  void anUnlistedPublisher() {
+    Poll.done(
+        subscribedWith("rates", TopicRules.signed().withPublishers(Set.of(STRICT.peer().id())))
+            .publish("1"));
+    log.awaitLine("topic rates", "not among its publishers");
+  }
+
+  @Test
+  void anUnlistedSubscriber() {
+    var unused =
+        subscribedWith("wages", TopicRules.signed().withSubscribers(Set.of(STRICT.peer().id())))
+            .subscribe(event -> {});
+    log.awaitLine("topic wages", "not among its subscribers");
+  }
+
+  @Test
+  void aSubscriberThatItsOwnListOmits() {
+    var unused =
+        subscribedWith("bonuses", TopicRules.signed().withSubscribers(Set.of(LAX.peer().id())));
+    log.awaitLine("topic bonuses", STRICT.id(), "not among its subscribers");
+  }
+
+  @Test
+  void oversizedEvents() {
+    TopicRules small = TopicRules.signed().withMaxBytes(4);
+    Poll.done(subscribedWith("ordered", small).publish("too large"));
+    Poll.done(subscribedWith("plain", small).raw().publish(Bytes.utf8("too large")));
+    log.awaitLine("topic ordered", "max-data-bytes");
+    log.awaitLine("topic plain", "max-data-bytes");
+  }
+
+  @Test
+  void partialMessagesOfATopicWithPublishers() {
+    STRICT
+        .peer()
+        .topic("blocks", TopicRules.signed().withPublishers(Set.of(STRICT.peer().id())))
+        .exchangeParts((from, part) -> {})
+        .close();
+    log.awaitLine("topic blocks", "partial messages");
+  }
+
+  @Test
+  void listsThatAreReleasedWithTheirIdleTopic() {
+    EventBus bus = BUSES.start("eu", "gossipsub.limits.peer.max-topics = 2");
+    for (String name : List.of("first", "second", "third")) {
+      var unused =
+          bus.peer().topic(name, TopicRules.signed().withSubscribers(Set.of(bus.peer().id())));
+    }
+    log.awaitLine("idle topic first", "released");
+  }
+}
