@@ -1,6 +1,5 @@
 package io.kaiku.streams;
 
-import io.kaiku.streams.internal.AssumedNames;
 import io.kaiku.identify.actor.PingModule;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
@@ -18,6 +17,7 @@ import io.kaiku.node.shaping.MeteredSubstream;
 import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.internal.AddressParser;
+import io.kaiku.streams.internal.AssumedNames;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.Blocking;
@@ -92,14 +92,15 @@ public final class Peer implements AutoCloseable {
       Attributes.apply(Attributes.nestedMaterializationCancellationPolicyPropagateToNested());
 
   static {
-    PeerAccess.install(peer -> ((Peer) peer).runtime, peer -> ((Peer) peer).assumedNames, PeerSubstream::new);
+    PeerAccess.install(
+        peer -> ((Peer) peer).runtime, peer -> ((Peer) peer).assumedNames, PeerSubstream::new);
   }
 
   private final PeerRuntime runtime;
 
   private final PeerHandle handle;
   private final ReloadableSettings settings;
-private final AssumedNames assumedNames;
+  private final AssumedNames assumedNames;
   private final SortedMap<String, Dht> dhts = new TreeMap<>();
   private final PeerFinder finder;
   private final PeerConnector connector;
@@ -110,7 +111,8 @@ private final AssumedNames assumedNames;
     this.runtime = runtime;
     this.handle = runtime.handle();
     this.settings = settings;
-this.assumedNames = new AssumedNames(settings.initial().getConfig("kaiku"));
+    this.assumedNames = new AssumedNames(settings.initial().getConfig("kaiku"));
+    runtime.durable().module().keptTopics().forEach(assumedNames::checkTopic);
     runtime.protocols().dhts().forEach((name, module) -> dhts.put(name, new Dht(module, handle)));
     this.finder = new PeerFinder(runtime, dhts.values(), routing);
     this.connector = new PeerConnector(runtime, finder.routing());
@@ -483,7 +485,7 @@ this.assumedNames = new AssumedNames(settings.initial().getConfig("kaiku"));
    */
   public Topic topic(String name) {
     assumedNames.checkTopic(name);
-return runtime.topics().get(name);
+    return runtime.topics().get(name);
   }
 
   /**
@@ -499,7 +501,7 @@ return runtime.topics().get(name);
    */
   public Topic topic(String name, TopicRules rules) {
     assumedNames.checkTopic(name);
-return runtime.topics().get(name, rules);
+    return runtime.topics().get(name, rules);
   }
 
   /**

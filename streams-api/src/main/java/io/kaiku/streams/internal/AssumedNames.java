@@ -20,10 +20,12 @@ public final class AssumedNames {
   private record Assumption(List<String> path, String variable) {}
 
   private final Config kaiku;
+  private final MisspeltNames misspelt;
   private final Map<List<String>, Assumption> assumptions = new ConcurrentHashMap<>();
 
   public AssumedNames(Config kaiku) {
     this.kaiku = kaiku;
+    this.misspelt = new MisspeltNames(kaiku);
   }
 
   /** Returns a name in lower case and without punctuation. */
@@ -43,7 +45,7 @@ public final class AssumedNames {
     if (kaiku.getAnyRef(section) instanceof Map<?, ?> entries) {
       for (Object name : entries.keySet()) {
         sibling[sibling.length - 1] = name.toString();
-        check(sibling);
+        requireAssumedSpelling(List.of(sibling));
       }
     }
   }
@@ -55,12 +57,21 @@ public final class AssumedNames {
     check("services", "groups", topic);
   }
 
-  /** Throws if the name at the end of a path is another spelling of an assumed one. */
+  /**
+   * Throws if the name at the end of a path is another spelling of an assumed one, and warns if it
+   * {@linkplain MisspeltNames resembles} a configured one.
+   */
   public void check(String... keys) {
+    List<String> path = List.of(keys);
+    requireAssumedSpelling(path);
+    misspelt.onUse(path);
+  }
+
+  private void requireAssumedSpelling(List<String> path) {
     if (assumptions.isEmpty()) {
       return;
     }
-    List<String> path = List.of(keys);
+
     Assumption assumed = assumptions.get(uniformPath(path));
     if (assumed != null && !assumed.path.equals(path)) {
       throw new KaikuException.Misconfigured(

@@ -1,0 +1,51 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.streams.testing.MemoryBuses;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
+
+/** Checks the warnings about lists and settings that do not have their apparent effect. */
+@ResourceLock(CapturedLog.LOCK)
+class UnusedSettingsTest {
+  private static final String SETTINGS =
+      """
+      durable.topics.order.max-age = 90d
+      durable.topics.orders.readers = ["PEER"]
+      streams.topics.payment.publishers = ["PEER"]
+      streams.topics.notes.publishers = ["PEER"]
+      streams.topics."orders.dead".subscribers = ["PEER"]
+      durable.topics.Refunds.keepers = ["PEER"]
+      services.access.price.callers = ["PEER"]
+      services.groups.jobs.worker = ["PEER"]
+      """
+          .replace("PEER", "12D3KooWAQVzQ7HqUTj6xSGXi1te849jg6Fjkt3nV7THqh55pStD");
+
+  @Test
+  void aPeerWarnsOfEachSettingThatMissesItsTarget(@TempDir Path directory) {
+    try (var log = new CapturedLog();
+        var buses = new MemoryBuses()) {
+      EventBus bus = buses.start("eu", Orders.keptIn(directory) + SETTINGS);
+      var unused =
+          List.of(
+              bus.topic("payments", Codec.utf8()),
+              bus.topic("refunds", Codec.utf8()),
+              bus.postbox("notes", Codec.utf8()),
+              bus.requests("prices", Codec.utf8(), Codec.utf8()),
+              bus.topic("jobs", Codec.utf8()).consumer().group("workers").start(message -> {}));
+
+      log.awaitLine("kaiku.durable.topics.order ", "does not keep");
+      log.awaitLine("topic orders", "every peer can subscribe");
+      log.awaitLine("orders.dead", "have the lists of");
+      log.awaitLine("kaiku.streams.topics.payment ", "payments");
+      log.awaitLine("kaiku.streams.topics.notes ", "notes.postbox");
+      log.awaitLine("kaiku.durable.topics.Refunds ", "refunds");
+      log.awaitLine("kaiku.services.access.price ", "prices");
+      log.awaitLine("kaiku.services.groups.jobs.worker ", "workers");
+    }
+  }
+}
