@@ -173,10 +173,12 @@ public final class TopicLists {
    * while it restricts the readers but has no list of subscribers, because the events would reach
    * every peer.
    */
-  public boolean mayForward(String topic) {
+  public boolean mayForward(String topic, PeerId self) {
+    Set<PeerId> subscribers = live(topic, TopicAccess::subscribers);
     Kept state = keptOf(topic);
-    return live(topic, TopicAccess::subscribers) != null
-        || (readersOf(topic) == null
+    return subscribers != null
+        ? subscribers.contains(self)
+        : (readersOf(topic) == null
             && Objects.requireNonNullElse(state.lists, state.earlier).readers() == null);
   }
 

@@ -75,7 +75,7 @@ public final class DurableRuntime {
       if (!Mailbox.isPostbox(topic)
           && pubSub.outlet().isEmpty()
           && pubSub.settings().router().limits().peer().isTopicName(topic)) {
-        var forwarder = new LiveForwarder(topic, module, pubSub, topics);
+        var forwarder = new LiveForwarder(topic, peer.id(), module, pubSub, topics);
         forwarders.put(topic, forwarder);
         var unused = pubSub.watch(topic, state -> forwarder.update());
       }

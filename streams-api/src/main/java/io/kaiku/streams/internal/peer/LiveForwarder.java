@@ -2,6 +2,7 @@ package io.kaiku.streams.internal.peer;
 
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.topic.TopicManager;
@@ -19,14 +20,17 @@ final class LiveForwarder {
   private static final Logger LOG = LoggerFactory.getLogger(LiveForwarder.class);
 
   private final String topic;
+  private final PeerId self;
   private final DurableModule module;
   private final PubSub pubSub;
   private final TopicManager topics;
   private @Nullable Registration joined;
   private boolean warned;
 
-  LiveForwarder(String topic, DurableModule module, PubSub pubSub, TopicManager topics) {
+  LiveForwarder(
+      String topic, PeerId self, DurableModule module, PubSub pubSub, TopicManager topics) {
     this.topic = topic;
+    this.self = self;
     this.module = module;
     this.pubSub = pubSub;
     this.topics = topics;
@@ -35,7 +39,7 @@ final class LiveForwarder {
   /** Joins or leaves the topic. Other keepers do not count, or they would keep each other in it. */
   synchronized void update() {
     boolean isNeeded =
-        module.lists().mayForward(topic)
+        module.lists().mayForward(topic, self)
             && pubSub.state(topic).peers().stream().anyMatch(peer -> !module.isKeeper(topic, peer));
     if (isNeeded && joined == null) {
       join();
