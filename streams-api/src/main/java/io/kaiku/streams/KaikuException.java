@@ -318,19 +318,26 @@ public abstract sealed class KaikuException extends RuntimeException {
     }
   }
 
-  /** An event could not be encoded or decoded. */
+  /**
+   * An event could not be encoded or decoded. It also reports a stored event whose author is not
+   * among the topic's publishers, with a {@link DurableException} as its cause.
+   */
   public static final class CodecFailed extends KaikuException {
     /** Creates the exception for a topic and the publisher of the event. */
     public CodecFailed(String topic, String publisher, Throwable cause) {
       super(
           "codec",
-          "the codec failed on an event from "
-              + publisher
-              + " on topic "
-              + topic
-              + ": "
-              + messageOf(cause),
-          "use the same codec and event classes on all members of the topic",
+          cause instanceof DurableException rejected
+              ? rejected.reason()
+              : "the codec failed on an event from "
+                  + publisher
+                  + " on topic "
+                  + topic
+                  + ": "
+                  + messageOf(cause),
+          cause instanceof DurableException rejected
+              ? rejected.remedy()
+              : "use the same codec and event classes on all members of the topic",
           cause);
     }
   }

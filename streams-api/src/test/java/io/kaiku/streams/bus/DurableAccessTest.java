@@ -180,7 +180,8 @@ class DurableAccessTest {
     Poll.done(orders.publish(2));
 
     assertThat(Orders.failureOf(orders.replay(Start.beginning()).forEach(message -> {})))
-        .hasMessageContainingAll(outsider.id(), "not among the publishers");
+        .hasMessageContainingAll(outsider.id(), "not among the publishers")
+        .hasMessageNotContaining("the codec failed");
     List<String> rejected = new ArrayList<>();
     assertThat(
             Orders.valuesOf(
