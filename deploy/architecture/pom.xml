@@ -11,7 +11,7 @@
   <artifactId>kaiku-architecture</artifactId>
 
   <name>Kaiku architecture</name>
-  <description>Checks of the whole repository: dependency rules between packages, and the manual's links and snippets.</description>
+  <description>Checks of the whole repository: dependency rules between packages, access lists on every path, and the manual's links and snippets.</description>
 
   <properties>
     <commonmark.version>0.28.0</commonmark.version>
@@ -151,6 +151,22 @@
       <artifactId>snakeyaml</artifactId>
       <version>2.7</version>
       <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka_2.13</artifactId>
+      <scope>test</scope>
+      <!-- The broker of the tests logs through Logback. -->
+      <exclusions>
+        <exclusion>
+          <groupId>org.apache.logging.log4j</groupId>
+          <artifactId>log4j-core</artifactId>
+        </exclusion>
+        <exclusion>
+          <groupId>commons-logging</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
   </dependencies>
 

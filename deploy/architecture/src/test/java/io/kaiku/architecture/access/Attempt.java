@@ -1,0 +1,328 @@
+package io.kaiku.architecture.access;
+
+import static io.kaiku.architecture.access.Site.await;
+import static io.kaiku.architecture.access.Site.done;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.kafka.KafkaBridge;
+import io.kaiku.kafka.KafkaBridgeBuilder;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.leaf.Leaf;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.Registration;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventReplay;
+import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.peer.PeerAccess;
+import java.io.IOException;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+
+/** One visitor's use of one route. Its events and requests carry the visitor's name. */
+final class Attempt {
+  private final Site site;
+  private final Route route;
+  private final Visitor visitor;
+  private final String target;
+  private final String name;
+  private final Set<String> arrived = ConcurrentHashMap.newKeySet();
+  private final AtomicInteger keys = new AtomicInteger();
+
+  Attempt(Site site, Route route, Visitor visitor) {
+    this.site = site;
+    this.route = route;
+    this.visitor = visitor;
+    this.target = route.target();
+    this.name = visitor.name;
+  }
+
+  /** Makes the attempt, and returns a test of whether it has succeeded so far. */
+  BooleanSupplier make() throws Exception {
+    return switch (route) {
+      case REPAIR -> repair();
+      case LIVE_PUBLISH -> publish(() -> done(visitor.topic(target).publish(name)));
+      case LIVE_SUBSCRIBE -> subscribe(site.topic(route)::publish);
+      case LIVE_THROUGH_KEEPER ->
+          subscribe(EventBus.of(site.witness).topic(target, Codec.utf8()).durable()::publish);
+      case DURABLE_PUBLISH -> store(() -> unlessDenied(log().publish(name)));
+      case DURABLE_CONSUME -> read(this::consume);
+      case DURABLE_MANAGE -> deleteSubscription();
+      case REPLAY ->
+          read(() -> unlessDenied(log().replay(Start.beginning()).forEach(this::receive)));
+      case DEAD_LETTERS -> readDeadLetters();
+      case GROUP_CONSUME -> consumeInGroup();
+      case GROUP_TAKE_KEYS -> takeKeys();
+      case UPLINK -> publish(this::sendFromDevice);
+      case LEAF_PUBLISH -> publish(this::sendFromLeaf);
+      case LEAF_READ -> read(this::readAtLeaf);
+      case HTTP_PUBLISH ->
+          publish(() -> visitor.http.send("POST", "/api/topics/" + target + "/events", name));
+      case HTTP_STORE ->
+          store(() -> visitor.http.send("POST", "/api/durable/" + target + "/events", name));
+      case HTTP_REPLAY -> read(this::replayOverHttp);
+      case HTTP_CALL -> call(() -> visitor.http.send("POST", "/api/requests/" + target, name));
+      case BRIDGE_TO_KAFKA -> bridgeToKafka();
+      case BRIDGE_FROM_KAFKA -> store(() -> site.closing(bridge().startFromKafka()));
+      case CALL -> call(() -> unlessDenied(visitor.service(target).request(name)));
+      case SERVE -> serve();
+    };
+  }
+
+  private interface Action {
+    void run() throws Exception;
+  }
+
+  private boolean hasArrived() {
+    return arrived.contains(name);
+  }
+
+  private void receive(Message<String> message) {
+    arrived.add(message.value());
+  }
+
+  private DurableTopic<String> log() {
+    return visitor.topic(target).durable();
+  }
+
+  /** Waits for an operation, which may fail only because of an access list. */
+  private static void unlessDenied(CompletionStage<?> operation) {
+    try {
+      done(operation);
+    } catch (CompletionException e) {
+      assertDenial(e);
+    }
+  }
+
+  private static void assertDenial(Exception failure) {
+    assertThat(failure.getMessage())
+        .containsAnyOf("access list", "publishers", "PERMISSION_DENIED");
+  }
+
+  private BooleanSupplier publish(Action send) throws Exception {
+    var unused = site.topic(route).consumer().start(this::receive);
+    done(visitor.topic(target).ready());
+    send.run();
+    return this::hasArrived;
+  }
+
+  private BooleanSupplier subscribe(Function<String, CompletionStage<?>> publisher) {
+    subscribeVisitor();
+    done(publisher.apply(name));
+    return this::hasArrived;
+  }
+
+  private void subscribeVisitor() {
+    var unusedRules = site.topic(route);
+    var unused = visitor.topic(target).consumer().start(this::receive);
+    visitor.flushSubscriptions(target);
+  }
+
+  /** The witness takes the event, which would otherwise be held for the first subscriber. */
+  private BooleanSupplier repair() throws InterruptedException {
+    subscribeVisitor();
+    EventTopic<String> topic = site.topic(route);
+    var unused = site.witness.topic(target).join();
+    await("the witness subscribes", () -> topic.raw().peers().peers().contains(site.witness.id()));
+    visitor.bus.peer().disconnect(site.owner.peer().id());
+    await(
+        "the visitor has left",
+        () ->
+            PeerAccess.runtimeOf(visitor.bus.peer())
+                    .handle()
+                    .swarm()
+                    .peer(site.owner.peer().id())
+                    .isEmpty()
+                && !topic.raw().peers().peers().contains(visitor.bus.peer().id()));
+    done(topic.publish(name));
+    done(visitor.bus.peer().connect(site.address()));
+    return this::hasArrived;
+  }
+
+  /** An event counts even if the owner's reader rejects it, because the keeper has stored it. */
+  private BooleanSupplier store(Action send) throws Exception {
+    EventReplay<String> stored =
+        site.topic(route)
+            .durable()
+            .replay(Start.beginning())
+            .onUnreadable(event -> arrived.add(event.bytes().utf8()));
+    send.run();
+    return () -> {
+      done(stored.forEach(this::receive));
+      return hasArrived();
+    };
+  }
+
+  private BooleanSupplier read(Action fetch) throws Exception {
+    done(site.topic(route).durable().publish(name));
+    fetch.run();
+    return this::hasArrived;
+  }
+
+  private void consume() throws InterruptedException {
+    var ended =
+        site.closing(log().consumer(name).start(this::receive)).ended().toCompletableFuture();
+    await("the consumer has an event or has ended", () -> hasArrived() || ended.isDone());
+    if (ended.isDone()) {
+      unlessDenied(ended);
+    }
+  }
+
+  private BooleanSupplier deleteSubscription() {
+    DurableTopic<String> topic = site.topic(route).durable();
+    done(topic.createSubscription(name, Start.beginning()));
+    unlessDenied(log().deleteSubscription(name));
+    return () ->
+        done(topic.status()).subscriptions().stream()
+            .noneMatch(subscription -> subscription.name().equals(name));
+  }
+
+  private BooleanSupplier readDeadLetters() {
+    DurableTopic<String> topic = site.topic(route).durable();
+    var stored = new CompletableFuture<Boolean>();
+    done(topic.publish(name, Meta.none().subject(name)));
+    site.closing(
+        topic
+            .consumer(name)
+            .subject(name)
+            .giveUpOn(failure -> true)
+            .start(
+                message -> {
+                  throw new IllegalStateException("the event is meant to be a dead letter");
+                }));
+    site.closing(topic.deadLetters(name).start(letter -> stored.complete(true)));
+    done(stored);
+    unlessDenied(
+        log()
+            .deadLetters()
+            .replay(Start.beginning())
+            .forEach(letter -> arrived.add(letter.value().bytes().utf8())));
+    return this::hasArrived;
+  }
+
+  private BooleanSupplier consumeInGroup() {
+    EventTopic<String> topic = site.topic(route);
+    var unused = visitor.topic(target).consumer().group(name).start(this::receive);
+    visitor.flushSubscriptions(target);
+    return () -> {
+      done(topic.publish(name));
+      return !arrived.isEmpty();
+    };
+  }
+
+  /** The visitor has taken keys over once the owner's member skips an event. */
+  private BooleanSupplier takeKeys() throws InterruptedException {
+    var last = new AtomicLong();
+    var skipped = new AtomicBoolean();
+    var unused =
+        site.group(route, name)
+            .start(
+                message -> {
+                  long previous = last.getAndSet(message.sequence());
+                  if (previous > 0 && message.sequence() > previous + 1) {
+                    skipped.set(true);
+                  }
+                });
+    Runnable publish =
+        () -> done(site.topic(route).publish(name, Meta.key("k" + keys.incrementAndGet())));
+    await(
+        "the owner has all keys",
+        () -> {
+          publish.run();
+          return last.get() > 0;
+        });
+    unused = visitor.topic(target).consumer().group(name).start(this::receive);
+    return () -> {
+      publish.run();
+      return skipped.get();
+    };
+  }
+
+  private void sendFromDevice() {
+    try (Peer device = visitor.startDevice()) {
+      unlessDenied(device.topic(target).publish(Bytes.utf8(name)));
+    }
+  }
+
+  private void sendFromLeaf() throws IOException {
+    try (Leaf leaf =
+        visitor
+            .leaf()
+            .onRejected((topic, payload, reason) -> assertThat(reason).contains("publishers"))
+            .open()) {
+      leaf.publish(target, name);
+      leaf.sync();
+    }
+  }
+
+  private void readAtLeaf() {
+    try (Leaf leaf = visitor.leaf().subscribe(target, event -> arrived.add(event.text())).open()) {
+      leaf.sync();
+    } catch (IOException e) {
+      assertDenial(e);
+    }
+  }
+
+  private void replayOverHttp() {
+    String response = visitor.http.send("GET", "/api/durable/" + target + "/events", "");
+    if (response.contains('"' + name + '"')) {
+      arrived.add(name);
+    } else {
+      assertThat(response).contains("access list");
+    }
+  }
+
+  /** Returns a bridge whose Kafka topic has one record. */
+  private KafkaBridgeBuilder bridge() throws Exception {
+    site.kafka.send(kafkaTopic(), name);
+    return KafkaBridge.builder(visitor.bus, kafkaTopic(), target)
+        .kafkaTopic(kafkaTopic())
+        .bootstrapServers(site.kafka.address)
+        .properties(Map.of("fetch.max.wait.ms", 50));
+  }
+
+  private String kafkaTopic() {
+    return target + "-" + visitor.bus.id();
+  }
+
+  private BooleanSupplier bridgeToKafka() throws Exception {
+    done(site.topic(route).durable().publish(name));
+    var ended = site.closing(bridge().startToKafka()).ended().toCompletableFuture();
+    BooleanSupplier hasCopied = () -> site.kafka.size(kafkaTopic()) > 1;
+    await("the bridge has copied or ended", () -> ended.isDone() || hasCopied.getAsBoolean());
+    return hasCopied;
+  }
+
+  private BooleanSupplier call(Action request) throws Exception {
+    Registration responder =
+        site.service(route).respond(call -> String.valueOf(arrived.add(call.value())));
+    try (responder) {
+      done(visitor.service(target).ready());
+      request.run();
+    }
+    return this::hasArrived;
+  }
+
+  private BooleanSupplier serve() throws InterruptedException {
+    site.closing(visitor.service(target).respond(call -> String.valueOf(arrived.add(name))));
+    var open = EventBus.of(site.witness).requests(target, Codec.utf8(), Codec.utf8());
+    await("the owner has passed the offer on", () -> done(open.ready()).contains(visitor.bus.id()));
+    return () -> {
+      done(site.service(route).requestAll(name, Site.TIMEOUT));
+      return hasArrived();
+    };
+  }
+}
