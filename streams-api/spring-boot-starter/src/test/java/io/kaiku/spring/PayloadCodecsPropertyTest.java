@@ -20,6 +20,7 @@ import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 
 /** Sends generated events between services that differ in the mapper that they write with. */
 class PayloadCodecsPropertyTest {
+  @Tag("system")
   @Test
   void generatedEventsArriveEqual(@TempDir Path directory) throws Exception {
     check(1, 30, directory);
