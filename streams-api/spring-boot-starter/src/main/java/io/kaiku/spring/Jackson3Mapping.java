@@ -7,6 +7,7 @@ import io.kaiku.streams.internal.json.JsonMapping;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Type;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.jsonFormatVisitors.JsonFormatVisitorWrapper;
 import tools.jackson.databind.jsonFormatVisitors.JsonObjectFormatVisitor;
 import tools.jackson.databind.jsontype.BasicPolymorphicTypeValidator;
+import tools.jackson.databind.jsontype.TypeSerializer;
 import tools.jackson.databind.module.SimpleDeserializers;
 import tools.jackson.databind.module.SimpleModule;
 import tools.jackson.databind.ser.jackson.RawSerializer;
@@ -88,6 +90,10 @@ final class Jackson3Mapping implements JsonMapping {
                 .findValueSerializer(type)
                 .properties()
                 .forEachRemaining(property -> names.add(property.getName()));
+            TypeSerializer types = getContext().findTypeSerializer(visited);
+            if (types != null) {
+              names.add(Objects.requireNonNullElse(types.getPropertyName(), ""));
+            }
             return null;
           }
         });

@@ -4,9 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
+import io.kaiku.streams.internal.json.Jackson2Mapping;
+import io.kaiku.streams.internal.json.JsonMapping;
+import io.kaiku.streams.internal.json.PropertyComparison;
 import java.time.ZoneId;
 import java.util.List;
 import java.util.Objects;
@@ -116,6 +120,32 @@ class ApplicationMapperTest {
     assertThat(on.decode(event)).isEqualTo(new Loaded(1));
     assertThatThrownBy(() -> mapper.codecs(false, false).of(Named.class).decode(event))
         .isInstanceOf(CodecException.class);
+  }
+
+  @JsonTypeInfo(use = JsonTypeInfo.Id.NAME)
+  interface TypeNames {}
+
+  @Test
+  void aTypeNameThatOnlyTheApplicationWritesCountsAsADifference() {
+    var beans = new DefaultListableBeanFactory();
+    beans.registerSingleton(
+        "mapper",
+        tools.jackson.databind.json.JsonMapper.builder()
+            .addMixIn(Order.class, TypeNames.class)
+            .build());
+    for (JsonMapping application :
+        List.of(
+            Jackson3Mapping.find(beans, false),
+            Jackson2Mapping.of(new ObjectMapper().addMixIn(Order.class, TypeNames.class), false))) {
+      assertThat(
+              PropertyComparison.of(Order.class, Jackson2Mapping.UNCHECKED, application)
+                  .differentClass())
+          .contains(Order.class);
+      assertThat(
+              PropertyComparison.of(Checked.class, Jackson2Mapping.UNCHECKED, application)
+                  .differentClass())
+          .isEmpty();
+    }
   }
 
   @Test

@@ -4,9 +4,11 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.SerializationFeature;
+import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.exc.InvalidDefinitionException;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.jsontype.BasicPolymorphicTypeValidator;
+import com.fasterxml.jackson.databind.jsontype.TypeSerializer;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
@@ -16,6 +18,7 @@ import java.io.IOException;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Type;
 import java.util.EnumSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -124,11 +127,15 @@ public final class Jackson2Mapping implements JsonMapping {
   @Override
   public Set<String> propertyNames(Class<?> type) throws IOException {
     Set<String> names = new TreeSet<>();
-    mapper
-        .getSerializerProviderInstance()
+    SerializerProvider provider = mapper.getSerializerProviderInstance();
+    provider
         .findValueSerializer(type)
         .properties()
         .forEachRemaining(property -> names.add(property.getName()));
+    TypeSerializer types = provider.findTypeSerializer(mapper.constructType(type));
+    if (types != null) {
+      names.add(Objects.requireNonNullElse(types.getPropertyName(), ""));
+    }
     return names;
   }
 }

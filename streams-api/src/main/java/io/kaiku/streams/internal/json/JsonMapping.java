@@ -22,6 +22,9 @@ public interface JsonMapping {
 
   <T> Reader<T> reader(Type type);
 
-  /** Returns the properties that are written for a class. A custom serialiser reports none. */
+  /**
+   * Returns the properties that are written for a class, including the one that names its type. A
+   * custom serialiser reports none.
+   */
   Set<String> propertyNames(Class<?> type) throws IOException;
 }
