@@ -167,7 +167,7 @@ public final class TextReader implements Closeable {
     }
     String text = entry.textBeforeComment();
     if (nextEntry() != null) {
-      throw new MalformedException("it has several lines that are not comments; " + JOIN_LINES);
+      throw new MalformedException("it has a further line that is not a comment; " + JOIN_LINES);
     }
     return text;
   }
