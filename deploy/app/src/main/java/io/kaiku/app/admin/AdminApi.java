@@ -167,7 +167,7 @@ final class AdminApi {
   }
 
   /**
-   * Fails for the faults that only a restart repairs. The route is public, so it gives no details.
+   * Fails for the faults that a restart may repair. The route is public, so it gives no details.
    */
   private void checkLiveness(HttpCall call) {
     if (stopped.isCompletedExceptionally()) {
