@@ -37,8 +37,10 @@ final class BusFactory {
     checkList("durable.keep", properties.getDurable().getKeep(), "durable.keep");
     checkList("listen", properties.getListen(), "node.listen");
     for (String name : System.getProperties().stringPropertyNames()) {
-      if (name.matches("kaiku(\\.[\\w-]+)+") && settings.sets(name.replaceAll("^kaiku\\.|\\.\\d+$", ""))) {
-        warnings.add("kaiku.bus.settings overrides the system property " + name + "; move it there");
+      if (name.matches("kaiku(\\.[\\w-]+)+")
+          && settings.sets(name.replaceAll("^kaiku\\.|\\.\\d+$", ""))) {
+        warnings.add(
+            "kaiku.bus.settings overrides the system property " + name + "; move it there");
       }
     }
   }
@@ -52,7 +54,8 @@ final class BusFactory {
     EventBusBuilder builder = properties.toBuilder();
     settings.layers().forEach(builder.peer()::config);
     if (!settings.sets("node.name")) {
-      Optional.ofNullable(environment.getProperty("spring.application.name")).ifPresent(builder.peer()::name);
+      Optional.ofNullable(environment.getProperty("spring.application.name"))
+          .ifPresent(builder.peer()::name);
     }
     customizers.forEach(customizer -> customizer.customize(builder));
     EventBus bus = builder.startBlocking();

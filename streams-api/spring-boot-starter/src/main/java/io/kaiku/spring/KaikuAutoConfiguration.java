@@ -1,11 +1,9 @@
 package io.kaiku.spring;
 
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.bus.EventBusBuilder;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.observation.ObservationRegistry;
-import java.util.Optional;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.actuate.health.Health;
@@ -35,7 +33,7 @@ public class KaikuAutoConfiguration {
       KaikuProperties properties,
       ConfigurableEnvironment environment,
       ObjectProvider<EventBusCustomizer> customizers) {
-return new BusFactory(properties, environment).start(customizers.orderedStream().toList());
+    return new BusFactory(properties, environment).start(customizers.orderedStream().toList());
   }
 
   @Bean
@@ -45,7 +43,8 @@ return new BusFactory(properties, environment).start(customizers.orderedStream()
   }
 
   @Bean
-  PayloadCodecs kaikuPayloadCodecs(ConfigurableApplicationContext context, KaikuProperties properties) {
+  PayloadCodecs kaikuPayloadCodecs(
+      ConfigurableApplicationContext context, KaikuProperties properties) {
     return new PayloadCodecs(context, properties.getCodecs());
   }
 

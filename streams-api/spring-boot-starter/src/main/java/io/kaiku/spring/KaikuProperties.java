@@ -138,7 +138,9 @@ public class KaikuProperties {
     this.settings = settings;
   }
 
-  public Codecs getCodecs() { return codecs; }
+  public Codecs getCodecs() {
+    return codecs;
+  }
 
   public Durable getDurable() {
     return durable;
@@ -173,15 +175,22 @@ public class KaikuProperties {
     /** Whether a byte array is sent unchanged instead of as a JSON string in Base64. */
     private boolean rawBytes;
 
-public boolean isApplicationMapper() { return applicationMapper; }
+    public boolean isApplicationMapper() {
+      return applicationMapper;
+    }
 
-public void setApplicationMapper(boolean applicationMapper) { this.applicationMapper = applicationMapper; }
+    public void setApplicationMapper(boolean applicationMapper) {
+      this.applicationMapper = applicationMapper;
+    }
 
-public boolean isRawBytes() { return rawBytes; }
+    public boolean isRawBytes() {
+      return rawBytes;
+    }
 
-public void setRawBytes(boolean rawBytes) { this.rawBytes = rawBytes; }
-
-}
+    public void setRawBytes(boolean rawBytes) {
+      this.rawBytes = rawBytes;
+    }
+  }
 
   /** The properties under {@code kaiku.bus.durable}. */
   public static class Durable {

@@ -57,21 +57,28 @@ final class MisplacedProperties {
     }
     return ignored.isEmpty()
         ? List.of()
-        : List.of("Kaiku ignores " + ignored.stream().distinct().sorted().toList()
-                + "; check the spelling, and that properties are below kaiku.bus and settings below kaiku.bus.settings");
+        : List.of(
+            "Kaiku ignores "
+                + ignored.stream().distinct().sorted().toList()
+                + "; check the spelling, and that properties are below kaiku.bus and settings below"
+                + " kaiku.bus.settings");
   }
 
   private static @Nullable String correctNameOf(ConfigurationPropertyName name) {
     if (isSetting(name)) {
-      return (isBusProperty(name.subName(1)) ? "kaiku.bus." : "kaiku.bus.settings.") + name.subName(1);
+      return (isBusProperty(name.subName(1)) ? "kaiku.bus." : "kaiku.bus.settings.")
+          + name.subName(1);
     }
-    return BUS_PROPERTIES.contains(name.getElement(1, Form.UNIFORM)) ? "kaiku.bus." + name.subName(1) : null;
+    return BUS_PROPERTIES.contains(name.getElement(1, Form.UNIFORM))
+        ? "kaiku.bus." + name.subName(1)
+        : null;
   }
 
   private static boolean isSetting(ConfigurationPropertyName name) {
     String first = name.getElement(1, Form.UNIFORM);
     // The name "proxy" is both a section of the settings and a property of the bus.
-    return SettingKeys.sections().contains(first) && (name.getNumberOfElements() > 2 || !BUS_PROPERTIES.contains(first));
+    return SettingKeys.sections().contains(first)
+        && (name.getNumberOfElements() > 2 || !BUS_PROPERTIES.contains(first));
   }
 
   private static boolean isBound(ConfigurationPropertyName name) {
@@ -80,7 +87,9 @@ final class MisplacedProperties {
 
   private static boolean isBusProperty(ConfigurationPropertyName name) {
     String text = uniform(name.toString());
-    return BUS_PROPERTIES.contains(text.replaceFirst("\\d+$", "")) || text.startsWith("settings") || text.startsWith("durablekeepers");
+    return BUS_PROPERTIES.contains(text.replaceFirst("\\d+$", ""))
+        || text.startsWith("settings")
+        || text.startsWith("durablekeepers");
   }
 
   private static Stream<String> propertiesOf(Class<?> type) {
@@ -91,7 +100,9 @@ final class MisplacedProperties {
               if (property.getWriteMethod() != null) {
                 return Stream.of(name);
               }
-              return property.getPropertyType().getEnclosingClass() == type ? propertiesOf(property.getPropertyType()).map(name::concat) : Stream.empty();
+              return property.getPropertyType().getEnclosingClass() == type
+                  ? propertiesOf(property.getPropertyType()).map(name::concat)
+                  : Stream.empty();
             });
   }
 }

@@ -39,7 +39,9 @@ final class SettingKeys {
                 services.groups."*"."*" = []
               }
               """)
-          .withFallback(ConfigFactory.defaultReferenceUnresolved(KaikuException.class.getClassLoader()).withOnlyPath("kaiku"))
+          .withFallback(
+              ConfigFactory.defaultReferenceUnresolved(KaikuException.class.getClassLoader())
+                  .withOnlyPath("kaiku"))
           .resolve()
           .getObject("kaiku")
           .unwrapped();
@@ -86,7 +88,8 @@ final class SettingKeys {
   /** Returns the other known spellings of the name at the end of a path. */
   List<String> lookalikes(List<String> path) {
     return spellings.getOrDefault(path.subList(0, path.size() - 1), Set.of()).stream()
-        .filter(name -> !name.equals(path.getLast()) && uniform(name).equals(uniform(path.getLast())))
+        .filter(
+            name -> !name.equals(path.getLast()) && uniform(name).equals(uniform(path.getLast())))
         .toList();
   }
 
@@ -102,11 +105,18 @@ final class SettingKeys {
       String next = rest.getFirst();
       if (next.startsWith("[")) {
         String content = rest.removeFirst().substring(1, next.length() - 1);
-        boolean includesKey = rest.isEmpty() && section.get(NAME) instanceof Map && !property.value().startsWith("{");
-        rest.addAll(0, named && !includesKey && !content.contains("\"") ? List.of(ConfigUtil.quoteString(content)) : split(content));
+        boolean includesKey =
+            rest.isEmpty() && section.get(NAME) instanceof Map && !property.value().startsWith("{");
+        rest.addAll(
+            0,
+            named && !includesKey && !content.contains("\"")
+                ? List.of(ConfigUtil.quoteString(content))
+                : split(content));
         continue;
       }
-      if (!path.isEmpty() && INDEX.matcher(unquote(next)).matches() && (!named || isKeeperIndex(path, rest))) {
+      if (!path.isEmpty()
+          && INDEX.matcher(unquote(next)).matches()
+          && (!named || isKeeperIndex(path, rest))) {
         return new Key(path, node, rest.stream().map(SettingKeys::unquote).toList());
       }
       if (named) {
@@ -119,7 +129,10 @@ final class SettingKeys {
           rejectSplitName(path, section, rest, property);
         }
         path.add(key == null ? unquote(rest.removeFirst()) : key);
-        node = path.equals(List.of("dht", "instances")) ? Map.of(NAME, section) : section.get(path.getLast());
+        node =
+            path.equals(List.of("dht", "instances"))
+                ? Map.of(NAME, section)
+                : section.get(path.getLast());
       }
     }
     return new Key(path, node, List.of());
@@ -155,16 +168,19 @@ final class SettingKeys {
    * Removes the elements that spell one of some keys, and returns that key. In a variable, an
    * underscore can also stand for punctuation within a key, so the longest match wins.
    */
-  private static @Nullable String takeKnown(Set<?> keys, List<String> rest, SettingProperty property) {
+  private static @Nullable String takeKnown(
+      Set<?> keys, List<String> rest, SettingProperty property) {
     for (int length = property.exact() ? 1 : rest.size(); length > 0; length--) {
       List<String> words = rest.subList(0, length);
       String wanted = uniform(String.join("", words));
-      List<String> matches = keys.stream().map(Object::toString).filter(key -> uniform(key).equals(wanted)).toList();
+      List<String> matches =
+          keys.stream().map(Object::toString).filter(key -> uniform(key).equals(wanted)).toList();
       if (matches.size() > 1 && property.exact()) {
         matches = matches.stream().filter(words::contains).toList();
       }
       if (matches.size() > 1) {
-        throw property.invalid("can mean any of " + matches, "set it in a file, with the exact name");
+        throw property.invalid(
+            "can mean any of " + matches, "set it in a file, with the exact name");
       }
       if (!matches.isEmpty()) {
         words.clear();
@@ -178,19 +194,24 @@ final class SettingKeys {
    * Fails if the elements after a name seem to continue it. Joining them instead would turn a
    * misplaced key into the name of a topic that is never used.
    */
-  private static void rejectSplitName(List<String> path, Map<?, ?> section, List<String> rest, SettingProperty property) {
+  private static void rejectSplitName(
+      List<String> path, Map<?, ?> section, List<String> rest, SettingProperty property) {
     for (int end = 1; end <= rest.size(); end++) {
       List<String> after = new ArrayList<>(rest.subList(end, rest.size()));
       boolean endsName =
           after.isEmpty()
               ? section.isEmpty()
-              : section.isEmpty() ? INDEX.matcher(uniform(after.getFirst())).matches() : takeKnown(section.keySet(), after, property) != null;
+              : section.isEmpty()
+                  ? INDEX.matcher(uniform(after.getFirst())).matches()
+                  : takeKnown(section.keySet(), after, property) != null;
       if (endsName) {
         String name = path.getLast() + "." + String.join(".", rest.subList(0, end));
         throw property.invalid(
             "has the unknown key " + rest.getFirst() + " after the name " + path.getLast(),
             property.exact()
-                ? "write a name with dots in brackets, and in YAML also in quotes: \"[" + name + "]\""
+                ? "write a name with dots in brackets, and in YAML also in quotes: \"["
+                    + name
+                    + "]\""
                 : "set it in a file, because a variable cannot spell a name with punctuation");
       }
     }

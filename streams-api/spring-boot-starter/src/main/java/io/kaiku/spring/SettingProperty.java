@@ -41,7 +41,8 @@ record SettingProperty(String name, List<String> elements, boolean exact, String
   static List<List<SettingProperty>> bySource(ConfigurableEnvironment environment) {
     List<List<SettingProperty>> layers = new ArrayList<>();
     Set<String> seen = new LinkedHashSet<>();
-    for (PropertySource<?> source : flatten(environment.getPropertySources().stream()).toList().reversed()) {
+    for (PropertySource<?> source :
+        flatten(environment.getPropertySources().stream()).toList().reversed()) {
       // A source that cannot list its names can still override those of other sources.
       List<String> names =
           source instanceof EnumerablePropertySource<?> listed
@@ -57,7 +58,8 @@ record SettingProperty(String name, List<String> elements, boolean exact, String
 
   static SettingProperty of(String name, String value) {
     List<String> elements = SettingKeys.split(name);
-    return new SettingProperty(name, elements.subList(PREFIX_ELEMENTS.size(), elements.size()), true, value);
+    return new SettingProperty(
+        name, elements.subList(PREFIX_ELEMENTS.size(), elements.size()), true, value);
   }
 
   KaikuException invalid(String problem, String remedy) {
@@ -71,40 +73,61 @@ record SettingProperty(String name, List<String> elements, boolean exact, String
 
   private static Stream<PropertySource<?>> flatten(Stream<PropertySource<?>> sources) {
     return sources
-        .filter(source -> !ConfigurationPropertySources.isAttachedConfigurationPropertySource(source))
-        .flatMap(source -> source instanceof CompositePropertySource composite ? flatten(composite.getPropertySources().stream()) : Stream.of(source));
+        .filter(
+            source -> !ConfigurationPropertySources.isAttachedConfigurationPropertySource(source))
+        .flatMap(
+            source ->
+                source instanceof CompositePropertySource composite
+                    ? flatten(composite.getPropertySources().stream())
+                    : Stream.of(source));
   }
 
   private static boolean hasPrefix(String name) {
     List<String> elements = SettingKeys.split(name);
     return elements.size() > PREFIX_ELEMENTS.size()
-        && elements.stream().limit(PREFIX_ELEMENTS.size()).map(AssumedNames::uniform).toList().equals(PREFIX_ELEMENTS);
+        && elements.stream()
+            .limit(PREFIX_ELEMENTS.size())
+            .map(AssumedNames::uniform)
+            .toList()
+            .equals(PREFIX_ELEMENTS);
   }
 
   /** Returns the properties that Spring finds in a source under other names than the exact ones. */
-  private static List<SettingProperty> variables(PropertySource<?> source, List<String> exactNames, ConfigurableEnvironment environment) {
+  private static List<SettingProperty> variables(
+      PropertySource<?> source, List<String> exactNames, ConfigurableEnvironment environment) {
     Set<ConfigurationPropertyName> taken = new HashSet<>();
     exactNames.forEach(name -> taken.add(ConfigurationPropertyName.adapt(name, '.')));
     List<SettingProperty> found = new ArrayList<>();
     for (ConfigurationPropertySource adapted : ConfigurationPropertySources.from(List.of(source))) {
       if (adapted instanceof IterableConfigurationPropertySource relaxed) {
-      for (ConfigurationPropertyName name : relaxed.filter(PREFIX_NAME::isAncestorOf)) {
-        ConfigurationProperty property = relaxed.getConfigurationProperty(name);
-        if (property != null && taken.add(name)) {
-          found.add(new SettingProperty(variableOf(name), elementsOf(name, PREFIX_ELEMENTS.size()), false, text(property.getValue(), environment)));
+        for (ConfigurationPropertyName name : relaxed.filter(PREFIX_NAME::isAncestorOf)) {
+          ConfigurationProperty property = relaxed.getConfigurationProperty(name);
+          if (property != null && taken.add(name)) {
+            found.add(
+                new SettingProperty(
+                    variableOf(name),
+                    elementsOf(name, PREFIX_ELEMENTS.size()),
+                    false,
+                    text(property.getValue(), environment)));
+          }
         }
-      }}
+      }
     }
     return found;
   }
 
   private static List<String> elementsOf(ConfigurationPropertyName name, int from) {
-    return IntStream.range(from, name.getNumberOfElements()).mapToObj(index -> name.getElement(index, Form.ORIGINAL)).toList();
+    return IntStream.range(from, name.getNumberOfElements())
+        .mapToObj(index -> name.getElement(index, Form.ORIGINAL))
+        .toList();
   }
 
   /** Leaves the placeholders that Spring cannot resolve to HOCON, which fails on unknown ones. */
   private static String text(@Nullable Object value, ConfigurableEnvironment environment) {
-    String text = value instanceof Collection<?> items ? StringUtils.collectionToCommaDelimitedString(items) : Objects.toString(value, "");
+    String text =
+        value instanceof Collection<?> items
+            ? StringUtils.collectionToCommaDelimitedString(items)
+            : Objects.toString(value, "");
     return environment.resolvePlaceholders(text).strip();
   }
 }

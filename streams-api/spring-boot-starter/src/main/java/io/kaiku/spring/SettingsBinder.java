@@ -1,12 +1,11 @@
 package io.kaiku.spring;
 
-import io.kaiku.streams.KaikuException;
-import java.util.TreeSet;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigParseOptions;
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.streams.KaikuException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -19,6 +18,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -50,7 +50,9 @@ final class SettingsBinder {
 
   SettingsBinder(KaikuProperties properties, ConfigurableEnvironment environment) {
     KaikuProperties.Durable durable = properties.getDurable();
-    keys = new SettingKeys(Stream.concat(durable.getKeep().stream(), durable.getOutbox().stream()).toList());
+    keys =
+        new SettingKeys(
+            Stream.concat(durable.getKeep().stream(), durable.getOutbox().stream()).toList());
     List<List<SettingProperty>> sources = new ArrayList<>(SettingProperty.bySource(environment));
     sources.add(setInCode(properties, environment));
     sources.stream().flatMap(List::stream).filter(SettingProperty::exact).forEach(keys::translate);
@@ -76,11 +78,17 @@ final class SettingsBinder {
   }
 
   /** Returns the entries that the application has put into the map after Spring has bound it. */
-  private static List<SettingProperty> setInCode(KaikuProperties properties, ConfigurableEnvironment environment) {
-    Map<String, String> bound = Binder.get(environment).bind(SettingProperty.PREFIX, Bindable.mapOf(String.class, String.class)).orElseGet(HashMap::new);
+  private static List<SettingProperty> setInCode(
+      KaikuProperties properties, ConfigurableEnvironment environment) {
+    Map<String, String> bound =
+        Binder.get(environment)
+            .bind(SettingProperty.PREFIX, Bindable.mapOf(String.class, String.class))
+            .orElseGet(HashMap::new);
     return properties.getSettings().entrySet().stream()
         .filter(entry -> !Objects.equals(entry.getValue(), bound.get(entry.getKey())))
-        .map(entry -> SettingProperty.of(SettingProperty.PREFIX + "." + entry.getKey(), entry.getValue()))
+        .map(
+            entry ->
+                SettingProperty.of(SettingProperty.PREFIX + "." + entry.getKey(), entry.getValue()))
         .toList();
   }
 
@@ -90,7 +98,9 @@ final class SettingsBinder {
         source.stream()
             .map(property -> new Assignment(property, keys.translate(property)))
             .sorted(Comparator.comparingInt(assignment -> assignment.key.path().size()))
-            .collect(Collectors.groupingBy(assignment -> assignment.key.path(), LinkedHashMap::new, Collectors.toList()));
+            .collect(
+                Collectors.groupingBy(
+                    assignment -> assignment.key.path(), LinkedHashMap::new, Collectors.toList()));
     Config layer = ConfigFactory.empty();
     for (List<Assignment> assignments : settings.values()) {
       layer = parse(assignments).withFallback(layer);
@@ -113,7 +123,10 @@ final class SettingsBinder {
     }
     try {
       return ConfigFactory.parseString(
-          "kaiku." + ConfigUtil.joinPath(first.key.path()) + " = " + (indexed ? list(assignments) : value(first)),
+          "kaiku."
+              + ConfigUtil.joinPath(first.key.path())
+              + " = "
+              + (indexed ? list(assignments) : value(first)),
           ConfigParseOptions.defaults().setOriginDescription(first.property.name()));
     } catch (ConfigException e) {
       throw new KaikuException.Misconfigured(first.property.name(), e);
@@ -130,12 +143,16 @@ final class SettingsBinder {
         items.put(index, value);
       } else {
         // HOCON merges adjacent objects.
-        items.merge(index, "{" + ConfigUtil.joinPath(item.subList(1, item.size())) + " = " + value + "\n}", String::concat);
+        items.merge(
+            index,
+            "{" + ConfigUtil.joinPath(item.subList(1, item.size())) + " = " + value + "\n}",
+            String::concat);
       }
     }
     Assignment first = assignments.getFirst();
     if (items.lastKey() >= items.size() && paths.contains(first.key.path())) {
-      throw first.property.invalid("overrides only a part of a list", "give the whole list, starting at index 0");
+      throw first.property.invalid(
+          "overrides only a part of a list", "give the whole list, starting at index 0");
     }
     return "[" + String.join("\n", items.values()) + "\n]";
   }
@@ -148,7 +165,8 @@ final class SettingsBinder {
     if (text.isEmpty() && (isList || example instanceof Map)) {
       return isList ? "[]" : "{}";
     }
-    if (text.equals("false") && (Objects.equals(example, "off") || Objects.equals(example, "auto"))) {
+    if (text.equals("false")
+        && (Objects.equals(example, "off") || Objects.equals(example, "auto"))) {
       return "off";
     }
     if (isList && !HOCON.matcher(text).find() && !text.equals("auto") && !text.equals("null")) {
@@ -165,10 +183,13 @@ final class SettingsBinder {
     }
     String text = COMMENT.matcher(value).replaceFirst("").strip();
     if (text.isEmpty()) {
-      throw property.invalid("has an empty value", "remove it, or write \"\" for an empty text (in YAML, '\"\"')");
+      throw property.invalid(
+          "has an empty value", "remove it, or write \"\" for an empty text (in YAML, '\"\"')");
     }
     if (TRUNCATED.matcher(text).matches()) {
-      throw property.invalid("contains # or //, which starts a comment in HOCON", "enclose the value in double quotes (in YAML, '\"…\"')");
+      throw property.invalid(
+          "contains # or //, which starts a comment in HOCON",
+          "enclose the value in double quotes (in YAML, '\"…\"')");
     }
     return UNQUOTED.matcher(text).matches() ? text : ConfigUtil.quoteString(text);
   }
@@ -177,13 +198,22 @@ final class SettingsBinder {
     List<String> path = assignment.key.path();
     // The library rejects unknown keys only within its sections, because a module can add one.
     if (!SettingKeys.sections().contains(path.getFirst())) {
-      warnings.add("the property " + assignment.property.name() + " has no effect unless a custom protocol reads it; Kaiku's sections are " + new TreeSet<>(SettingKeys.sections()));
+      warnings.add(
+          "the property "
+              + assignment.property.name()
+              + " has no effect unless a custom protocol reads it; Kaiku's sections are "
+              + new TreeSet<>(SettingKeys.sections()));
     }
     for (int length = 1; length <= path.size(); length++) {
       List<String> prefix = path.subList(0, length);
       List<String> others = keys.lookalikes(prefix);
       if (!others.isEmpty()) {
-        warnings.add("the settings of " + ConfigUtil.joinPath(prefix) + " do not apply to " + others + ", because names are compared exactly");
+        warnings.add(
+            "the settings of "
+                + ConfigUtil.joinPath(prefix)
+                + " do not apply to "
+                + others
+                + ", because names are compared exactly");
       }
     }
   }

@@ -6,8 +6,6 @@ import static io.kaiku.spring.Sources.yaml;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.typesafe.config.Config;
-import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.peer.PeerAccess;
@@ -42,10 +40,16 @@ class BoundSettingsTest {
         .withPropertyValues("peer=" + PEER)
         .run(
             context -> {
-EventBus bus = context.getBean(EventBus.class);
-assertThat(PeerAccess.servicesOf(bus.peer()).settings().access().get("prices").get("callers")).containsExactly("a");
-assertThat(bus.durableTopics()).containsExactly("shop/orders");
-assertThat(bus.peer().settings()).containsEntry("kaiku.node.name", "\"till\"");
+              EventBus bus = context.getBean(EventBus.class);
+              assertThat(
+                      PeerAccess.servicesOf(bus.peer())
+                          .settings()
+                          .access()
+                          .get("prices")
+                          .get("callers"))
+                  .containsExactly("a");
+              assertThat(bus.durableTopics()).containsExactly("shop/orders");
+              assertThat(bus.peer().settings()).containsEntry("kaiku.node.name", "\"till\"");
             });
   }
 

@@ -25,7 +25,10 @@ class KaikuTemplateTest {
     registry
         .observationConfig()
         .observationHandler(new DefaultMeterObservationHandler(new SimpleMeterRegistry()));
-    return new KaikuTemplate(bus, new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()), new Observations(() -> registry));
+    return new KaikuTemplate(
+        bus,
+        new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()),
+        new Observations(() -> registry));
   }
 
   @Test

@@ -80,7 +80,10 @@ class ObservedRpcTest {
     var unused =
         service.serve(ObservedRpc.server(Stock.class, service, new Warehouse(), observations));
     stock =
-        new KaikuTemplate(shop, new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()), observations)
+        new KaikuTemplate(
+                shop,
+                new PayloadCodecs(new DefaultListableBeanFactory(), new KaikuProperties.Codecs()),
+                observations)
             .client(
                 Stock.class,
                 CallOptions.defaults()

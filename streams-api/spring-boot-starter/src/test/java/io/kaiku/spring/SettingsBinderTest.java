@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import com.typesafe.config.ConfigUtil;
 import io.kaiku.node.config.DeprecatedSettings;
 import java.util.List;
 import java.util.Locale;
@@ -73,24 +72,45 @@ class SettingsBinderTest {
     var random = new Random(7);
     String alphabet = "aZ09./-_:*# $ä注";
     for (int i = 0; i < 100; i++) {
-      String name = random.ints(1 + random.nextInt(6), 0, alphabet.length()).mapToObj(index -> alphabet.substring(index, index + 1)).collect(Collectors.joining());
-      String key = name.contains(".") || name.isBlank() || random.nextBoolean() ? "[" + name + "]" : name;
+      String name =
+          random
+              .ints(1 + random.nextInt(6), 0, alphabet.length())
+              .mapToObj(index -> alphabet.substring(index, index + 1))
+              .collect(Collectors.joining());
+      String key =
+          name.contains(".") || name.isBlank() || random.nextBoolean() ? "[" + name + "]" : name;
 
       Config bound = bind(yaml(PREFIX + "services.groups: {'" + key + "': {'" + key + "': [a]}}"));
 
-      assertThat(bound.getObject("services.groups").unwrapped()).isEqualTo(Map.of(name, Map.of(name, List.of("a"))));
+      assertThat(bound.getObject("services.groups").unwrapped())
+          .isEqualTo(Map.of(name, Map.of(name, List.of("a"))));
     }
   }
 
   @Test
   void everySettingHasAnEnvironmentVariable() {
     List<String> paths =
-        DeprecatedSettings.strip(ConfigFactory.defaultReferenceUnresolved().withOnlyPath("kaiku").resolve())
-            .getConfig("kaiku").entrySet().stream().map(Map.Entry::getKey).toList();
+        DeprecatedSettings.strip(
+                ConfigFactory.defaultReferenceUnresolved().withOnlyPath("kaiku").resolve())
+            .getConfig("kaiku")
+            .entrySet()
+            .stream()
+            .map(Map.Entry::getKey)
+            .toList();
     for (String hyphen : List.of("", "_")) {
-      String[] all = paths.stream().map(path -> (PREFIX + path).replace('.', '_').replace("-", hyphen).toUpperCase(Locale.ROOT) + "=1").toArray(String[]::new);
+      String[] all =
+          paths.stream()
+              .map(
+                  path ->
+                      (PREFIX + path)
+                              .replace('.', '_')
+                              .replace("-", hyphen)
+                              .toUpperCase(Locale.ROOT)
+                          + "=1")
+              .toArray(String[]::new);
 
-      assertThat(bind(variables(all)).entrySet().stream().map(Map.Entry::getKey).sorted().toList()).isEqualTo(paths.stream().sorted().toList());
+      assertThat(bind(variables(all)).entrySet().stream().map(Map.Entry::getKey).sorted().toList())
+          .isEqualTo(paths.stream().sorted().toList());
     }
   }
 
@@ -129,7 +149,9 @@ class SettingsBinderTest {
           node.listen=[a                          | kaiku.bus.settings.node.listen
           """)
   void aPropertyThatCouldBeMisreadIsRejected(String property, String message) {
-    assertThatThrownBy(() -> bind(yaml(PREFIX + CALLERS + ": [a, b]"), properties(PREFIX + property))).hasMessageContaining(message);
+    assertThatThrownBy(
+            () -> bind(yaml(PREFIX + CALLERS + ": [a, b]"), properties(PREFIX + property)))
+        .hasMessageContaining(message);
   }
 
   @Test
@@ -137,15 +159,21 @@ class SettingsBinderTest {
     PropertySource<?> both = yaml(PREFIX + "services.access: {Stock.callers: a, stock.callers: b}");
 
     assertThat(bind(both).getStringList("services.access.stock.callers")).containsExactly("b");
-    assertThatThrownBy(() -> bind(both, variables(VARIABLE + "=c"))).hasMessageContaining("[Stock, stock]");
+    assertThatThrownBy(() -> bind(both, variables(VARIABLE + "=c")))
+        .hasMessageContaining("[Stock, stock]");
   }
 
   @Test
   void propertiesWithoutEffectAreReported() {
     var environment =
         environment(
-            properties("kaiku.buss.network=a", PREFIX + "access.a.callers=b", PREFIX + "node.network=a"),
-            variables("KAIKU_BUS_MEMBER_FILE=a", "KAIKU_NODE_NETWORK=a", "KAIKU_BUS_DATA_CENTRE=eu", "KAIKU_BUS_DURABLE_KEEP_0=a"));
+            properties(
+                "kaiku.buss.network=a", PREFIX + "access.a.callers=b", PREFIX + "node.network=a"),
+            variables(
+                "KAIKU_BUS_MEMBER_FILE=a",
+                "KAIKU_NODE_NETWORK=a",
+                "KAIKU_BUS_DATA_CENTRE=eu",
+                "KAIKU_BUS_DURABLE_KEEP_0=a"));
     var properties = new KaikuProperties();
     properties.setNetwork("b");
     properties.setMembersFile("");
@@ -153,7 +181,9 @@ class SettingsBinderTest {
 
     assertThat(new BusFactory(properties, environment).warnings())
         .satisfiesExactlyInAnyOrder(
-            warning -> assertThat(warning).contains("[KAIKU_BUS_MEMBER_FILE, KAIKU_NODE_NETWORK, kaiku.buss.network]"),
+            warning ->
+                assertThat(warning)
+                    .contains("[KAIKU_BUS_MEMBER_FILE, KAIKU_NODE_NETWORK, kaiku.buss.network]"),
             warning -> assertThat(warning).contains("settings.access.a.callers has no effect"),
             warning -> assertThat(warning).contains("kaiku.bus.network overrides"),
             warning -> assertThat(warning).contains("durable.keep has an unresolved placeholder"),
@@ -173,11 +203,15 @@ class SettingsBinderTest {
   private static String[] indexed(String name, String suffix, List<String> list) {
     return list.isEmpty()
         ? new String[] {name + "="}
-        : IntStream.range(0, list.size()).mapToObj(i -> name + suffix.replace("#", String.valueOf(i)) + "=" + list.get(i)).toArray(String[]::new);
+        : IntStream.range(0, list.size())
+            .mapToObj(i -> name + suffix.replace("#", String.valueOf(i)) + "=" + list.get(i))
+            .toArray(String[]::new);
   }
 
   private static Config bind(PropertySource<?>... sources) {
     return new SettingsBinder(new KaikuProperties(), environment(sources))
-        .layers().reversed().stream().reduce(ConfigFactory.empty(), Config::withFallback).getConfig("kaiku");
+        .layers().reversed().stream()
+            .reduce(ConfigFactory.empty(), Config::withFallback)
+            .getConfig("kaiku");
   }
 }

@@ -24,7 +24,9 @@ final class Sources {
   static PropertySource<?> yaml(String text) {
     try {
       return new YamlPropertySourceLoader()
-          .load("yaml" + text.hashCode(), new ByteArrayResource(text.getBytes(StandardCharsets.UTF_8)))
+          .load(
+              "yaml" + text.hashCode(),
+              new ByteArrayResource(text.getBytes(StandardCharsets.UTF_8)))
           .getFirst();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
