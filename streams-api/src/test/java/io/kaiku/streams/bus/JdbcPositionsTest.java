@@ -4,6 +4,7 @@ import static io.kaiku.streams.testing.TestDatabase.book;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TestDatabase;
 import java.io.IOException;
@@ -19,6 +20,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Runs consumers with exactly-once effects. {@code EffectLogTest} covers the transactions. */
 @Tag("long")
@@ -40,6 +42,20 @@ class JdbcPositionsTest extends JdbcFixture {
     for (int number : numbers) {
       Poll.done(Orders.of(keeper).publish(number, Meta.key("one")));
     }
+  }
+
+  @Test
+  @ResourceLock(CapturedLog.LOCK)
+  void anIdThatIsPassedOnToAnotherEventIsReported() {
+    Meta meta = Meta.key("one").header(JdbcPositions.ID_HEADER, "reused");
+    Poll.done(Orders.of(keeper).publish(1, meta));
+    Poll.done(Orders.of(keeper).publish(2, meta));
+
+    try (var log = new CapturedLog()) {
+      consume(keeper, BOOK);
+      log.awaitLine("ledger", "another payload", JdbcPositions.ID_HEADER);
+    }
+    assertThat(database.ledger()).containsExactly(1);
   }
 
   @Test

@@ -46,6 +46,7 @@ public final class EffectLog {
   private final PositionTable table;
   private final long timeoutMs;
   private final Counters counters;
+  private final ReusedIds reusedIds;
   private final AtomicLong events = new AtomicLong();
   private volatile boolean prepared;
 
@@ -66,6 +67,7 @@ public final class EffectLog {
     this.table = new PositionTable(topic, subscription);
     this.timeoutMs = timeoutMs;
     this.counters = counters;
+    this.reusedIds = new ReusedIds(topic + "/" + subscription);
   }
 
   /**
@@ -78,6 +80,7 @@ public final class EffectLog {
   public void apply(EventIdentity event, long expiredMs, Effects effects) throws Exception {
     long startNanos = System.nanoTime();
     boolean called = false;
+    String unfinished = null;
     PositionTable.State state;
     try {
       prepare();
@@ -90,8 +93,10 @@ public final class EffectLog {
         state = table.claim(connection, event);
         if (state == PositionTable.State.NEW) {
           called = true;
+          unfinished = id;
           ConnectionGuard.lend(connection, effects);
           requireIntact(connection, id);
+          unfinished = null;
         }
         connection.commit();
       }
@@ -101,11 +106,19 @@ public final class EffectLog {
           Thread.interrupted()
               || System.nanoTime() - startNanos > TimeUnit.MILLISECONDS.toNanos(timeoutMs);
       boolean isOutage = !called || (timedOut ? !isReachable() : showsOutage(e));
+      // After a failover, the ID of a lost transaction can belong to another.
+      if (!isOutage && unfinished != null && giveUpIfCommitted(event, unfinished, e)) {
+        throw new HandlerRunner.PermanentException(
+            "the handler has committed a part of its changes itself, and has then failed: " + e);
+      }
       throw isOutage ? new HandlerRunner.OutageException(e) : e;
     }
     switch (state) {
-      case NEW -> {}
-      case APPLIED -> counters.count("subscription.duplicate");
+      case NEW -> reusedIds.onApplied(event);
+      case APPLIED -> {
+        counters.count("subscription.duplicate");
+        reusedIds.onSkipped(event);
+      }
       // Its dead letter may not have been stored before a crash.
       case GIVEN_UP ->
           throw new HandlerRunner.PermanentException("an earlier delivery has been given up");
@@ -135,6 +148,26 @@ public final class EffectLog {
       }
     } catch (SQLException e) {
       throw new HandlerRunner.OutageException(e);
+    }
+  }
+
+  /**
+   * Gives up an event whose failed handler has committed past the guard. It would otherwise count
+   * as applied, and another attempt would repeat the committed part.
+   */
+  private boolean giveUpIfCommitted(EventIdentity event, String transactionId, Exception failure) {
+    try (var transaction = new Transaction(source)) {
+      Connection connection = transaction.connection;
+      if (!Sql.test(connection, "SELECT pg_xact_status(?::xid8) = 'committed'", transactionId)) {
+        return false;
+      }
+      begin(connection);
+      table.giveUp(connection, event);
+      connection.commit();
+      return true;
+    } catch (SQLException e) {
+      failure.addSuppressed(e);
+      return false;
     }
   }
 

@@ -215,6 +215,21 @@ class EffectLogTest {
   }
 
   @Test
+  void aFailureAfterACommitPastTheGuardGivesTheEventUp() {
+    EffectLog.Effects partial =
+        connection -> {
+          book(connection, 1);
+          execute(connection, "COMMIT");
+          throw new IllegalStateException("the bank is closed");
+        };
+
+    assertThatThrownBy(() -> member.apply(event(1), 0, partial))
+        .isInstanceOf(PermanentException.class)
+        .hasMessageContainingAll("has committed", "the bank is closed");
+    assertThat(member.giveUp(event(1))).isTrue();
+  }
+
+  @Test
   void anOutageIsRecognizedEvenIfTheHandlerHidesItsCause() {
     EffectLog.Effects hiding =
         connection -> {

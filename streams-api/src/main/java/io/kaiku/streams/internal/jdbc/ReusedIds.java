@@ -1,0 +1,42 @@
+package io.kaiku.streams.internal.jdbc;
+
+import io.kaiku.node.metrics.LogThrottle;
+import java.util.LinkedHashMap;
+import java.util.SequencedMap;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Warns if a skipped event is no copy, but a new event that has inherited the ID of a recent one.
+ * That happens when a handler passes its headers on. Thread-safe.
+ */
+final class ReusedIds {
+  private static final int MAX_RECENT = 256;
+
+  private final String subscription;
+  private final SequencedMap<String, Integer> payloadHashes = new LinkedHashMap<>();
+  private final LogThrottle log = new LogThrottle();
+
+  ReusedIds(String subscription) {
+    this.subscription = subscription;
+  }
+
+  synchronized void onApplied(EventIdentity event) {
+    payloadHashes.put(event.id(), event.payloadHash());
+    if (payloadHashes.size() > MAX_RECENT) {
+      payloadHashes.pollFirstEntry();
+    }
+  }
+
+  synchronized void onSkipped(EventIdentity event) {
+    if (payloadHashes.getOrDefault(event.id(), event.payloadHash()) != event.payloadHash()
+        && log.record(1, System.nanoTime() / 1_000_000) > 0) {
+      LoggerFactory.getLogger(ReusedIds.class)
+          .warn(
+              "the subscription {} has skipped the event {}, because one with another payload had"
+                  + " the same header {}; do not pass that header on to a new event",
+              subscription,
+              event.position(),
+              EventIdentity.HEADER);
+    }
+  }
+}
