@@ -4,6 +4,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.spring.DurableConsumers.State;
 import io.kaiku.streams.PeerChange;
 import io.kaiku.streams.bus.EventBus;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -45,20 +46,19 @@ final class BusHealth {
    */
   String status() {
     Map<String, State> states = consumers.states();
-    if (stopped.isDone() || states.containsValue(State.ENDED)) {
+    if (stopped.isDone() || bus.storeFailure().isPresent() || states.containsValue(State.ENDED)) {
       return "DOWN";
     }
     return joined && !states.containsValue(State.STARTING) ? "UP" : "OUT_OF_SERVICE";
   }
 
   Map<String, Object> details() {
-    return Map.of(
-        "peerId",
-        bus.id(),
-        "connectedPeers",
-        connectedPeers(),
-        "subscriptions",
-        consumers.states());
+    Map<String, Object> details = new LinkedHashMap<>();
+    details.put("peerId", bus.id());
+    details.put("connectedPeers", connectedPeers());
+    details.put("subscriptions", consumers.states());
+    bus.storeFailure().ifPresent(cause -> details.put("storeFailure", cause));
+    return details;
   }
 
   int connectedPeers() {

@@ -1,0 +1,54 @@
+package io.kaiku.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.postgres.PostgresServer;
+import io.kaiku.streams.bus.EventBus;
+import java.nio.file.Path;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.actuate.health.HealthIndicator;
+import org.springframework.boot.actuate.health.Status;
+
+@Tag("long")
+class StoreHealthTest {
+  @Test
+  void aKeeperIsDownWhileItsDatabaseIs(@TempDir Path data) throws Exception {
+    var server = new PostgresServer(data);
+    try {
+      Sources.application()
+          .withPropertyValues(
+              "kaiku.bus.durable.keep=orders",
+              "kaiku.bus.settings.durable.jdbc.user=kaiku",
+              "kaiku.bus.settings.durable.jdbc.url=" + server.dataSource("public").getUrl())
+          .run(
+              context -> {
+                EventBus bus = context.getBean(EventBus.class);
+                HealthIndicator indicator = context.getBean(HealthIndicator.class);
+                assertThat(indicator.health().getStatus()).isEqualTo(Status.UP);
+
+                server.kill();
+                var unused = context.getBean(KaikuTemplate.class).publishDurably("orders", "tea");
+                await("the store has failed", () -> bus.storeFailure().isPresent());
+                assertThat(indicator.health().getStatus()).isEqualTo(Status.DOWN);
+                assertThat(indicator.health().getDetails()).containsKey("storeFailure");
+
+                server.restart();
+                await("the keeper is up", () -> indicator.health().getStatus().equals(Status.UP));
+              });
+    } finally {
+      server.stop();
+    }
+  }
+
+  private static void await(String what, BooleanSupplier condition) throws InterruptedException {
+    for (int i = 0; i < 6_000 && !condition.getAsBoolean(); i++) {
+      assertThat(new CountDownLatch(1).await(10, TimeUnit.MILLISECONDS)).isFalse();
+    }
+    assertThat(condition.getAsBoolean()).as(what).isTrue();
+  }
+}
