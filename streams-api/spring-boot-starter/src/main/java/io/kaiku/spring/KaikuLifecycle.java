@@ -1,34 +1,35 @@
 package io.kaiku.spring;
 
 import io.kaiku.spring.HandlerScanner.Annotated;
-import io.kaiku.streams.CallException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.rpc.Request;
-import io.kaiku.streams.rpc.ServiceDefinition;
+import io.kaiku.streams.internal.peer.PeerAccess;
 import io.kaiku.streams.topic.Subscription;
-import io.micrometer.observation.transport.Kind;
 import java.lang.annotation.Annotation;
-import java.lang.reflect.Type;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.support.DefaultSingletonBeanRegistry;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.event.ContextClosedEvent;
-import org.springframework.core.ResolvableType;
+import org.springframework.scheduling.TaskScheduler;
 import org.springframework.util.ClassUtils;
 
 /**
- * Starts the annotated handlers once all beans exist, and stops the bus before any bean is
- * destroyed. It starts before the web server and stops after it, so HTTP requests can publish until
- * they have ended.
+ * Starts the annotated handlers once all beans exist, and stops all handlers before any bean is
+ * destroyed. It starts before the web server and stops after it. The bus itself closes only when
+ * its bean is destroyed, so that running tasks can still publish.
  */
 final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
-  static final int PHASE = SmartLifecycle.DEFAULT_PHASE - 4_096;
+  private static final Logger LOG = LoggerFactory.getLogger(KaikuLifecycle.class);
+  private static final int PHASE = SmartLifecycle.DEFAULT_PHASE - 4_096;
 
   private final ConfigurableApplicationContext context;
   private final EventBus bus;
@@ -65,16 +66,23 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
     // are handled.
     register(found.deadLetterListeners, starter::startDeadLetters);
     register(found.durableListeners, starter::startDurable);
+    found.durableListeners.stream()
+        .filter(listener -> listener.annotation().exactlyOnce())
+        .forEach(this::warnOfConflict);
   }
 
   /**
-   * Stops the whole bus if the context closes. A context that is only paused can start the handlers
-   * again.
+   * Stops all handlers of the bus for good if the context closes. A context that is only paused can
+   * start the handlers again.
    */
   @Override
   public synchronized void stop() {
     if (closing) {
-      bus.close();
+      if (!bus.peer().stopped().toCompletableFuture().isDone()) {
+        PeerAccess.runtimeOf(bus.peer()).drainHandlers(true).join();
+        // A handler that outlived its beans would fail, and make its event a dead letter.
+        PeerAccess.durableOf(bus.peer()).module().abortMembers();
+      }
     } else {
       registrations.forEach(Registration::close);
       subscriptions.forEach(Subscription::close);
@@ -101,8 +109,38 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   @Override
   public void onApplicationEvent(ContextClosedEvent event) {
     if (event.getApplicationContext().equals(context)) {
-      closing = true;
+      // The bus of a parent context goes on, and only this context's handlers stop.
+      for (String name : context.getBeanNamesForType(EventBus.class, false, false)) {
+        if (context.getBeanFactory().containsSingleton(name) && bus.equals(context.getBean(name))) {
+          closing = true;
+          closeAfterExecutors(name);
+        }
+      }
     }
+  }
+
+  /** Some executors wait for their tasks only when they are destroyed, after all phases. */
+  private void closeAfterExecutors(String busName) {
+    ConfigurableListableBeanFactory beans = context.getBeanFactory();
+    for (Class<?> type : List.of(Executor.class, TaskScheduler.class)) {
+      for (String executor : beans.getBeanNamesForType(type, false, false)) {
+        beans.registerDependentBean(busName, executor);
+      }
+    }
+    // An application's own bus may have been registered without a destroy method.
+    if (beans instanceof DefaultSingletonBeanRegistry registry) {
+      registry.registerDisposableBean(busName, bus::close);
+    }
+  }
+
+  private void warnOfConflict(Annotated<KaikuDurableListener> listener) {
+    ListenerTransactions.conflictOf(listener.bean(), listener.method(), context.getBeanFactory())
+        .ifPresent(
+            conflict ->
+                LOG.warn(
+                    "the exactlyOnce listener {} {}",
+                    ClassUtils.getQualifiedMethodName(listener.method()),
+                    conflict));
   }
 
   /** Starts handlers, and adds the name of its method to the error if the bus rejects one. */
@@ -116,5 +154,4 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
       }
     }
   }
-
 }

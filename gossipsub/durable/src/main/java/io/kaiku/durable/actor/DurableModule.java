@@ -331,6 +331,15 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     return CompletableFuture.allOf(awaited.toArray(CompletableFuture[]::new));
   }
 
+  /** Ends the members that have not finished, except the one that runs on the calling thread. */
+  public void abortMembers() {
+    for (Client<?, ?, ?> client : clients) {
+      if (client instanceof SubscriptionClient member && !member.runsOn(Thread.currentThread())) {
+        member.abort();
+      }
+    }
+  }
+
   /** Returns a stage that completes when all published events have their result. */
   public CompletableFuture<Void> whenIdle() {
     return CompletableFuture.allOf(
