@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.util.StringUtils;
 
 /** Starts the bus that Spring's properties describe, and reports those that have no effect. */
 final class BusFactory {
@@ -42,6 +43,18 @@ final class BusFactory {
         warnings.add(
             "kaiku.bus.settings overrides the system property " + name + "; move it there");
       }
+    }
+  }
+
+  /** Warns if properties that restrict the bus are set, although the application creates it. */
+  static void warnOfUnapplied(KaikuProperties properties) {
+    if (!properties.getSettings().isEmpty()
+        || StringUtils.hasText(properties.getMembersFile())
+        || StringUtils.hasText(properties.getNetworkKeyFile())
+        || StringUtils.hasText(properties.getProxy())) {
+      LOG.warn(
+          "the settings, members, network key and proxy below kaiku.bus do not apply to the"
+              + " application's own EventBus bean; use an EventBusCustomizer instead");
     }
   }
 

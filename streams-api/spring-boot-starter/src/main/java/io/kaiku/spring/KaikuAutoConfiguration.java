@@ -72,7 +72,11 @@ public class KaikuAutoConfiguration {
       EventBus bus,
       PayloadCodecs codecs,
       Observations observations,
-      DurableConsumers consumers) {
+      DurableConsumers consumers,
+      KaikuProperties properties) {
+    if (!context.containsBean("kaikuEventBus")) {
+      BusFactory.warnOfUnapplied(properties);
+    }
     return new KaikuLifecycle(context, bus, codecs, observations, consumers);
   }
 

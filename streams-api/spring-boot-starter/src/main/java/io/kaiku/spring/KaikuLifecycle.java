@@ -38,6 +38,7 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   private final DurableConsumers consumers;
   private final List<Subscription> subscriptions = new ArrayList<>();
   private final List<Registration> registrations = new ArrayList<>();
+  private final LateHandlers lateHandlers = new LateHandlers(LOG::error);
   private volatile boolean running;
   private volatile boolean closing;
 
@@ -57,6 +58,7 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
   @Override
   public synchronized void start() {
     var found = new HandlerScanner(context.getBeanFactory());
+    context.getBeanFactory().addBeanPostProcessor(lateHandlers);
     running = true;
     var starter = new ListenerStarter(bus, codecs, observations, context, consumers);
     register(found.listeners, listener -> subscriptions.addAll(starter.startLive(listener)));

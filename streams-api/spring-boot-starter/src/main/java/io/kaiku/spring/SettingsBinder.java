@@ -204,6 +204,12 @@ final class SettingsBinder {
               + " has no effect unless a custom protocol reads it; Kaiku's sections are "
               + new TreeSet<>(SettingKeys.sections()));
     }
+    if (assignment.property.value().isEmpty()
+        && (SettingKeys.isKeepers(path)
+            || ConfigUtil.joinPath(path).startsWith("swarm.gater.allow-"))) {
+      warnings.add(
+          "the property " + assignment.property.name() + " is empty, so it excludes no peer");
+    }
     for (int length = 1; length <= path.size(); length++) {
       List<String> prefix = path.subList(0, length);
       List<String> others = keys.lookalikes(prefix);

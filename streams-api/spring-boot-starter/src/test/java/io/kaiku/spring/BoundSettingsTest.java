@@ -84,6 +84,7 @@ class BoundSettingsTest {
     application(
             variables(
                 "KAIKU_BUS_SETTINGS_SERVICES_ACCESS_STOCK_CALLERS=" + PEER,
+                "KAIKU_BUS_SETTINGS_SERVICES_GROUPS_NEWS_BILLING=" + PEER,
                 "KAIKU_BUS_SETTINGS_STREAMS_TOPICS_SHOPORDERS_PUBLISHERS_0=" + PEER))
         .run(
             context -> {
@@ -92,6 +93,13 @@ class BoundSettingsTest {
                   .hasMessageContainingAll("ACCESS_STOCK_CALLERS", "services.access[Stock]");
               assertThatThrownBy(() -> bus.topic("shop/orders", Codec.bytes()))
                   .hasMessageContaining("streams.topics[shop/orders]");
+              assertThatThrownBy(
+                      () ->
+                          bus.topic("news", Codec.bytes())
+                              .consumer()
+                              .group("Billing")
+                              .start(message -> {}))
+                  .hasMessageContaining("groups.news[Billing]");
               assertThat(bus.topic("shoporders", Codec.bytes()).name()).isEqualTo("shoporders");
             });
   }

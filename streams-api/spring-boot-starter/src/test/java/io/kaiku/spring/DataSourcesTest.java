@@ -263,6 +263,7 @@ class DataSourcesTest {
   void aPoolThatTheRelaysWouldExhaustFailsTheStart() {
     HikariDataSource source = pool(1, true);
     source.setConnectionTimeout(250);
+    source.setInitializationFailTimeout(60_000);
 
     application(source, new JdbcTransactionManager(source))
         .run(context -> assertThat(context).getFailure().hasMessageContaining("two connections"));

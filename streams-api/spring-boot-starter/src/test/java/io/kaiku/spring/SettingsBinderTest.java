@@ -10,6 +10,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.node.config.DeprecatedSettings;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -18,11 +21,16 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.boot.Banner;
+import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.core.env.CompositePropertySource;
+import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.core.env.PropertySource;
+import org.springframework.core.env.StandardEnvironment;
 
 class SettingsBinderTest {
   private static final String PREFIX = "kaiku.bus.settings.";
@@ -55,6 +63,40 @@ class SettingsBinderTest {
               .isEqualTo(Map.of("Stock", Map.of("servers", List.of("s"), "callers", list)));
         }
       }
+    }
+  }
+
+  @Test
+  void anApplicationLayersItsProfileVariablesAndArguments(@TempDir Path directory)
+      throws IOException {
+    Files.writeString(
+        directory.resolve("application.yml"),
+        PREFIX + "services.address-book: {One: [a, b], Two: [a, b], Three: [a, b], Four: [a, b]}");
+    Files.writeString(
+        directory.resolve("application-live.properties"),
+        PREFIX + "services.address-book.One[0]=profile");
+    var application =
+        new SpringApplicationBuilder(Object.class)
+            .bannerMode(Banner.Mode.OFF)
+            .registerShutdownHook(false)
+            .profiles("live")
+            .environmentPrefix("shop");
+    var environment = new StandardEnvironment();
+    PropertySource<?> variables =
+        variables("SHOP_KAIKU_BUS_SETTINGS_SERVICES_ADDRESS_BOOK_TWO=variable");
+    environment.getPropertySources().replace(variables.getName(), variables);
+
+    try (var context =
+        application
+            .environment(environment)
+            .run(
+                "--spring.config.location=" + directory + "/",
+                "--" + PREFIX + "services.address-book.Three=argument",
+                "--spring.application.json={\"" + PREFIX + "services.address-book.Four\": []}")) {
+      assertThat(bind(context.getEnvironment()).getConfig("services.address-book"))
+          .isEqualTo(
+              ConfigFactory.parseString(
+                  "One = [profile], Two = [variable], Three = [argument], Four = []"));
     }
   }
 
@@ -168,7 +210,10 @@ class SettingsBinderTest {
     var environment =
         environment(
             properties(
-                "kaiku.buss.network=a", PREFIX + "access.a.callers=b", PREFIX + "node.network=a"),
+                "kaiku.buss.network=a",
+                PREFIX + "swarm.gater.allow-peers=",
+                PREFIX + "access.a.callers=b",
+                PREFIX + "node.network=a"),
             variables(
                 "KAIKU_BUS_MEMBER_FILE=a",
                 "KAIKU_NODE_NETWORK=a",
@@ -181,6 +226,7 @@ class SettingsBinderTest {
 
     assertThat(new BusFactory(properties, environment).warnings())
         .satisfiesExactlyInAnyOrder(
+            warning -> assertThat(warning).contains("allow-peers is empty"),
             warning ->
                 assertThat(warning)
                     .contains("[KAIKU_BUS_MEMBER_FILE, KAIKU_NODE_NETWORK, kaiku.buss.network]"),
@@ -209,7 +255,11 @@ class SettingsBinderTest {
   }
 
   private static Config bind(PropertySource<?>... sources) {
-    return new SettingsBinder(new KaikuProperties(), environment(sources))
+    return bind(environment(sources));
+  }
+
+  private static Config bind(ConfigurableEnvironment environment) {
+    return new SettingsBinder(new KaikuProperties(), environment)
         .layers().reversed().stream()
             .reduce(ConfigFactory.empty(), Config::withFallback)
             .getConfig("kaiku");
