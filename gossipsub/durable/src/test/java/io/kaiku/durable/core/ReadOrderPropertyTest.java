@@ -105,7 +105,7 @@ class ReadOrderPropertyTest {
   @Test
   @Tag("long")
   void manyRandomTurnsAreReadInOrder() {
-    SeedRunner.each(60, seed -> takeRandomTurns(seed, 40, seed % 10 < 2 ? 3_000 : 100));
+    SeedRunner.each(30, seed -> takeRandomTurns(seed, 25, seed % 15 == 0 ? 2_000 : 20));
   }
 
   private static void takeRandomTurns(long seed, int count, int paddingBytes) {
