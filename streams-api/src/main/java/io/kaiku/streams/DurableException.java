@@ -63,7 +63,7 @@ public non-sealed class DurableException extends KaikuException.Unanswered {
           cause,
           isDenied
               ? "add this peer to the topic's publishers, and publish it again"
-              : "check that enough keepers of the topic run, and publish it again",
+              : "publish it again from a running peer, once enough keepers accept events",
           isDenied);
     }
   }
