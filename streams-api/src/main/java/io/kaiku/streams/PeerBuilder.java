@@ -531,6 +531,7 @@ public final class PeerBuilder {
                     TrafficSettings.parse(kaiku.getConfig("traffic")), admission, accounting),
                 customProtocols.values()),
             keyPair,
+            identity == null && node.dataFolder().isEmpty(),
             dialPolicy,
             List.copyOf(seeds),
             system);

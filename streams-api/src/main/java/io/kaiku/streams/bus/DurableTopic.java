@@ -68,6 +68,19 @@ public final class DurableTopic<T> extends EventLog<T> {
           "a durable topic must be ordered and signed",
           "use the default signature policy, message id and ordered = on");
     }
+    if (runtime.pubSub().topicConfig(name()).validated()) {
+      runtime
+          .tools()
+          .log()
+          .warn(
+              "durable.validator",
+              peer.id(),
+              () ->
+                  "the validator of topic "
+                      + name()
+                      + " applies only to live subscribers; check stored events in the handlers of"
+                      + " consumers and replays");
+    }
   }
 
   /** Returns the topic of the live subscribers. What is published there is not stored. */

@@ -18,6 +18,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.OrderedEvent;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.internal.peer.PeerAccess;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -25,6 +26,8 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.pekko.Done;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Messages for single peers, which keepers store until the recipient is online. It is obtained from
@@ -46,6 +49,7 @@ import org.apache.pekko.Done;
  * @param <T> the message type
  */
 public final class Postbox<T> {
+  private static final Logger LOG = LoggerFactory.getLogger(Postbox.class);
   private static final int MAX_CACHED_KEYS = 1_024;
 
   private final EventTopic<T> plain;
@@ -94,6 +98,12 @@ public final class Postbox<T> {
    */
   public DurableConsumer receive(MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
+    if (PeerAccess.runtimeOf(log.peer).hasTemporaryIdentity()) {
+      LOG.warn(
+          "messages that reach {} after this peer has stopped can never be read, because it has a"
+              + " new PeerId at each start; give it a data directory or a key file",
+          log.name());
+    }
     return log.consumer(log.peer.id().toString())
         .start(stored -> handler.on(open((ReceivedMessage<Bytes>) stored)));
   }

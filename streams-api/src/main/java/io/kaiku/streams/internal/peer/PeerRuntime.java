@@ -74,6 +74,7 @@ public final class PeerRuntime {
   private final DatagramProtocols datagrams;
   private final OverlayMonitor overlay;
   private final DurableRuntime durable;
+  private final boolean hasTemporaryIdentity;
   private final long closeTimeoutMs;
   private final long flushTimeoutMs;
   private final ServicesSettings servicesSettings;
@@ -92,6 +93,7 @@ public final class PeerRuntime {
    * Everything that is needed to start a peer.
    *
    * @param config the whole resolved configuration
+   * @param hasTemporaryIdentity whether the identity was generated for this start, and is not saved
    * @param seeds the seeds, each as its alternative addresses
    * @param system the caller's ActorSystem, or empty to create one
    */
@@ -103,6 +105,7 @@ public final class PeerRuntime {
       ResumeSettings resume,
       PeerProtocols protocols,
       Identity identity,
+      boolean hasTemporaryIdentity,
       DialPolicy dialPolicy,
       List<List<Multiaddr>> seeds,
       Optional<ActorSystem<?>> system) {}
@@ -163,6 +166,7 @@ public final class PeerRuntime {
     this.protocols = options.protocols;
     this.servicesSettings = options.services;
     this.resumeSettings = options.resume;
+    this.hasTemporaryIdentity = options.hasTemporaryIdentity;
     this.closeTimeoutMs = config.closeTimeoutMs();
     this.flushTimeoutMs = options.node.shutdown().flush().toMillis();
     this.seeds = SeedDialer.start(handle, config, options.seeds, protocols.selfHealing()::setSeeds);
@@ -249,6 +253,10 @@ public final class PeerRuntime {
 
   public PeerHandle handle() {
     return handle;
+  }
+
+  public boolean hasTemporaryIdentity() {
+    return hasTemporaryIdentity;
   }
 
   public PeerProtocols protocols() {
