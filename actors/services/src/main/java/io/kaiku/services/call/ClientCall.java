@@ -193,6 +193,7 @@ public final class ClientCall {
           new CallFrame.Call(request.method(), request.deadline().toTimeoutMs(), request.headers());
       channel.enqueue(new CallFrame(context, call, request.messages(), request.end(), null));
       CallFrame first = read(channel);
+      replica.onResponse();
       Status result = first.status();
       accept(
           first,

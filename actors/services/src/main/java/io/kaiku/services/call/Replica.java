@@ -3,6 +3,7 @@ package io.kaiku.services.call;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.ByteBudget;
 import io.kaiku.services.core.Status;
+import io.kaiku.services.core.Suspicion;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -17,8 +18,6 @@ final class Replica {
   /** How long an idle channel is kept. It is less than the server's limit. */
   static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  private static final long SUSPECT_NANOS = TimeUnit.SECONDS.toNanos(5);
-
   final PeerId peer;
   final ByteBudget budget;
 
@@ -27,7 +26,7 @@ final class Replica {
 
   private final Semaphore permits;
   private final Deque<Idle> idle = new ArrayDeque<>();
-  private volatile long suspectUntilNanos = System.nanoTime();
+  private final Suspicion suspicion = new Suspicion();
 
   private record Idle(CallChannel channel, long sinceNanos) {}
 
@@ -91,18 +90,32 @@ final class Replica {
       while (!idle.isEmpty() && System.nanoTime() - idle.getLast().sinceNanos >= idleNanos) {
         closed.add(idle.removeLast().channel);
       }
-      unused = idle.isEmpty() && openCalls.get() == 0;
+      unused = idle.isEmpty() && openCalls.get() == 0 && suspicion.isClear(nowMs());
     }
     closed.forEach(CallChannel::close);
-    return unused && !isSuspect();
+    return unused;
   }
 
-  /** Makes callers prefer other replicas for a few seconds. */
-  void suspect() {
-    suspectUntilNanos = System.nanoTime() + SUSPECT_NANOS;
+  /** Counts a call as open. */
+  synchronized void onChosen(Deadline deadline) {
+    openCalls.incrementAndGet();
+    suspicion.onCall(TimeUnit.NANOSECONDS.toMillis(deadline.remainingNanos()), nowMs());
   }
 
-  boolean isSuspect() {
-    return suspectUntilNanos - System.nanoTime() > 0;
+  synchronized void onResponse() {
+    suspicion.onResponse(nowMs());
+  }
+
+  /** Makes callers prefer other replicas until this one responds again. */
+  synchronized void suspect() {
+    suspicion.onFailure(nowMs());
+  }
+
+  synchronized boolean isSuspect() {
+    return suspicion.isSuspect(nowMs());
+  }
+
+  private static long nowMs() {
+    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
   }
 }

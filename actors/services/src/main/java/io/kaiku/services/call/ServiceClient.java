@@ -140,7 +140,7 @@ public final class ServiceClient {
             (peer, known) -> {
               Replica replica =
                   known == null ? new Replica(peer, limits, environment.budget()) : known;
-              replica.openCalls.incrementAndGet();
+              replica.onChosen(request.deadline());
               return replica;
             });
       }
