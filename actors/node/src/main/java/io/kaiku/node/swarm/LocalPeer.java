@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The identity, addresses and protocols of the local peer, as it advertises them to remote peers.
@@ -49,6 +50,11 @@ public final class LocalPeer {
   private Bytes record = Bytes.EMPTY;
   private long seq;
   private volatile boolean stopped;
+
+  /** The listen addresses at the last check; null until the interfaces are watched. */
+  private @Nullable List<Multiaddr> checkedAddresses;
+
+  private volatile Runnable onInterfacesChanged = () -> {};
 
   /**
    * Creates a peer that is not listening yet.
@@ -229,24 +235,39 @@ public final class LocalPeer {
    * new certificate hashes. Only the former run {@code onChanged}.
    */
   void watchInterfaces(Runnable onChanged) {
-    watchInterfaces(listenAddresses(), onChanged);
+    onInterfacesChanged = onChanged;
+    synchronized (this) {
+      checkedAddresses = listenAddresses();
+    }
+    schedulePoll();
   }
 
-  private void watchInterfaces(List<Multiaddr> before, Runnable onChanged) {
+  private void schedulePoll() {
     Runnable poll =
         () -> {
           if (!stopped) {
-            List<Multiaddr> current = listenAddresses();
-            if (!withoutHashes(current).equals(withoutHashes(before))) {
-              onChanged.run();
-            }
-            if (!current.equals(before)) {
-              notifyChanged();
-            }
-            watchInterfaces(current, onChanged);
+            checkInterfaces();
+            schedulePoll();
           }
         };
     var unused = tools.alarms().in(INTERFACE_POLL_MS, poll);
+  }
+
+  /** Notifies the listeners if the listen addresses have changed since the last check. */
+  void checkInterfaces() {
+    List<Multiaddr> current = listenAddresses();
+    List<Multiaddr> before;
+    synchronized (this) {
+      before = checkedAddresses;
+      if (stopped || before == null || current.equals(before)) {
+        return;
+      }
+      checkedAddresses = current;
+    }
+    if (!withoutHashes(current).equals(withoutHashes(before))) {
+      onInterfacesChanged.run();
+    }
+    notifyChanged();
   }
 
   private static List<Multiaddr> withoutHashes(List<Multiaddr> addresses) {

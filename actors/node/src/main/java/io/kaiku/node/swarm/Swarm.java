@@ -268,9 +268,11 @@ public final class Swarm {
 
   /**
    * Closes the connections whose local address no longer exists, and those that do not respond to a
-   * ping within a second plus four round trips.
+   * ping within a second plus four round trips. It also announces new listen addresses at once, so
+   * that the connections that replace them carry those.
    */
   public void checkConnections() {
+    state.self().checkInterfaces();
     ConnectionCheck.run(connections, state.tools.alarms());
   }
 

@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.net.Listener;
+import io.kaiku.node.resume.PeerResumption;
+import io.kaiku.node.resume.ResumeSettings;
 import io.kaiku.node.testing.Keys;
+import io.kaiku.node.testing.TestSwarm;
 import io.kaiku.node.testing.TestTools;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,6 +54,33 @@ class LocalPeerTest {
     assertThat(announcing.advertisedAddresses())
         .containsExactly(Multiaddr.of(named + first + second));
     assertThat(announcing.isPublic()).as("other Kaiku peers cannot dial it").isFalse();
+  }
+
+  @Test
+  void aChangeOfNetworkAnnouncesTheNewAddressesBeforeTheNextPoll() {
+    var swarm = new TestSwarm();
+    LocalPeer self = swarm.state.self();
+    var listener = new AllInterfaces();
+    self.addListener(listener);
+    var moves = new AtomicInteger();
+    self.watchInterfaces(moves::incrementAndGet);
+    List<Multiaddr> announced = new ArrayList<>();
+    self.onChange(() -> announced.addAll(self.advertisedAddresses()));
+    var resumption =
+        new PeerResumption(
+            new ResumeSettings(60_000, 64 << 20),
+            swarm.state.swarmFor("test"),
+            swarm.tools.tools(),
+            swarm.tools.tools().counters(),
+            CompletableFuture::completedFuture);
+
+    listener.addresses.add(Multiaddr.of("/ip4/10.1.0.1/tcp/4001"));
+    resumption.networkChanged();
+    assertThat(announced).isEqualTo(listener.addresses);
+
+    swarm.tools.advanceMs(LocalPeer.INTERFACE_POLL_MS);
+    assertThat(announced).hasSize(1);
+    assertThat(moves).hasValue(1);
   }
 
   @Test
