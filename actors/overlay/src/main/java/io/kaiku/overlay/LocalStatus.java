@@ -10,16 +10,19 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.node.PeerHandle;
+import io.kaiku.node.protocol.PeerState;
 import io.kaiku.overlay.core.MemberStatus;
 import io.kaiku.overlay.core.MemberStatus.Limit;
 import io.kaiku.overlay.core.MemberStatus.Link;
 import io.kaiku.overlay.core.MemberStatus.Member;
 import io.kaiku.overlay.core.MemberStatus.Membership;
+import io.kaiku.overlay.core.ReportRouter;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /** Creates the status reports of this peer. Thread-safe. */
 final class LocalStatus {
@@ -47,8 +50,11 @@ final class LocalStatus {
    *
    * @param everyMs the time until the next report
    * @param traceWindowMs the maximum age of the traced events to include
+   * @param forRemotePeers whether to omit the neighbours that are not {@linkplain #isListed listed}
    */
-  MemberStatus report(long everyMs, long traceWindowMs) {
+  MemberStatus report(long everyMs, long traceWindowMs, boolean forRemotePeers) {
+    List<PeerState> neighbours =
+        peer.swarm().peers().stream().filter(state -> !forRemotePeers || isListed(state)).toList();
     long nowMs = System.currentTimeMillis();
     Member member =
         new Member(
@@ -60,8 +66,8 @@ final class LocalStatus {
             startedMs,
             peer.self().advertisedAddresses().stream().map(Multiaddr::toString).toList(),
             peer.self().protocols(),
-            links(),
-            topics(),
+            links(neighbours),
+            topics(neighbours.stream().map(PeerState::peer).collect(Collectors.toSet())),
             peer.limits().stream()
                 .map(use -> new Limit(use.thing(), use.held(), use.most()))
                 .toList());
@@ -70,12 +76,24 @@ final class LocalStatus {
   }
 
   /**
+   * Returns whether other peers may learn of a neighbour. A Kaiku peer that neither reports nor
+   * shares its signed record, such as the transport identity of a persona, is private. A peer that
+   * has not been identified may be one.
+   */
+  private boolean isListed(PeerState neighbour) {
+    return neighbour.identified()
+        && (neighbour.protocols().contains(ReportRouter.PROTOCOL)
+            || !peer.swarm().signedRecord(neighbour.peer()).isEmpty()
+            || neighbour.protocols().stream().noneMatch(id -> id.startsWith("/kaiku/")));
+  }
+
+  /**
    * Describes the preferred connection to each peer. It also pings them, because round-trip times
    * are measured only on demand.
    */
-  private List<Link> links() {
+  private List<Link> links(List<PeerState> neighbours) {
     List<Connection> connections =
-        peer.swarm().peers().stream()
+        neighbours.stream()
             .flatMap(state -> state.connections().stream().limit(1))
             .limit(MemberStatus.MAX_CONNECTIONS)
             .toList();
@@ -97,7 +115,7 @@ final class LocalStatus {
   }
 
   /** Describes the topics with the most events. */
-  private List<Membership> topics() {
+  private List<Membership> topics(Set<PeerId> listed) {
     Set<String> names = new HashSet<>(pubSub.counters().publicTopics());
     names.addAll(pubSub.joinedTopics());
     names.remove(PubSub.OVERLAY_TOPIC);
@@ -106,17 +124,17 @@ final class LocalStatus {
         .map(name -> Map.entry(name, pubSub.counters().peek(name).events()))
         .sorted(BUSIEST_FIRST)
         .limit(MemberStatus.MAX_TOPICS)
-        .map(topic -> membership(topic.getKey()))
+        .map(topic -> membership(topic.getKey(), listed))
         .toList();
   }
 
-  private Membership membership(String topic) {
+  private Membership membership(String topic, Set<PeerId> listed) {
     TopicState state = pubSub.state(topic);
     TopicCounters.Counts counts = pubSub.counters().peek(topic);
     return new Membership(
         topic,
         state.joined(),
-        state.meshPeers().stream().map(PeerId::toString).toList(),
+        state.meshPeers().stream().filter(listed::contains).map(PeerId::toString).toList(),
         counts.published(),
         counts.received(),
         counts.missed(),

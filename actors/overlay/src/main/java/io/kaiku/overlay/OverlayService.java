@@ -215,7 +215,7 @@ public final class OverlayService {
         publish(WATCHING);
         onWatched(peer.id(), nowMs);
       }
-      aggregator.onReport(createReport(), 0, nowMs);
+      aggregator.onReport(createReport(/* forRemotePeers= */ false), 0, nowMs);
       aggregator.setPeerstoreEntries(silentNeighbours);
       view = aggregator.view(nowMs);
       schedule(VIEW_INTERVAL_MS, this::updateView);
@@ -266,7 +266,7 @@ public final class OverlayService {
     }
     sampler.start(scaledIntervalMs());
     if (!pubSub.state(PubSub.OVERLAY_TOPIC).peers().isEmpty()) {
-      Bytes status = StatusCodec.encode(createReport());
+      Bytes status = StatusCodec.encode(createReport(/* forRemotePeers= */ true));
       if (status.size() <= MAX_MESSAGE_BYTES) {
         var signed = SignedStatus.sign(peer.self().identity(), status);
         peer.protocol(router).tell(new ReportRouter.Send(signed));
@@ -275,8 +275,9 @@ public final class OverlayService {
     schedule(reportIntervalMs(), this::report);
   }
 
-  private MemberStatus createReport() {
-    return localStatus.report(reportIntervalMs(), TRACE_REPEATS * reportIntervalMs());
+  private MemberStatus createReport(boolean forRemotePeers) {
+    return localStatus.report(
+        reportIntervalMs(), TRACE_REPEATS * reportIntervalMs(), forRemotePeers);
   }
 
   private long reportIntervalMs() {

@@ -37,9 +37,8 @@ record PeerFactory(
         autonat.serve.enabled = off
         reach.stun-service.enabled = off
         gossipsub { gossip.flood-publish = off, score.thresholds.accept-px = 1e300 }
-                streams.overlay = off
+        streams.overlay = off
         uplink { relays = [], serve.enabled = off }
-
       }
       kaiku.dht { instances {}, more {} }
       """;

@@ -23,9 +23,13 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorSystem;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A builder for a {@link Persona}, created by {@link Persona#builder()}. Not thread-safe. */
 public final class PersonaBuilder {
+  private static final Logger LOG = LoggerFactory.getLogger(PersonaBuilder.class);
+
   private static final Duration MAX_VALIDITY = Duration.ofDays(36_500);
 
   private Supplier<Identity> identity;
@@ -120,10 +124,19 @@ public final class PersonaBuilder {
 
   /**
    * Sets the listen addresses of the transport identities, as {@link PeerBuilder#listen} does. A
-   * fixed port links them.
+   * fixed port links them, and is logged as a warning.
    */
   public PersonaBuilder listen(String... addresses) {
     String[] copy = addresses.clone();
+    for (String text : copy) {
+      Multiaddr address = AddressParser.parse("listen", text);
+      if (address.port(Protocol.TCP).orElse(0) != 0 || address.port(Protocol.UDP).orElse(0) != 0) {
+        LOG.warn(
+            "a persona listens on {}, whose fixed port lets observers link its transport"
+                + " identities; use port 0",
+            address);
+      }
+    }
     transport = transport.andThen(builder -> builder.listen(copy));
     return this;
   }
