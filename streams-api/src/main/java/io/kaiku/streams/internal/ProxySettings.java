@@ -12,12 +12,16 @@ import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.streams.KaikuException;
 import java.util.List;
 import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * What a proxy means for the other settings of a peer: it changes some defaults, and rules out
  * everything that would bypass it or reveal the host.
  */
 public final class ProxySettings {
+  private static final Logger LOG = LoggerFactory.getLogger(ProxySettings.class);
+
   private static final String DIAL_TIMEOUT = "kaiku.swarm.dial.timeout";
 
   /** A setting that must be off or empty, and why. */
@@ -110,6 +114,7 @@ public final class ProxySettings {
           "announce its address, such as /onion3/NAME:4001, or do not listen");
     }
     seeds.forEach(seed -> requireTcp("seeds", seed));
+    seeds.forEach(seed -> warnIfUnauthenticated("seeds", seed));
     for (String key : List.of("kaiku.uplink.relays", "kaiku.relay.static-relays")) {
       List<Multiaddr> relays =
           settings.getStringList(key).stream()
@@ -117,6 +122,22 @@ public final class ProxySettings {
               .toList();
       if (!relays.isEmpty()) {
         requireTcp(key, relays);
+        warnIfUnauthenticated(key, relays);
+      }
+    }
+  }
+
+  /** An onion or I2P name is derived from a key, so it authenticates its host without a PeerId. */
+  private static void warnIfUnauthenticated(String setting, List<Multiaddr> addresses) {
+    for (Multiaddr address : addresses) {
+      if (!needsUdp(address)
+          && address.peerId().isEmpty()
+          && address.scope() != AddressScope.OVERLAY) {
+        LOG.warn(
+            "{} in {} names no PeerId, so the proxy or a Tor exit can answer in place of that peer;"
+                + " end the address in /p2p/…",
+            address,
+            setting);
       }
     }
   }
