@@ -35,7 +35,7 @@ public final class TelemetryAggregator implements AutoCloseable {
 
   /**
    * Starts to aggregate up to 16 tasks, and blocks until their state is loaded. Start a leader's
-   * peer with {@code kaiku.streams.overlay = off}, or other peers can watch the reporters connect.
+   * peer with {@code kaiku.streams.overlay = off}, or other peers can see when reporters connect.
    *
    * @throws KaikuException.Misconfigured if the peer has no data directory, or a task does not name
    *     its key
@@ -59,8 +59,8 @@ public final class TelemetryAggregator implements AutoCloseable {
     boolean leads = tasks.stream().anyMatch(task -> task.leader().peer().equals(peer.id()));
     if (leads && peer.overlay().isEnabled()) {
       LOG.warn(
-          "Overlay monitoring shows the connections of this telemetry leader's reporters to every"
-              + " peer; set kaiku.streams.overlay = off");
+          "Overlay monitoring lets every peer see when reporters connect to this telemetry leader;"
+              + " set kaiku.streams.overlay = off");
     }
     return aggregator;
   }
