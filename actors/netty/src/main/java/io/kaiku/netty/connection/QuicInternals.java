@@ -22,10 +22,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class QuicInternals {
   /** The version of the codec that Kaiku is built with. */
-static final String TESTED_VERSION = "4.2.22.Final";
+  static final String TESTED_VERSION = "4.2.22.Final";
 
-/** The versions of the codec whose native pointers Kaiku uses. A matching signature does not prove that a pointer still means the same, and a wrong one crashes the JVM, so the code of each version has been compared. */
-static final List<String> COMPARED_VERSIONS = List.of("4.2.18.Final", "4.2.19.Final", "4.2.20.Final", "4.2.21.Final", TESTED_VERSION);
+  /**
+   * The versions of the codec whose native pointers Kaiku uses. A matching signature does not prove
+   * that a pointer still means the same, and a wrong one crashes the JVM, so the code of each
+   * version has been compared.
+   */
+  static final List<String> COMPARED_VERSIONS =
+      List.of("4.2.18.Final", "4.2.19.Final", "4.2.20.Final", "4.2.21.Final", TESTED_VERSION);
 
   private static final String CODEC = "io.netty.handler.codec.quic.";
 
@@ -277,8 +282,8 @@ static final List<String> COMPARED_VERSIONS = List.of("4.2.18.Final", "4.2.19.Fi
   }
 
   /**
-   * Finds quiche's native receive function. Returns null for a codec version that has not been compared;
-   * all packets then go through the codec.
+   * Finds quiche's native receive function. Returns null for a codec version that has not been
+   * compared; all packets then go through the codec.
    */
   static @Nullable MethodHandle findReceive(String codecVersion) {
     if (!COMPARED_VERSIONS.contains(codecVersion)) {

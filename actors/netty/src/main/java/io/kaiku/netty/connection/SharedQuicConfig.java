@@ -66,7 +66,8 @@ public final class SharedQuicConfig {
   }
 
   /**
-   * Returns the current event loop's configuration for a transport, or empty on a version of Netty that has not been compared.
+   * Returns the current event loop's configuration for a transport, or empty on a version of Netty
+   * that has not been compared.
    *
    * @param builder has the settings, which must be the same in all calls for this loop and
    *     transport

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class NettyVersion {
   private static final int OLDEST_TESTED_PATCH = 18;
-private static final String TESTED = "4.2.22.Final";
+  private static final String TESTED = "4.2.22.Final";
   private static final Pattern RELEASE = Pattern.compile("4\\.2\\.(\\d{1,4})\\.Final");
 
   /** Instructions for getting the Netty version that Kaiku is tested with. */

@@ -34,12 +34,12 @@ class QuicInternalsTest {
   }
 
   @Test
-void theOldestVersionWithoutAWarningHasTheFastPaths() {
-assertThat(QuicInternals.findReceive("4.2.18.Final")).isNotNull();
-assertThat(SharedQuicConfig.findAccess("4.2.18.Final")).isNotNull();
-}
+  void theOldestVersionWithoutAWarningHasTheFastPaths() {
+    assertThat(QuicInternals.findReceive("4.2.18.Final")).isNotNull();
+    assertThat(SharedQuicConfig.findAccess("4.2.18.Final")).isNotNull();
+  }
 
-@Test
+  @Test
   void rawPointersAreNotPassedToOtherVersions() {
     assertThat(QuicInternals.findReceive("4.2.99.Final")).isNull();
     assertThat(QuicInternals.findReceive("unknown")).isNull();
