@@ -101,9 +101,9 @@ enum DurableFault {
       case DISK_FAILING -> {
         try (var fault = SyncFault.fail(cluster.on(KEEPER_EU))) {
           cluster.await("a sync has failed", fault::hasStruck);
+          holdWithFailedStore(trial);
         }
-        holdWithFailedStore(trial);
-        cluster.restart(VICTIM);
+        trial.awaitAllKeepers();
       }
       case DISK_SLOW -> {
         // With two slow keepers, each acknowledgement needs one of them.
