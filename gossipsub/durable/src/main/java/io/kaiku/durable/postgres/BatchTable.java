@@ -173,7 +173,7 @@ final class BatchTable {
   long horizonToFree(long bytes) throws SQLException {
     String horizon =
         """
-        WITH oldest AS (
+        WITH oldest AS NOT MATERIALIZED (
           SELECT time_ms, sum(octet_length(body) + ?) OVER (ORDER BY time_ms) AS freed
           FROM kaiku_batches WHERE topic = ? ORDER BY time_ms LIMIT ?)
         SELECT coalesce(

@@ -45,6 +45,14 @@ final class Session {
           "tcp_keepalives_count",
           "3");
 
+  /**
+   * The planner options that are turned off. Statements must follow their indexes even if they were
+   * planned while a topic was small, or a step of expiry would read the whole table. The cost that
+   * this adds to other plans would trigger compilation.
+   */
+  private static final List<String> PLANNER_OPTIONS =
+      List.of("enable_seqscan", "enable_sort", "jit");
+
   /** An operation that returns a result. */
   interface Call<T> {
     T call() throws SQLException;
@@ -110,6 +118,9 @@ final class Session {
           null);
     }
     lockedSchema = server.schema;
+    for (String option : PLANNER_OPTIONS) {
+      update("SET " + option + " = off");
+    }
   }
 
   /** Returns whether another store is open in any database of the server. */
@@ -254,7 +265,7 @@ final class Session {
     return failure;
   }
 
-  /** Releases the lock and resets the timeouts, because a pool keeps the connection open. */
+  /** Releases the lock and resets the settings, because a pool keeps the connection open. */
   void close() {
     stop("is closed", null);
     try (connection) {
@@ -267,6 +278,9 @@ final class Session {
       }
       for (String setting : TIMEOUTS.keySet()) {
         update("RESET " + setting);
+      }
+      for (String option : PLANNER_OPTIONS) {
+        update("RESET " + option);
       }
     } catch (SQLException e) {
       // The connection is closed or broken, and the server releases the lock with it.

@@ -157,6 +157,33 @@ class PostgresStoreTest extends EventStoreContract {
   }
 
   @Test
+  void expiryUsesItsIndexesAlthoughItWasPlannedForASmallTable() throws Exception {
+    topic.append(event(A, 1));
+    store.close();
+    execute("ANALYZE kaiku_batches");
+    Connection connection = server.dataSource(schema).getConnection();
+    store = PostgresStore.open(() -> connection);
+    for (int round = 0; round < 12; round++) {
+      store.topic(TOPIC).dropBefore(0);
+    }
+
+    var session = new Session(connection);
+    String name =
+        session
+            .query(
+                "SELECT name FROM pg_prepared_statements WHERE statement LIKE 'WITH step%'",
+                row -> row.getString(1))
+            .getFirst();
+    List<String> plan =
+        session.query(
+            "EXPLAIN EXECUTE \"" + name + "\"(1, 1, 100, 100, 100)", row -> row.getString(1));
+
+    assertThat(String.join("\n", plan))
+        .contains("Tid Scan", "kaiku_batches_topic_time_ms_idx")
+        .doesNotContain("Seq Scan");
+  }
+
+  @Test
   void aStepOfExpiryIsLimitedInBytesButKeepsUpWithAppends() throws Exception {
     Bytes body = Bytes.wrap(new byte[2 << 20]);
     for (int number = 1; number <= 36; number++) {
@@ -190,7 +217,8 @@ class PostgresStoreTest extends EventStoreContract {
       PostgresStore.open(() -> lent).close();
       openTopic();
       assertThat(pooled.isClosed()).isFalse();
-      assertThat(sessionSettings(pooled)).noneMatch(setting -> setting.matches("(idle|tcp)_.*"));
+      assertThat(sessionSettings(pooled))
+          .noneMatch(setting -> setting.matches("(idle|tcp|enable|jit).*"));
     }
   }
 
