@@ -7,7 +7,7 @@ ADD kaiku-*.tar.gz /opt/
 RUN mv /opt/kaiku-* /opt/kaiku \
  && /opt/kaiku/bin/kaiku --unsign \
  && jlink --output /opt/kaiku/runtime --no-header-files --no-man-pages --add-modules \
-      java.instrument,java.logging,java.management,java.naming,java.net.http,java.sql,java.xml,jdk.httpserver,jdk.jcmd,jdk.jfr,jdk.management,jdk.net,jdk.unsupported,jdk.zipfs \
+      java.instrument,java.logging,java.management,java.naming,java.net.http,java.security.jgss,java.sql,java.xml,jdk.httpserver,jdk.jcmd,jdk.jfr,jdk.management,jdk.net,jdk.security.auth,jdk.security.jgss,jdk.unsupported,jdk.zipfs \
  # the first run creates the AOT cache, so that nodes start faster
  && /opt/kaiku/bin/kaiku --version \
  && mkdir -p /var/lib/kaiku

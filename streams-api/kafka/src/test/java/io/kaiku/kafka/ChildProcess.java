@@ -13,9 +13,14 @@ final class ChildProcess {
   private ChildProcess() {}
 
   static Process start(Class<?> main, String... arguments) {
+    return start(List.of(), main, arguments);
+  }
+
+  static Process start(List<String> options, Class<?> main, String... arguments) {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(List.of("-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
+    command.addAll(options);
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
     command.addAll(List.of(arguments));
     try {

@@ -15,6 +15,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -54,6 +55,20 @@ class KafkaBridgeTest extends BridgeFixture {
         .extracting(record -> header(record, KafkaBridge.ORIGIN))
         .doesNotHaveDuplicates();
     Await.result(first.ended().toCompletableFuture());
+  }
+
+  @Test
+  void theRuntimeOfTheImageCanLogInBySasl() throws IOException {
+    kafka.create(name, 1, Map.of());
+
+    Process client = ImageRuntime.send(kafka.saslAddress, name, "1");
+
+    try {
+      assertThat(Await.result(client.onExit()).exitValue()).isZero();
+    } finally {
+      ChildProcess.kill(client);
+    }
+    assertThat(awaitRecords(1)).extracting(BridgeFixture::valueOf).containsExactly("1");
   }
 
   @Test

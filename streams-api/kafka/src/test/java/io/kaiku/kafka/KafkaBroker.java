@@ -40,7 +40,12 @@ final class KafkaBroker implements AutoCloseable {
       """
       process.roles=broker,controller
       node.id=1
-      listeners=PLAINTEXT://BROKER,CONTROLLER://QUORUM
+      listeners=PLAINTEXT://BROKER,CONTROLLER://QUORUM,SASL_PLAINTEXT://SECURED
+      listener.security.protocol.map=\
+      PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT
+      sasl.enabled.mechanisms=PLAIN
+      listener.name.sasl_plaintext.plain.sasl.jaas.config=\
+      org.apache.kafka.common.security.plain.PlainLoginModule required user_bridge="secret";
       controller.listener.names=CONTROLLER
       controller.quorum.voters=1@QUORUM
       auto.create.topics.enable=false
@@ -54,6 +59,10 @@ final class KafkaBroker implements AutoCloseable {
       """;
 
   final String address;
+
+  /** The listener that admits the user "bridge" with the password "secret". */
+  final String saslAddress;
+
   final Admin admin;
 
   private final int port;
@@ -63,10 +72,15 @@ final class KafkaBroker implements AutoCloseable {
   KafkaBroker(Path directory) throws IOException {
     port = freePort(20_000 + (int) (ProcessHandle.current().pid() % 10_000));
     address = "127.0.0.1:" + port;
+    int quorumPort = freePort(port + 1);
+    saslAddress = "127.0.0.1:" + freePort(quorumPort + 1);
     settings = directory.resolve("server.properties");
     Files.writeString(
         settings,
-        SETTINGS.replace("BROKER", address).replace("QUORUM", "127.0.0.1:" + freePort(port + 1))
+        SETTINGS
+                .replace("BROKER", address)
+                .replace("QUORUM", "127.0.0.1:" + quorumPort)
+                .replace("SECURED", saslAddress)
             + "log.dirs="
             + directory.resolve("log"));
     process = start();
