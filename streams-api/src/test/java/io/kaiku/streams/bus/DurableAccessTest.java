@@ -9,8 +9,10 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.peer.PeerAccess;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.topic.Topic;
 import io.kaiku.streams.topic.TopicRules;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -237,6 +239,22 @@ class DurableAccessTest {
       subscription.close();
       Poll.until("the keeper has left", () -> !keeper.peer().topic("orders").peers().joined());
     }
+  }
+
+  @Test
+  void keepersDoNotKeepEachOtherInTheLiveTopic() {
+    EventBus first = keeper("");
+    EventBus second = BUSES.start("eu", Orders.keptIn(directory.resolve("second")), first);
+    var joined = BUSES.start("eu", "", first, second).peer().topic("orders").join();
+    List<Topic> topics = List.of(first.peer().topic("orders"), second.peer().topic("orders"));
+    topics.forEach(topic -> Poll.done(topic.ready(2, Duration.ofMinutes(1))));
+    Poll.until(
+        "the keepers know each other",
+        () -> PeerAccess.durableOf(first.peer()).module().isKeeper("orders", second.peer().id()));
+
+    joined.close();
+
+    Poll.until("both have left", () -> topics.stream().noneMatch(topic -> topic.peers().joined()));
   }
 
   @Test
