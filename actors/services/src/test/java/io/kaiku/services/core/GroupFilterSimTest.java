@@ -133,13 +133,14 @@ class GroupFilterSimTest {
     for (int i = 0; i < 8; i++) {
       List<Node> staying = group.nodes.stream().filter(node -> node.staying).toList();
       if (staying.size() < 3 || group.random.nextInt(3) == 0) {
-        group.join(filters.get(group.random.nextInt(filters.size())).split(" ", -1));
+        group.join(filters.get(group.random.nextInt(filters.size())).split(" ", -1)).lagMs =
+            group.random.nextInt(150);
         publishWhatIsWanted(group);
       } else {
         Node chosen = staying.get(group.random.nextInt(staying.size()));
         chosen.staying = false;
         publishWhatIsWanted(group);
-        group.run(50);
+        group.run(200);
         chosen.leave();
       }
       group.run(100 + group.random.nextInt(1_000));

@@ -118,7 +118,19 @@ class WireFuzzTest {
     GroupSimulation group = new GroupSimulation(1);
     GroupMember<GroupSimulation.Event> sender = group.join().member;
     group.join();
-    Bytes valid = group.run(2_000).nodes.getFirst().member.status(SimPeer.numbered(1), 0).encode();
+    GroupStatus sent = group.run(2_000).nodes.getFirst().member.status(SimPeer.numbered(1), 0);
+    var full =
+        new GroupStatus(
+            sent.member(),
+            sent.startedMs(),
+            sent.counter(),
+            sent.leaving(),
+            sent.streams(),
+            sent.claims(),
+            GroupFilter.of(List.of("a", "b"), "Paid"),
+            Backlog.ALL,
+            List.of(new GroupStatus.EventId(Bytes.utf8("p0"), 1)));
+    Bytes valid = full.encode();
     assertThat(sender.buckets()).isEqualTo(32);
 
     fuzz(
