@@ -28,12 +28,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Kills the consumer of a named subscription while events are published, restarts it, and checks
- * that it receives them all. This process keeps the topic and publishes the numbers from 0 on. It
- * is a network of its own, so that the faults of the mesh and this one do not affect each other.
+ * that it receives them all. This process keeps the topic and publishes the numbers from 0 on. The
+ * keeper and the consumer join the network of the other peers, so that its web console shows them.
  */
 final class CatchUpDemo implements AutoCloseable {
   static final String TOPIC = "payments";
   static final String SUBSCRIPTION = "audit";
+  private static final String DATA_CENTRE = "eu";
 
   /** About how long it takes. The leases of the killed consumer account for 10 s of that. */
   static final long SECONDS = 15;
@@ -59,12 +60,15 @@ final class CatchUpDemo implements AutoCloseable {
   private int receivedAtStart;
 
   /** Starts the keeper, and runs the demo in the background. */
-  CatchUpDemo(Path store) {
+  CatchUpDemo(Path store, String seed) {
     Logging.initialize();
     Logging.setLevel("io.kaiku", "ERROR"); // Losing the consumer is intended.
     keeper =
         Peer.builder()
             .listen(CommandPeer.LOOPBACK)
+            .seeds(seed)
+            .name("keeper")
+            .dataCentre(DATA_CENTRE)
             .keep(TOPIC)
             .config(ConfigFactory.parseMap(Map.of("kaiku.durable.directory", store.toString())))
             .startBlocking();
@@ -125,7 +129,15 @@ final class CatchUpDemo implements AutoCloseable {
     if (closed) {
       throw new IOException("the demo has ended");
     }
-    var arguments = List.of("demo-consumer", "--seed", keeper.addresses().getFirst().toString());
+    var arguments =
+        List.of(
+            "demo-consumer",
+            "--name",
+            SUBSCRIPTION,
+            "--data-centre",
+            DATA_CENTRE,
+            "--seed",
+            keeper.addresses().getFirst().toString());
     Process process =
         new ProcessBuilder(ChildJvm.command(DemoPeer.JVM_OPTIONS, arguments))
             .redirectError(ProcessBuilder.Redirect.INHERIT)
@@ -148,7 +160,8 @@ final class CatchUpDemo implements AutoCloseable {
   }
 
   private synchronized void onPrinted(String line) {
-    if (line.matches("\\d{1,9}")) { // A JVM may print warnings too.
+    // A JVM may print warnings too, and a user may publish from the web console.
+    if (line.matches("\\d{1,9}") && Integer.parseInt(line) <= stored) {
       received.set(Integer.parseInt(line));
       deliveries++;
     }

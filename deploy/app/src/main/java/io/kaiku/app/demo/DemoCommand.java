@@ -141,7 +141,8 @@ public final class DemoCommand implements Callable<Integer> {
           output,
           "use --seconds " + CatchUpDemo.SECONDS + " or more to see a killed consumer catch up");
     } else if (shuttingDown.getCount() > 0) {
-      catchUp = Optional.of(new CatchUpDemo(directory.resolve("events")));
+      String seed = await(members.getFirst().process.address);
+      catchUp = Optional.of(new CatchUpDemo(directory.resolve("events"), seed));
       printText(
           output,
           "the consumer "

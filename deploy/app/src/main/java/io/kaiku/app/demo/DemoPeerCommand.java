@@ -95,6 +95,10 @@ public final class DemoPeerCommand implements Callable<Integer> {
               .onMissed(this::missed)
               .start(this::handle);
       live.announce(output, true);
+      if (admin.isEnabled()) {
+        // The web console lists the durable topics that its node uses.
+        var unusedTopic = live.peer().topic(CatchUpDemo.TOPIC);
+      }
       admin.startForDemo(live, (action, peers) -> requestFault(output, action, peers));
       admin.announce(output);
       var unusedFuture =

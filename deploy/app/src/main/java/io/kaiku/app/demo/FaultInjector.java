@@ -60,7 +60,7 @@ final class FaultInjector {
     var peer = find(request.path("peer").asText());
     var other = find(request.path("other").asText());
     if (peer == null) {
-      return "this peer is down or is not part of the demo";
+      return "this peer is down, or does not exchange the demo's orders";
     }
     switch (request.path("action").asText()) {
       case "kill" -> kill(peer);
@@ -70,7 +70,7 @@ final class FaultInjector {
       }
       case "cut" -> {
         if (other == null || other == peer) {
-          return "the other peer is down or is not part of the demo";
+          return "the other peer is down, or does not exchange the demo's orders";
         }
         injected.add(peer.name + " and " + other.name + " were disconnected");
         startFault(peer, "cut " + other.id());

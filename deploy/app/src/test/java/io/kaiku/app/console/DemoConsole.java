@@ -20,8 +20,8 @@ final class DemoConsole implements AutoCloseable {
       var urlLine = demo.awaitLine(line -> line.contains("#token="));
       browser.open(URI.create(urlLine.replaceFirst(".*(http\\S+).*", "$1")));
       awaitOverlay(
-          "peers.filter(({ reports, connections }) => reports && connections.length === 5).length"
-              + " === 6");
+          "peers.filter(({ reports, connections }) => reports && connections.length >= 5).length"
+              + " >= 6");
     } catch (RuntimeException | AssertionError e) {
       close();
       throw e;

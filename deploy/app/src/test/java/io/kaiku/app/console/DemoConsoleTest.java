@@ -18,6 +18,19 @@ class DemoConsoleTest {
 
   @Test
   @Timeout(value = 10, unit = TimeUnit.MINUTES) // includes starting and restarting JVMs
+  void theDurableTopicIsShownWithItsSubscription() throws Exception {
+    try (var console = new DemoConsole("demo", "--seconds", "600", "--rate", "5")) {
+      console.browser.evaluate("location.hash = 'durable'");
+      console.awaitText("payments");
+      console.browser.evaluate("location.hash = 'durable=payments'");
+      console.awaitText("audit");
+
+      assertThat(console.browser.errors).isEmpty();
+    }
+  }
+
+  @Test
+  @Timeout(value = 10, unit = TimeUnit.MINUTES) // includes starting and restarting JVMs
   void eachFaultButtonWorks() throws Exception {
     try (var console = new DemoConsole("demo", "--input", "-")) {
       console.demo.write("first\n\nthird with \"quotes\"\n".getBytes(UTF_8));
