@@ -83,7 +83,7 @@ final class KaikuLifecycle implements SmartLifecycle, ApplicationListener<Contex
       if (!bus.peer().stopped().toCompletableFuture().isDone()) {
         PeerAccess.runtimeOf(bus.peer()).drainHandlers(true).join();
         // A handler that outlived its beans would fail, and make its event a dead letter.
-        PeerAccess.durableOf(bus.peer()).module().abortMembers();
+        PeerAccess.runtimeOf(bus.peer()).abortDurableConsumers();
       }
     } else {
       registrations.forEach(Registration::close);

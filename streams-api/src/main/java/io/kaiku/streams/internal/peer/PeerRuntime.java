@@ -378,6 +378,11 @@ public final class PeerRuntime {
     return stopped.copy();
   }
 
+  /** Ends the durable consumers that {@link #drainHandlers} has not ended in time. */
+  public void abortDurableConsumers() {
+    durable.module().abortMembers();
+  }
+
   /**
    * Ends all services, consumers and subscriptions within the shutdown timeout, and waits for
    * pending publishes. The peer can still publish and call afterwards. It may be called again.
