@@ -55,15 +55,17 @@ final class ManifestGuard {
 
   /**
    * A lone keeper numbers its own versions, so the first list of keepers can have a lower one
-   * although it is newer.
+   * although it is newer. Settings that add a keeper or an access list therefore do not count.
    */
   private boolean isRollbackFrom(Manifest previous) {
     Predicate<PeerId> isListed =
         peer -> previous.isKeeper(peer) || previous.retired().contains(peer);
+    boolean addsKeeper = !context.manifest.keepers().keySet().stream().allMatch(isListed);
+    boolean addsList =
+        !previous.access().orElse(context.manifest.access()).equals(previous.access());
     return context.manifest.version() < previous.version()
         && isListed.test(context.self)
-        && (previous.keepers().size() > 1
-            || context.manifest.keepers().keySet().stream().allMatch(isListed));
+        && (previous.keepers().size() > 1 || !(addsKeeper || addsList));
   }
 
   private Manifest implicitSuccessor(Manifest previous) {

@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.rpc.Manifest;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +37,11 @@ final class RetentionClock {
     this.timeMs = saved == null ? context.clockMs : saved.timeMs;
     this.differingMs = saved == null ? 0 : saved.differingMs;
     this.advancedMs = context.nowMs;
+    // Release 1.0 moves the horizon but not this clock, so a downgrade leaves the clock behind.
+    Manifest.Retention retention = context.manifest.retention();
+    if (!retention.discardsOldest()) {
+      catchUp(context.horizonMs + retention.maxAgeMs());
+    }
   }
 
   long timeMs() {
@@ -61,7 +67,7 @@ final class RetentionClock {
     differingMs = 0;
   }
 
-  /** Skips to a time that other keepers have confirmed. */
+  /** Skips to a time that an agreed horizon confirms. */
   void catchUp(long confirmedMs) {
     if (Math.min(confirmedMs, context.clockMs) > timeMs()) {
       timeMs = Math.min(confirmedMs, context.clockMs);

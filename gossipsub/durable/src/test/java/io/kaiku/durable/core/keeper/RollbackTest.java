@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.store.TopicStore;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.SimPeer;
 import java.util.List;
 import java.util.Map;
@@ -45,6 +47,42 @@ class RollbackTest {
 
     assertThatThrownBy(() -> keeper.start("orders", listed))
         .hasMessageContaining("give it a higher version");
+  }
+
+  @Test
+  void aLoneKeeperDoesNotIgnoreItsFirstAccessList() {
+    Manifest open = manifest(2, 1);
+    keeper.start("orders", open);
+    List<PeerId> list = List.of(SimPeer.numbered(1));
+
+    for (var access :
+        List.of(
+            new Manifest.Access(list, null, null),
+            new Manifest.Access(null, list, null),
+            new Manifest.Access(null, null, list))) {
+      var restricted = new Manifest(1, open.keepers(), List.of(), 1, 1, open.retention(), access);
+      assertThatThrownBy(() -> keeper.start("orders", restricted))
+          .hasMessageContaining("give it a higher version");
+    }
+  }
+
+  @Test
+  void expiryContinuesAfterAReleaseThatDoesNotStoreTheClock() {
+    keeper.start("orders", manifest(1, 7));
+    keeper.publish(HostFixture.SELF, 1);
+    keeper.advance(24 * DAY_MS);
+    keeper.publish(HostFixture.SELF, 3);
+    keeper.advance(6 * DAY_MS);
+    TopicStore store = keeper.store.topic("orders");
+    SavedState.putHorizon(store, 23 * DAY_MS);
+    SavedState.putClock(store, new RetentionClock.Saved(1, 0));
+
+    keeper.start("orders", manifest(1, 7));
+    assertThat(keeper.status().held()).isEqualTo(3);
+    keeper.advance(2 * DAY_MS);
+
+    assertThat(keeper.status().held()).isZero();
+    assertThat(keeper.warnings).isEmpty();
   }
 
   @Test
