@@ -198,7 +198,8 @@ public final class TimeParser {
 
   /** Rejects other units: seconds would mean 1970, and microseconds the distant future. */
   private static Instant timestamp(String digits, String expected) {
-    if (digits.length() == TIMESTAMP_DIGITS || digits.equals("0")) {
+    // 0 and 1 mean the beginning in any unit. Twelve digits could be a date, such as 202603010830.
+    if (digits.length() == TIMESTAMP_DIGITS || digits.matches("[01]|[3-9]\\d{11}")) {
       return Instant.ofEpochMilli(Long.parseLong(digits));
     }
     throw invalid(

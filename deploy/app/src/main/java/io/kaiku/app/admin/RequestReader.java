@@ -39,21 +39,30 @@ final class RequestReader {
   /** The cache busters that could also be meant as the time of an event or a subscription. */
   private static final Pattern TIMESTAMP = Pattern.compile("(?i)t|ts|time(stamp)?");
 
+  /** The names with which other brokers select, share, route or delay events. */
+  private static final Pattern FOREIGN =
+      Pattern.compile(
+          "(start|since|after|before|until|offset|seq|cursor|position|deliver|last|filter|max"
+              + "|timeout|backoff|retr|delay|ttl|partition|routing|queue).*"
+              + "|.*group.*|to|end|t|ts|time(stamp)?");
+
+  /** The names that ask for another action than that of the route. */
+  private static final Pattern OTHER_ACTION = Pattern.compile("dry[_-]?run|_method");
+
   private static final Map<String, String> REMEDIES =
       Map.of(
           "group",
           "; to share events, consume /api/durable/{topic}/subscriptions/{name}/events, or use"
               + " kaiku sub --group");
 
-  /** The names that have a meaning on some route. */
+  /** The parameters of all routes, in lower case. */
   private final Set<String> vocabulary = new TreeSet<>();
 
   private final Set<HttpRoute> warned = ConcurrentHashMap.newKeySet();
 
   RequestReader(List<HttpRoute> routes) {
     for (HttpRoute route : routes) {
-      vocabulary.addAll(route.parameters());
-      vocabulary.addAll(route.variables());
+      route.parameters().forEach(name -> vocabulary.add(name.toLowerCase(Locale.ROOT)));
     }
   }
 
@@ -64,7 +73,7 @@ final class RequestReader {
       return CompletableFuture.completedStage(call);
     }
     Set<String> ignored = new LinkedHashSet<>();
-    call.request().getHeaders().forEach(header -> checkHeader(route, header, ignored));
+    call.request().getHeaders().forEach(header -> checkHeader(route, call, header, ignored));
     var query = HttpParameters.ofQuery(call.request().getHttpURI().getQuery());
     for (String name : query.names()) {
       if (isHarmlessTimestamp(route, name)) {
@@ -90,16 +99,22 @@ final class RequestReader {
 
   private static CompletionStage<HttpParameters> parametersInBody(
       HttpRoute route, HttpCall call, Set<String> ignored) {
-    boolean hasBody =
-        call.request().getLength() > 0
-            || call.request().getHeaders().contains(HttpHeader.TRANSFER_ENCODING);
-    if (hasBody && route.body() == HttpRoute.Body.PARAMETERS) {
+    if (hasParametersInBody(route, call)) {
       return call.body(MAX_FORM_BYTES).thenApply(HttpParameters::ofBody);
     }
-    if (hasBody && route.body() == HttpRoute.Body.IGNORED) {
+    if (hasBody(call) && route.body() == HttpRoute.Body.IGNORED) {
       ignored.add("body");
     }
     return CompletableFuture.completedStage(HttpParameters.NONE);
+  }
+
+  private static boolean hasBody(HttpCall call) {
+    return call.request().getLength() > 0
+        || call.request().getHeaders().contains(HttpHeader.TRANSFER_ENCODING);
+  }
+
+  private static boolean hasParametersInBody(HttpRoute route, HttpCall call) {
+    return hasBody(call) && route.body() == HttpRoute.Body.PARAMETERS;
   }
 
   private void checkParameter(
@@ -111,9 +126,7 @@ final class RequestReader {
       return;
     }
     String lowerCase = name.toLowerCase(Locale.ROOT);
-    if (route.scope() == Scope.READ
-        && !vocabulary.contains(lowerCase)
-        && Spelling.closestMatch(lowerCase, route.parameters()).isEmpty()) {
+    if (!mayChangeMeaning(route, lowerCase)) {
       ignored.add(name);
       return;
     }
@@ -125,38 +138,71 @@ final class RequestReader {
             + REMEDIES.getOrDefault(lowerCase, ""));
   }
 
+  /** Returns whether ignoring an unknown parameter could lose, repeat or misdirect events. */
+  private boolean mayChangeMeaning(HttpRoute route, String name) {
+    if (route.scope() == Scope.READ) {
+      return false;
+    }
+    // These routes change a subscription, give events up or repeat them, which cannot be undone.
+    boolean manages = !route.isGet() && route.body() == HttpRoute.Body.PARAMETERS;
+    if (manages || OTHER_ACTION.matcher(name).matches() || route.variables().contains(name)) {
+      return true;
+    }
+    return !route.parameters().isEmpty()
+        && (vocabulary.contains(name)
+            || FOREIGN.matcher(name).matches()
+            || Spelling.closestMatch(name, route.parameters()).isPresent());
+  }
+
   /** Checks the headers with a known meaning. Clients and proxies add any number of others. */
-  private static void checkHeader(HttpRoute route, HttpField header, Set<String> ignored) {
+  private void checkHeader(HttpRoute route, HttpCall call, HttpField header, Set<String> ignored) {
     String name = header.getLowerCaseName();
     String value = header.getValue().toLowerCase(Locale.ROOT);
     if (value.isEmpty()) {
       return;
     }
     switch (name) {
-      case "content-encoding" -> {
-        if (!route.isGet() && !value.matches("identity|utf-?8")) {
+      case "content-encoding", "content-type" -> {
+        boolean encoded =
+            name.equals("content-type")
+                ? value.startsWith("multipart/form-data")
+                : !value.matches("identity|utf-?8");
+        if (encoded && hasParametersInBody(route, call)) {
           throw new HttpCall.Rejected(
               415,
-              "Content-Encoding is not supported; send the body uncompressed, or omit the header to"
-                  + " pass the bytes on as they are");
+              "this "
+                  + header.getName()
+                  + " is not supported; send the parameters in the query, or as an uncompressed"
+                  + " URL-encoded form or JSON object");
+        }
+        // A payload is passed on unchanged, and its receivers can decode it.
+        if (encoded) {
+          ignored.add(name);
         }
       }
-      case "content-type" -> {
-        if (!route.isGet() && value.startsWith("multipart/form-data")) {
-          throw new HttpCall.Rejected(
-              415,
-              "a multipart Content-Type is not supported; send the content itself, as curl"
-                  + " --data-binary does");
-        }
-      }
-      case "if-match", "if-none-match", "if-unmodified-since", "content-range" ->
+      case "if-match", "if-none-match", "if-unmodified-since", "content-range" -> {
+        // Creating a subscription never changes one that exists.
+        if (name.equals("if-none-match") && route.method().equals("PUT")) {
+          ignored.add(name);
+        } else {
           require(route.isGet(), header, "changes are neither conditional nor partial");
+        }
+      }
       case "x-http-method-override", "x-http-method", "x-method-override" ->
           require(value.equalsIgnoreCase(route.method()), header, "use the method itself");
-      case "last-event-id" ->
-          require(route.scope() == Scope.READ, header, "a durable subscription resumes by itself");
+      case "last-event-id" -> {
+        require(
+            !route.parameters().contains("follow"),
+            header,
+            "start a replay with the parameter from");
+        ignored.add(name);
+      }
       default -> {
-        require(!name.matches("(x-)?kaiku-.*"), header, "use a parameter");
+        String parameter = name.replaceFirst("^(x-)?kaiku-", "");
+        if (!parameter.equals(name)) {
+          require(!mayChangeMeaning(route, parameter), header, "use a parameter");
+          ignored.add(name);
+        }
         // The senders of webhooks add these, and their receivers cannot turn that off.
         if (name.equals("idempotency-key") || name.startsWith("ce-")) {
           ignored.add(name);

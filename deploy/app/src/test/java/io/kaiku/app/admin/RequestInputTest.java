@@ -91,6 +91,7 @@ class RequestInputTest {
           PUT  | subscriptions/s?subject=%FF     | ''                        | UTF-8
           POST | events?Key=a                    | x                         | parameter Key
           POST | events?header=a=1&header=A=2    | x                         | only one header a
+          POST | events?dry_run                  | x                         | parameter dry_run
           POST | give-up                         | {"dryRun":true}           | takes none
           GET  | events?limit=1&since=2h         | ''                        | parameter since
           """)
@@ -105,16 +106,17 @@ class RequestInputTest {
 
   @ParameterizedTest
   @CsvSource({
-    "POST, events,          Content-Encoding,       gzip,                            415",
-    "POST, events,          Content-Type,           multipart/form-data; boundary=x, 415",
+    "PUT,  subscriptions/s, Content-Encoding,       gzip,                            415",
+    "PUT,  subscriptions/s, Content-Type,           multipart/form-data; boundary=x, 415",
     "POST, events,          X-HTTP-Method-Override, GET,                             400",
     "POST, events,          Kaiku-Key,              42,                              400",
-    "PUT,  subscriptions/s, If-None-Match,          *,                               400",
+    "PUT,  subscriptions/s, If-Match,               *,                               400",
     "GET,  events,          Last-Event-ID,          7,                               400"
   })
   void aHeaderThatCannotBeAppliedIsRejected(
       String method, String path, String name, String value, int status) {
-    var response = node.send(method, UNTOUCHED + "/" + path, "", name, value);
+    String body = method.equals("GET") ? "" : "from=now";
+    var response = node.send(method, UNTOUCHED + "/" + path, body, name, value);
 
     assertThat(response.statusCode()).isEqualTo(status);
     assertThat(response.body()).containsIgnoringCase(name);
@@ -130,8 +132,14 @@ class RequestInputTest {
   @ParameterizedTest
   @CsvSource({
     "/api/topics/jobs/events?group=workers, 400",
-    "/api/durable?topic=orders, 400",
-    "/api/telemetry?period=3, 400",
+    "/api/topics/jobs/events?subjects=a, 400",
+    "/api/topics/jobs/events?from=beginning, 400",
+    "/api/durable/orders/subscriptions/head/events?client=worker-1, 200",
+    "/api/durable/orders/subscriptions/head/events?startAt=now, 400",
+    "/api/durable/orders/subscriptions/head/events?timeout=5, 400",
+    "/api/durable/orders/events?from=1, 200",
+    "/api/durable/orders/events?from=946684800000, 200",
+    "/api/durable/orders/events?from=202603010830, 400",
     "/api/durable/orders/events?timestamp=1798553257000, 400",
     "/api/durable/orders/events?follow=maybe, 400",
     "/api/durable/orders/events?t=1798553257000&cacheBuster=x, 200",
@@ -153,6 +161,38 @@ class RequestInputTest {
     assertThat(List.of(read, published, acknowledged))
         .extracting(one -> one.statusCode() + " " + one.headers().allValues("Kaiku-Ignored"))
         .containsExactly("200 [dashboard]", "200 [idempotency-key]", "404 [body]");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "POST, durable/other/events?source=github,   200, source",
+    "GET,  durable/orders/events?client=a,       200, client",
+    "POST, deliveries/gone/ack?subscription=a,   404, subscription",
+    "POST, deliveries/gone/nack?topic=orders,    404, topic",
+    "GET,  durable?topic=orders,                 200, topic",
+    "GET,  telemetry?period=3,                   200, period"
+  })
+  void aHarmlessParameterIsReported(String method, String path, int status, String name) {
+    var response = node.send(method, "/api/" + path, "");
+
+    assertThat(response.statusCode()).isEqualTo(status);
+    assertThat(response.headers().allValues("Kaiku-Ignored")).containsExactly(name);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "POST, events,          x,  content-encoding, gzip",
+    "POST, events,          x,  content-type,     multipart/form-data; boundary=x",
+    "POST, events,          x,  x-kaiku-client,   billing",
+    "PUT,  subscriptions/a, '', content-encoding, gzip",
+    "PUT,  subscriptions/b, '', if-none-match,    *"
+  })
+  void aHarmlessHeaderIsReported(
+      String method, String path, String body, String name, String value) {
+    var response = node.send(method, "/api/durable/other/" + path, body, name, value);
+
+    assertThat(response.statusCode()).isEqualTo(200);
+    assertThat(response.headers().allValues("Kaiku-Ignored")).containsExactly(name);
   }
 
   @Test
