@@ -8,6 +8,10 @@ SET enable_seqscan = off
 AS $$
 BEGIN
   IF TG_OP = 'INSERT' THEN
+    -- The rows of a role that may only insert keep their numbers.
+    IF NOT (has_table_privilege(TG_RELID, 'SELECT') AND has_table_privilege(TG_RELID, 'UPDATE')) THEN
+      RETURN NULL;
+    END IF;
     -- This update queues the trigger again, behind the application's deferred constraints, which may wait for other transactions.
     EXECUTE format('SET CONSTRAINTS %I.%I DEFERRED', TG_TABLE_SCHEMA, TG_NAME);
     EXECUTE format('UPDATE %s SET topic = topic WHERE ctid = $1', TG_RELID::regclass) USING NEW.ctid;

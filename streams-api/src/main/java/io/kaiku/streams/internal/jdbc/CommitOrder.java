@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal.jdbc;
 
+import io.kaiku.node.metrics.LogThrottle;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Savepoint;
@@ -19,11 +20,19 @@ final class CommitOrder {
   private static final Logger LOG = LoggerFactory.getLogger(CommitOrder.class);
   private static final String SCRIPT = "kaiku_outbox_order";
   private static final long RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
+  private static final LogThrottle PRIVILEGE_LOG = new LogThrottle();
 
   private static final String IS_ENABLED =
       """
       SELECT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = 'kaiku_outbox'::regclass
         AND tgname = 'kaiku_outbox_order' AND tgenabled IN ('O', 'A'))\
+      """;
+
+  /** The trigger runs with the privileges of the role that commits, and makes the same check. */
+  private static final String MAY_RENUMBER =
+      """
+      SELECT has_table_privilege('kaiku_outbox', 'SELECT')
+        AND has_table_privilege('kaiku_outbox', 'UPDATE')\
       """;
 
   private static final String CACHES_NUMBERS =
@@ -50,6 +59,13 @@ final class CommitOrder {
       throw new SQLException(
           "the sequence of kaiku_outbox caches numbers, which reorders events; run ALTER TABLE"
               + " kaiku_outbox ALTER id SET CACHE 1");
+    }
+    if (!Sql.test(connection, MAY_RENUMBER)
+        && PRIVILEGE_LOG.record(1, System.nanoTime() / 1_000_000) > 0) {
+      LOG.warn(
+          "concurrent transactions can publish the events of a key out of order, because their"
+              + " role may not renumber rows; grant it SELECT and UPDATE on {}",
+          location.table());
     }
     Failure last = lastFailure;
     if (Sql.test(connection, IS_ENABLED)

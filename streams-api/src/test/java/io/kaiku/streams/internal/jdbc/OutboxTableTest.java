@@ -168,6 +168,31 @@ class OutboxTableTest {
   }
 
   @Test
+  void aRoleThatMayNotRenumberRowsIsWarnedAndStillAddsEvents() throws Exception {
+    String schema = database.direct().getCurrentSchema();
+    database.execute("CREATE ROLE writer LOGIN; GRANT USAGE ON SCHEMA " + schema + " TO writer");
+    var restricted = server.dataSource(schema);
+    restricted.setUser("writer");
+    try (var log = new CapturedLog();
+        Connection connection = begin(restricted)) {
+      int event = 0;
+      for (String privileges :
+          List.of("INSERT", "INSERT, UPDATE", "INSERT, SELECT, UPDATE (refusal)")) {
+        database.execute(
+            "REVOKE ALL ON kaiku_outbox FROM writer; GRANT "
+                + privileges
+                + " ON kaiku_outbox TO writer");
+        table = OutboxTable.open(restricted, "orders");
+        add(connection, ++event);
+        connection.commit();
+      }
+      log.awaitLine("out of order", "grant it SELECT and UPDATE");
+    }
+
+    assertThat(events()).containsExactly(1, 2, 3);
+  }
+
+  @Test
   void aTableThatCanLoseOrReorderEventsIsReported() {
     database.execute(
         "ALTER TABLE kaiku_outbox SET UNLOGGED; ALTER TABLE kaiku_outbox ALTER id SET CACHE 9");
