@@ -15,13 +15,12 @@ import org.slf4j.LoggerFactory;
  * A stored format: a table, and the script that creates it with all that belongs to it. The name of
  * its primary key holds the version, because that survives every dump and needs no further table.
  */
-record Layout(String table, int version) {
+record Layout(String table, int version, int minServerVersion) {
   private static final String SCRIPTS = "/io/kaiku/streams/jdbc/";
 
   /** The advisory lock for creating tables: "KaikuDDL" in ASCII. */
   private static final long LOCK = 0x4b61696b7544444cL;
 
-  private static final int MIN_SERVER_VERSION = 14;
   private static final LogThrottle DURABILITY_LOG = new LogThrottle();
 
   private static final String IS_DURABLE =
@@ -35,12 +34,14 @@ record Layout(String table, int version) {
       throw new SQLException("the database is " + product + ", but Kaiku supports PostgreSQL");
     }
     int major = connection.getMetaData().getDatabaseMajorVersion();
-    if (major < MIN_SERVER_VERSION) {
+    if (major < minServerVersion) {
       throw new SQLException(
           "the database is PostgreSQL "
               + major
-              + ", but Kaiku needs at least version "
-              + MIN_SERVER_VERSION);
+              + ", but "
+              + table
+              + " needs at least version "
+              + minServerVersion);
     }
     // CREATE TABLE IF NOT EXISTS fails if another transaction is creating the table.
     Sql.execute(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED");

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * trigger. Each read therefore starts at the lowest number, and rows are deleted one by one.
  */
 public final class OutboxTable {
-  private static final Layout LAYOUT = new Layout("kaiku_outbox", 1);
+  private static final Layout LAYOUT = new Layout("kaiku_outbox", 1, 14);
   private static final int MAX_ROWS = 512;
   private static final int MAX_BYTES = 4 << 20;
 

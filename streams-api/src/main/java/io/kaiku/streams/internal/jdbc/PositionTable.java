@@ -18,7 +18,7 @@ import java.util.UUID;
  * generation without a reset.
  */
 final class PositionTable {
-  static final Layout LAYOUT = new Layout("kaiku_positions", 1);
+  static final Layout LAYOUT = new Layout("kaiku_positions", 1, 13);
 
   /** The most rows that one call of {@link #prune} deletes. */
   static final int PRUNED_ROWS = 1_024;
