@@ -258,15 +258,20 @@ class HandlerPayloadTest {
   static class Idle {}
 
   @Test
-  void anAnnotationThatWouldHaveNoEffectIsRejected() {
+  void anAnnotationWithoutEffectCausesAWarning() {
     var beans = new DefaultListableBeanFactory();
     beans.registerBeanDefinition(
         "bean", new RootBeanDefinition(Handlers.class, "prototype", Handlers::new));
-    assertThatThrownBy(() -> new HandlerScanner(beans))
-        .hasMessageContaining("has the scope prototype");
+    assertThat(new HandlerScanner(beans).warnings)
+        .singleElement()
+        .asString()
+        .contains("has the scope prototype");
 
     beans.registerBeanDefinition("bean", new RootBeanDefinition(Idle.class));
-    assertThatThrownBy(() -> new HandlerScanner(beans)).hasMessageContaining("serves no interface");
+    assertThat(new HandlerScanner(beans).warnings)
+        .singleElement()
+        .asString()
+        .contains("serves no interface");
   }
 
   private static <T> T await(CompletionStage<T> stage) {
