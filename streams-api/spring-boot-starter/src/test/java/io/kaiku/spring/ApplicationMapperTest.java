@@ -3,7 +3,9 @@ package io.kaiku.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.codec.Codec;
@@ -104,6 +106,42 @@ class ApplicationMapperTest {
       assertThat(receiver.of(Invoice.class).decode(on.of(Invoice.class).encode(invoice)))
           .hasToString("Invoice[total=1999]");
     }
+  }
+
+  static final class Sku {
+    private final String code;
+
+    private Sku(char[] letters) {
+      code = new String(letters);
+    }
+
+    static Sku parse(String code) {
+      return new Sku(code.toCharArray());
+    }
+
+    public String getCode() {
+      return code;
+    }
+  }
+
+  abstract static class SkuAsText {
+    @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
+    static Sku parse(String code) {
+      return Sku.parse(code);
+    }
+
+    @JsonValue
+    abstract String getCode();
+  }
+
+  @Test
+  void aClassThatIsWrittenCompletelyIsPublishedForSubscribersOfAnotherClass() {
+    var beans = new DefaultListableBeanFactory();
+    beans.registerSingleton("mapper", new ObjectMapper().addMixIn(Sku.class, SkuAsText.class));
+    Codec<Object> codec = new PayloadCodecs(beans, new KaikuProperties.Codecs()).of(Sku.class);
+
+    assertThat(codec.encode(Sku.parse("tea"))).isEqualTo(json("{'code':'tea'}"));
+    assertThat(codec.decode(json("'tea'"))).hasFieldOrPropertyWithValue("code", "tea");
   }
 
   @JsonTypeInfo(use = JsonTypeInfo.Id.CLASS)

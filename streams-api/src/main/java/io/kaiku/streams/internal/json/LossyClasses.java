@@ -16,8 +16,10 @@ import com.fasterxml.jackson.databind.deser.ValueInstantiator;
 import com.fasterxml.jackson.databind.ser.PropertyWriter;
 import java.lang.annotation.Annotation;
 import java.time.ZonedDateTime;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /** Recognises, from their definition, the classes that Kaiku's mapper may not read back intact. */
@@ -33,8 +35,7 @@ final class LossyClasses {
           instanceof BeanDeserializerBase deserializer)) {
         return false; // The application has supplied a deserialiser.
       }
-      ValueInstantiator creator = deserializer.getValueInstantiator();
-      if (!(creator.canCreateUsingDefault() || creator.canCreateFromObjectWith())
+      if (!hasCreator(deserializer)
           || JavaTypes.hasAnnotation(type, LossyClasses::isIgnoredOrRefused)) {
         return true;
       }
@@ -57,6 +58,28 @@ final class LossyClasses {
     }
   }
 
+  /**
+   * Returns whether all fields of a class are written, but no value can be created from them.
+   * Subscribers then either declare another class or fail, so none receives a wrong value.
+   */
+  static boolean isWriteOnly(BeanDescription bean, JsonSerializer<?> serializer) {
+    Set<String> written = new HashSet<>();
+    serializer.properties().forEachRemaining(property -> written.add(property.getName()));
+    Set<String> fields = new HashSet<>();
+    JavaTypes.fieldsOf(bean.getBeanClass()).forEach(field -> fields.add(field.getName()));
+    bean.findProperties().stream()
+        .filter(property -> written.contains(property.getName()))
+        .forEach(property -> fields.remove(property.getInternalName()));
+    try {
+      return fields.isEmpty()
+          && newContext().findContextualValueDeserializer(bean.getType(), null)
+              instanceof BeanDeserializerBase deserializer
+          && !hasCreator(deserializer);
+    } catch (JsonMappingException | RuntimeException e) {
+      return false;
+    }
+  }
+
   /** Returns the sealed type that a class extends through a non-sealed one, and is unknown to. */
   static Optional<Class<?>> openAncestorOf(Class<?> type) {
     return SealedTypes.rootOf(type) != type
@@ -68,6 +91,11 @@ final class LossyClasses {
                         ? Stream.<Class<?>>of(SealedTypes.rootOf(parent))
                         : openAncestorOf(parent).stream())
             .findFirst();
+  }
+
+  private static boolean hasCreator(BeanDeserializerBase deserializer) {
+    ValueInstantiator creator = deserializer.getValueInstantiator();
+    return creator.canCreateUsingDefault() || creator.canCreateFromObjectWith();
   }
 
   private static boolean hasLossyPart(JavaType type, DeserializationContext context)

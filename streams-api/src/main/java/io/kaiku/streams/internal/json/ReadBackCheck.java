@@ -27,7 +27,8 @@ import org.slf4j.LoggerFactory;
  * Other classes keep their serialisers, so they cost nothing.
  *
  * <p>If a value changes although the application's mapper would preserve it, writing fails. If no
- * mapper preserves it, a warning is logged once, because subscribers may read it as another class.
+ * mapper preserves it, or its class lacks only a creator, a warning is logged once, because
+ * subscribers may read it as another class.
  */
 final class ReadBackCheck extends BeanSerializerModifier {
   private static final long serialVersionUID = 1;
@@ -52,20 +53,25 @@ final class ReadBackCheck extends BeanSerializerModifier {
     }
     Optional<Class<?>> ancestor = LossyClasses.openAncestorOf(bean.getBeanClass());
     return ancestor.isPresent() || LossyClasses.mayLoseContent(bean, inner)
-        ? new Checker(serializer, new ClassCheck(ancestor.orElse(bean.getBeanClass())))
+        ? new Checker(
+            serializer,
+            new ClassCheck(
+                ancestor.orElse(bean.getBeanClass()), LossyClasses.isWriteOnly(bean, inner)))
         : serializer;
   }
 
   /** Checks the values of one class. Thread-safe. */
   private final class ClassCheck {
     private final Class<?> type;
+    private final boolean writeOnly;
     private final JsonMapping.Writer<Object> writer;
     private final JsonMapping.Reader<Object> reader;
     private final AtomicInteger remaining = new AtomicInteger(SAMPLES);
 
-    ClassCheck(Class<?> type) {
+    ClassCheck(Class<?> type, boolean writeOnly) {
       JsonMapping own = Jackson2Mapping.UNCHECKED;
       this.type = type;
+      this.writeOnly = writeOnly;
       this.writer = own.writer(type);
       this.reader =
           application == null
@@ -83,12 +89,17 @@ final class ReadBackCheck extends BeanSerializerModifier {
           remaining.decrementAndGet();
         }
       } else if (isPreservedByApplication(value)) {
-        throw JsonMappingException.from(
-            provider,
+        String message =
             "only the application's mapper preserves "
                 + type.getName()
                 + ", so set kaiku.bus.codecs.application-mapper=true; with Kaiku's mapper, "
-                + problem);
+                + problem;
+        if (!writeOnly) {
+          throw JsonMappingException.from(provider, message);
+        }
+        if (remaining.getAndSet(0) > 0) {
+          LOG.warn("subscribers must declare another class: {}", message);
+        }
       } else if (remaining.getAndSet(0) > 0) {
         LOG.warn(
             "{} is published as JSON, but {}; unless its subscribers declare another class, add"
