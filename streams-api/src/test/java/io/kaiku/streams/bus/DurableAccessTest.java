@@ -7,6 +7,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.Topic;
@@ -25,11 +26,14 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Checks where the access lists of a durable topic come from, and which peers enforce them. */
+@ResourceLock(CapturedLog.LOCK)
 class DurableAccessTest {
   private static final MemoryBuses BUSES = new MemoryBuses();
   private static final Codec<Integer> CODEC = Codec.json(Integer.class);
+  private static final String FORWARDING = "durable.topic.forward-live = on\n";
 
   @TempDir private Path directory;
 
@@ -225,8 +229,33 @@ class DurableAccessTest {
   }
 
   @Test
-  void aKeeperForwardsLiveEventsForAsLongAsANeighbourSubscribes() {
+  void aListedKeeperWithoutTheListWarnsInsteadOfForwarding() {
     EventBus keeper = keeper("");
+    try (var log = new CapturedLog();
+        EventBus shop = behind(keeper);
+        EventBus outsider = behind(keeper)) {
+      EventTopic<Integer> restricted = shop.topic("orders", CODEC, only(shop, keeper));
+      var unused = outsider.peer().topic("orders").join();
+      Topic kept = keeper.peer().topic("orders");
+
+      Poll.until(
+          "the keeper has reacted",
+          () ->
+              kept.peers().joined()
+                  || log.lines().stream()
+                      .anyMatch(
+                          line ->
+                              line.contains(outsider.id())
+                                  && line.contains("orders.forward-live")));
+
+      assertThat(kept.peers().joined()).isFalse();
+      assertThat(Poll.done(restricted.publish(1)).received()).isEmpty();
+    }
+  }
+
+  @Test
+  void aKeeperForwardsLiveEventsForAsLongAsANeighbourSubscribes() {
+    EventBus keeper = keeper(FORWARDING);
     try (EventBus shop = behind(keeper);
         EventBus screen = behind(keeper)) {
       List<Integer> seen = new CopyOnWriteArrayList<>();
@@ -243,8 +272,9 @@ class DurableAccessTest {
 
   @Test
   void keepersDoNotKeepEachOtherInTheLiveTopic() {
-    EventBus first = keeper("");
-    EventBus second = BUSES.start("eu", Orders.keptIn(directory.resolve("second")), first);
+    EventBus first = keeper(FORWARDING);
+    EventBus second =
+        BUSES.start("eu", Orders.keptIn(directory.resolve("second")) + FORWARDING, first);
     var joined = BUSES.start("eu", "", first, second).peer().topic("orders").join();
     List<Topic> topics = List.of(first.peer().topic("orders"), second.peer().topic("orders"));
     topics.forEach(topic -> Poll.done(topic.ready(2, Duration.ofMinutes(1))));
@@ -262,7 +292,7 @@ class DurableAccessTest {
     EventBus before = keeper("");
     Poll.done(open(before, only(before)).publish(1));
     Poll.done(before.stop());
-    EventBus keeper = keeper("durable.keep = [orders, news]");
+    EventBus keeper = keeper(FORWARDING + "durable.keep = [orders, news]");
     EventBus screen = BUSES.start("eu", "", keeper);
 
     var unused = screen.peer().topic("orders").join();

@@ -75,6 +75,7 @@ final class Site {
                     .identity(identity)
                     .listen(CommandPeer.LOOPBACK)
                     .uplinkRelay(true)
+                    .config("kaiku.durable.topic.forward-live = on")
                     .config(ACKNOWLEDGEMENTS)
                     .config(
                         "kaiku.durable.directory = "

@@ -131,6 +131,11 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     return Stream.concat(kept.stream(), settings.topicNames().stream());
   }
 
+  /** Returns whether the settings ask this keeper to forward the live events of a topic. */
+  public boolean forwardsLive(String topic) {
+    return settings.of(topic).forwardsLive();
+  }
+
   public TopicLists lists() {
     return lists;
   }

@@ -44,6 +44,7 @@ record ManifestSettings(
     int dataCentres,
     long leaseDelayMs,
     int maxDeadLetters,
+    boolean forwardsLive,
     Manifest.Retention retention,
     Manifest.Access access) {
   private static final long MIN_AGE_MS = 3_600_000;
@@ -80,6 +81,7 @@ record ManifestSettings(
             count(path, topic, "data-centres"),
             topic.getBoolean("delay-leases") ? Leases.DURATION_MS : 0,
             count(path, topic, "max-dead-letters-per-consumer"),
+            topic.getBoolean("forward-live"),
             new Manifest.Retention(
                 Math.min(maxAgeMs, Batch.MAX_NUMBER),
                 maxBytes == 0 ? Long.MAX_VALUE : maxBytes,

@@ -69,13 +69,13 @@ public final class DurableRuntime {
         });
   }
 
-  /** Starts to forward the live events of the kept topics. A postbox has none. */
+  /** Starts to watch the live subscribers of the kept topics. A postbox has none. */
   void forwardLiveEvents(TopicManager topics) {
     for (String topic : module.keptTopics()) {
       if (!Mailbox.isPostbox(topic)
           && pubSub.outlet().isEmpty()
           && pubSub.settings().router().limits().peer().isTopicName(topic)) {
-        var forwarder = new LiveForwarder(topic, peer.id(), module, pubSub, topics);
+        var forwarder = new LiveForwarder(topic, peer, module, pubSub, topics);
         forwarders.put(topic, forwarder);
         var unused = pubSub.watch(topic, state -> forwarder.update());
       }

@@ -1,11 +1,16 @@
 package io.kaiku.streams.internal.peer;
 
+import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.PeerHandle;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
+import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.topic.TopicManager;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -13,22 +18,28 @@ import org.slf4j.LoggerFactory;
 /**
  * Makes a keeper forward the live events of one topic, for publishers and subscribers that cannot
  * dial each other. The keeper joins the topic only while a neighbour subscribes to it, so a topic
- * without subscribers causes no gossip, and no publisher takes the keeper for its first subscriber.
- * Thread-safe.
+ * without subscribers causes no gossip. Thread-safe.
+ *
+ * <p>Forwarding needs a setting, because a keeper cannot know whether other peers restrict the
+ * topic, and because publishers count it as a subscriber.
  */
 final class LiveForwarder {
   private static final Logger LOG = LoggerFactory.getLogger(LiveForwarder.class);
 
+  /** The time that a new neighbour has for reporting its addresses. */
+  private static final long IDENTIFY_MS = 3_000;
+
   private final String topic;
-  private final PeerId self;
+  private final PeerHandle self;
   private final DurableModule module;
   private final PubSub pubSub;
   private final TopicManager topics;
+  private final AtomicBoolean warned = new AtomicBoolean();
   private @Nullable Registration joined;
-  private boolean warned;
+  private boolean isCheckPending;
 
   LiveForwarder(
-      String topic, PeerId self, DurableModule module, PubSub pubSub, TopicManager topics) {
+      String topic, PeerHandle self, DurableModule module, PubSub pubSub, TopicManager topics) {
     this.topic = topic;
     this.self = self;
     this.module = module;
@@ -36,11 +47,13 @@ final class LiveForwarder {
     this.topics = topics;
   }
 
-  /** Joins or leaves the topic. Other keepers do not count, or they would keep each other in it. */
+  /** Joins or leaves the topic. */
   synchronized void update() {
-    boolean isNeeded =
-        module.lists().mayForward(topic, self)
-            && pubSub.state(topic).peers().stream().anyMatch(peer -> !module.isKeeper(topic, peer));
+    if (!module.forwardsLive(topic)) {
+      scheduleCheck();
+      return;
+    }
+    boolean isNeeded = module.lists().mayForward(topic, self.id()) && !subscribers().isEmpty();
     if (isNeeded && joined == null) {
       join();
     } else if (!isNeeded && joined != null) {
@@ -49,12 +62,58 @@ final class LiveForwarder {
     }
   }
 
+  /** Other keepers do not count, or they would keep each other in the topic. */
+  private List<PeerId> subscribers() {
+    return pubSub.state(topic).peers().stream()
+        .filter(peer -> !module.isKeeper(topic, peer))
+        .toList();
+  }
+
+  private void scheduleCheck() {
+    if (!isCheckPending && !warned.get() && !subscribers().isEmpty()) {
+      isCheckPending = true;
+      var unused =
+          self.tools()
+              .alarms()
+              .in(IDENTIFY_MS, () -> ApiFutures.runCallback(this::checkSubscribers));
+    }
+  }
+
+  /** Looks for a subscriber without an address, which may depend on this keeper. */
+  private synchronized void checkSubscribers() {
+    isCheckPending = false;
+    if (pubSub.state(topic).joined()) {
+      return;
+    }
+    List<PeerId> subscribers = subscribers();
+    var unused =
+        self.peerstore()
+            .ask(
+                (store, nowMs) ->
+                    subscribers.stream()
+                        .flatMap(peer -> store.info(peer, nowMs).stream())
+                        .filter(info -> info.addresses().isEmpty())
+                        .findAny())
+            .thenAccept(found -> found.ifPresent(info -> warnOf(info.peer())));
+  }
+
+  private void warnOf(PeerId subscriber) {
+    if (!warned.getAndSet(true)) {
+      LOG.warn(
+          "the subscriber {} of topic {} has no known address, so it can miss the live events of"
+              + " publishers that it cannot dial; to forward them, give this keeper the topic's"
+              + " access lists and set {} = on",
+          subscriber,
+          topic,
+          ConfigUtil.joinPath("kaiku", "durable", "topics", topic, "forward-live"));
+    }
+  }
+
   private void join() {
     try {
       joined = topics.get(topic).join();
     } catch (KaikuException.TopicRefused e) {
-      if (!warned) {
-        warned = true;
+      if (!warned.getAndSet(true)) {
         LOG.warn(
             "this keeper cannot forward the live events of topic {}: {}", topic, e.getMessage());
       }
