@@ -63,6 +63,21 @@ class LeafConfirmationTest {
   }
 
   @Test
+  void aGatewayPublishesOnAKeptTopicThatItsSettingsExempt() throws Exception {
+    Peer gateway =
+        backend.start(
+            keeper(directory.resolve("store"), TOPIC)
+                .config("uplink.serve.live-topics = [readings]"));
+    BlockingQueue<String> inbox = subscribe(gateway, TOPIC);
+    try (Leaf leaf = leaf(directory.resolve("leaf"), gateway).open()) {
+      leaf.publish(TOPIC, "21.5");
+      leaf.sync();
+    }
+
+    assertThat(take(inbox, 1)).containsExactly("21.5");
+  }
+
+  @Test
   void aGatewayThatHasJustStartedLearnsOfAnotherKeeper() throws IOException {
     Peer keeper = backend.start(keeper(directory.resolve("store"), TOPIC));
     var unused = subscribe(keeper, TOPIC);
@@ -78,7 +93,7 @@ class LeafConfirmationTest {
     done(keeper.stop());
     var unused = subscribe(gateway, TOPIC);
 
-    assertEventStays(gateway, "the topic is durable");
+    assertEventStays(gateway, "kaiku.uplink.serve.live-topics");
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.kaiku.uplink.actor;
 import com.typesafe.config.Config;
 import io.kaiku.uplink.core.UplinkClient;
 import java.util.List;
+import java.util.Set;
 
 /**
  * The settings below {@code kaiku.uplink}, which {@code reference.conf} explains.
@@ -14,7 +15,8 @@ public record UplinkSettings(
     UplinkClient.Config client,
     boolean serviceEnabled,
     int maxUplinks,
-    int maxMessageBytes) {
+    int maxMessageBytes,
+    Set<String> liveTopics) {
   private static final int MAX_RELAYS = 8;
 
   /**
@@ -52,7 +54,8 @@ public record UplinkSettings(
             "serve.max-message-bytes",
             uplink.getBytes("serve.max-message-bytes"),
             64 << 20,
-            " bytes"));
+            " bytes"),
+        Set.copyOf(uplink.getStringList("serve.live-topics")));
   }
 
   /** Returns whether the peer publishes through an uplink. */

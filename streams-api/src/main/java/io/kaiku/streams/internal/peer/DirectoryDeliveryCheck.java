@@ -10,6 +10,7 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.services.core.Offer;
 import io.kaiku.uplink.actor.DeliveryCheck;
+import io.kaiku.uplink.actor.UplinkSettings;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
@@ -30,23 +31,20 @@ public final class DirectoryDeliveryCheck implements DeliveryCheck {
 
   private final DirectoryModule directory;
   private final Set<String> configured;
+  private final Set<String> liveTopics;
   private final CompletableFuture<Running> running = new CompletableFuture<>();
-
-  /**
-   * The peer that has last announced each keeper service. An entry outlasts the offer, because a
-   * topic stays durable while its keepers are down.
-   */
-  private final SequencedMap<String, PeerId> keepers = new LinkedHashMap<>();
+  private final AnnouncedKeepers keepers = new AnnouncedKeepers(MAX_TOPICS);
 
   /** One lookup for each topic is enough, because neighbours push later changes. */
   private final SequencedMap<String, CompletionStage<?>> lookups = new LinkedHashMap<>();
 
   private record Running(PeerHandle peer, PubSub pubSub) {}
 
-  DirectoryDeliveryCheck(DirectoryModule directory, DurableModule durable, boolean isRelay) {
+  DirectoryDeliveryCheck(DirectoryModule directory, DurableModule durable, UplinkSettings uplink) {
     this.directory = directory;
     this.configured = durable.configuredTopics().collect(Collectors.toUnmodifiableSet());
-    if (isRelay) {
+    this.liveTopics = uplink.liveTopics();
+    if (uplink.serviceEnabled()) {
       directory.observeOffers(this::onOffer);
     }
   }
@@ -62,12 +60,9 @@ public final class DirectoryDeliveryCheck implements DeliveryCheck {
 
   @Override
   public @Nullable String refusalOf(String topic) {
-    if (configured.contains(topic)) {
-      return durable("by the relay's settings");
-    }
-    PeerId keeper = keeperOf(DurableModule.serviceOf(topic));
-    if (keeper != null) {
-      return durable("kept by " + keeper);
+    String evidence = liveTopics.contains(topic) ? null : whyDurable(topic);
+    if (evidence != null) {
+      return durable(evidence);
     }
     return running.isDone() && isIgnoredByAll(running.join().pubSub, topic)
         ? "the topic's only subscribers are queue groups or filter by subject, so they would"
@@ -78,8 +73,8 @@ public final class DirectoryDeliveryCheck implements DeliveryCheck {
   private static String durable(String evidence) {
     return "the topic is durable ("
         + evidence
-        + "), and keepers cannot store the events of devices; publish to a topic without keepers,"
-        + " and let a service store them";
+        + "), and keepers cannot store the events of devices; use a topic without keepers, or"
+        + " list it in the relay's kaiku.uplink.serve.live-topics";
   }
 
   private boolean isIgnoredByAll(PubSub pubSub, String topic) {
@@ -104,26 +99,32 @@ public final class DirectoryDeliveryCheck implements DeliveryCheck {
                       .lookUp(local.peer, DurableModule.serviceOf(topic))
                       .runAfterBoth(directory.lookUp(local.peer, hintOf(topic)), () -> {}));
     }
-    remember(lookups, topic, lookup);
+    lookups.putLast(topic, lookup);
+    if (lookups.size() > MAX_TOPICS) {
+      lookups.pollFirstEntry();
+    }
     return lookup;
   }
 
-  private synchronized @Nullable PeerId keeperOf(String service) {
-    return keepers.get(service);
+  private @Nullable String whyDurable(String topic) {
+    if (configured.contains(topic)) {
+      return "by the relay's settings";
+    }
+    String service = DurableModule.serviceOf(topic);
+    List<Offer> offers = directory.index().providersOf(service);
+    if (!offers.isEmpty()) {
+      keepers.onAnnounced(service, offers.getFirst().peer());
+      return "kept by " + offers.getFirst().peer();
+    }
+    PeerId keeper = keepers.onMissing(service, System.nanoTime() / 1_000_000);
+    return keeper == null ? null : "kept until recently by " + keeper;
   }
 
-  private synchronized void onOffer(Offer offer) {
+  private void onOffer(Offer offer) {
     for (String service : offer.services().keySet()) {
       if (service.startsWith(KEEPER_PREFIX)) {
-        remember(keepers, service, offer.peer());
+        keepers.onAnnounced(service, offer.peer());
       }
-    }
-  }
-
-  private static <V> void remember(SequencedMap<String, V> recent, String key, V value) {
-    recent.putLast(key, value);
-    if (recent.size() > MAX_TOPICS) {
-      recent.pollFirstEntry();
     }
   }
 

@@ -167,7 +167,7 @@ public record PeerProtocols(
             durable,
             streams.overlay() ? Optional.of(new ReportRouterModule()) : Optional.empty(),
             uplink,
-            new DirectoryDeliveryCheck(directory, durable, uplink.serviceEnabled()),
+            new DirectoryDeliveryCheck(directory, durable, uplink),
             traffic,
             List.copyOf(custom));
     protocols.requireDistinctProtocolIds();
