@@ -150,6 +150,8 @@
           </environmentVariables>
           <systemPropertyVariables>
             <io.netty.leakDetection.level>paranoid</io.netty.leakDetection.level>
+            <!-- A leak is reported with its allocation. Raise this to see the later accesses too, which is slow. -->
+            <io.netty.leakDetection.targetRecords>0</io.netty.leakDetection.targetRecords>
             <io.netty.customResourceLeakDetector>io.kaiku.netty.testing.LeakRecorder</io.netty.customResourceLeakDetector>
           </systemPropertyVariables>
         </configuration>

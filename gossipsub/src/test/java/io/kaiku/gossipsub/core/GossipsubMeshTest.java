@@ -21,6 +21,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import java.util.List;
+import java.util.TreeSet;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -280,7 +281,7 @@ class GossipsubMeshTest {
     assertThat(namesIn(router.sentTo(4))).isEqualTo(names);
     router.up(5).receive(5, sub("topic 9999", "other", "topic 5000"));
     assertThat(router.sentTo(5).getFirst()).isEqualTo(sub("topic 5000", "topic 9999"));
-    assertThat(namesIn(router.sentTo(5))).containsAll(names);
+    assertThat(new TreeSet<>(namesIn(router.sentTo(5)))).isEqualTo(new TreeSet<>(names));
     router.handle(new In.Fired<>(GossipsubTimer.SEND_SUBSCRIPTIONS));
     assertThat(router.recipients()).isEmpty();
     router.up(6, Direction.INBOUND, Gossipsub.PROTOCOLS.getFirst());

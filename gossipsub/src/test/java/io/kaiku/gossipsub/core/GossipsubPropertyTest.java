@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.IntFunction;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** For any sequence of commands and RPCs, the router does not throw and its state stays bounded. */
@@ -223,8 +224,18 @@ class GossipsubPropertyTest {
 
   @Test
   void nothingThrowsAndEverythingStaysBounded() {
+    runChaos(10);
+  }
+
+  @Test
+  @Tag("long")
+  void nothingThrowsAndEverythingStaysBoundedWithManySeeds() {
+    runChaos(60);
+  }
+
+  private static void runChaos(int seeds) {
     SeedRunner.each(
-        30,
+        seeds,
         seed -> {
           var chaos = new Chaos(seed);
           for (int i = 0; i < 2_000; i++) {

@@ -1,11 +1,11 @@
 package io.kaiku.netty.testing;
 
 import io.kaiku.kernel.bytes.Bytes;
-import java.security.MessageDigest;
 import java.util.SplittableRandom;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import java.util.zip.CRC32C;
 
 /** A synchronous publisher that emits chunks on the thread that requests them. */
 public final class ChunkPublisher implements Flow.Publisher<Bytes> {
@@ -47,14 +47,17 @@ public final class ChunkPublisher implements Flow.Publisher<Bytes> {
         });
   }
 
-  /** Returns the SHA-256 of what {@link #random} publishes for the same arguments. */
+  /**
+   * Returns the {@link HashingSubscriber#hash} of what {@link #random} publishes for the same
+   * arguments.
+   */
   public static String hashOf(long seed, long size, int chunk) {
-    MessageDigest digest = HashingSubscriber.sha256();
+    var checksum = new CRC32C();
     ChunkPublisher publisher = random(seed, size, chunk);
     for (Bytes next = publisher.chunks.get(); next != null; next = publisher.chunks.get()) {
-      digest.update(next.array(), next.offset(), next.size());
+      checksum.update(next.array(), next.offset(), next.size());
     }
-    return Bytes.wrap(digest.digest()).hex();
+    return size + ":" + checksum.getValue();
   }
 
   @Override

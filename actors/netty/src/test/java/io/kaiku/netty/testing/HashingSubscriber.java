@@ -3,18 +3,20 @@ package io.kaiku.netty.testing;
 import io.kaiku.kernel.bytes.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.zip.CRC32C;
 
-/** Reads a substream with controllable demand, and records its size, SHA-256 and first mebibyte. */
+/**
+ * Reads a substream with controllable demand, and records its size, CRC-32C and first mebibyte.
+ * Test JVMs have no intrinsic for SHA-256, which would take longer than the transfer.
+ */
 public final class HashingSubscriber implements Flow.Subscriber<Bytes> {
   private static final int KEPT = 1 << 20;
 
-  private final MessageDigest digest = sha256();
+  private final CRC32C checksum = new CRC32C();
   private final ByteArrayOutputStream kept = new ByteArrayOutputStream();
   private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
   private final CompletableFuture<String> hash = new CompletableFuture<>();
@@ -49,7 +51,7 @@ public final class HashingSubscriber implements Flow.Subscriber<Bytes> {
 
   @Override
   public void onNext(Bytes chunk) {
-    digest.update(chunk.array(), chunk.offset(), chunk.size());
+    checksum.update(chunk.array(), chunk.offset(), chunk.size());
     if (kept.size() + chunk.size() <= KEPT) {
       kept.write(chunk.array(), chunk.offset(), chunk.size());
     }
@@ -65,7 +67,7 @@ public final class HashingSubscriber implements Flow.Subscriber<Bytes> {
 
   @Override
   public void onComplete() {
-    hash.complete(Bytes.wrap(digest.digest()).hex());
+    hash.complete(size() + ":" + checksum.getValue());
   }
 
   /** Requests more chunks. */
@@ -98,16 +100,11 @@ public final class HashingSubscriber implements Flow.Subscriber<Bytes> {
     return kept.toString(StandardCharsets.UTF_8);
   }
 
-  /** Returns a future of the SHA-256 of all data, which completes when the stream ends. */
+  /**
+   * Returns a future of the size and the checksum of all data, which completes when the stream
+   * ends.
+   */
   public CompletableFuture<String> hash() {
     return hash;
-  }
-
-  static MessageDigest sha256() {
-    try {
-      return MessageDigest.getInstance("SHA-256");
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e);
-    }
   }
 }
