@@ -16,3 +16,5 @@ kaiku:
     durable:
       keep: orders
       directory: ${shop.data}
+    settings:
+      durable.topic.forward-live: true # for subscribers that cannot reach the publisher
