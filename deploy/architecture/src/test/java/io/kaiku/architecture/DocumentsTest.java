@@ -2,7 +2,10 @@ package io.kaiku.architecture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -42,6 +45,24 @@ class DocumentsTest {
   @Test
   void codeBlocksAreValid(@TempDir Path scratch) {
     assertNone(new Snippets(MANUAL, scratch).faults());
+  }
+
+  @Test
+  void guidesListTheImportsOfTheirExamples(@TempDir Path scratch) throws IOException {
+    var snippets = new Snippets(MANUAL, scratch);
+    List<String> stale = new ArrayList<>();
+    for (MarkdownPage page : MANUAL.pages()) {
+      if (Path.of("deploy/docs").equals(page.path().getParent())) {
+        String expected = ImportsSection.updated(MANUAL, snippets, page);
+        if (Boolean.getBoolean("imports.update")) {
+          Files.writeString(MANUAL.root().resolve(page.path()), expected);
+        } else if (!expected.equals(MANUAL.text(page.path()))) {
+          stale.add(
+              page.path() + ": its imports are stale; run this test with -Dimports.update=true");
+        }
+      }
+    }
+    assertNone(stale);
   }
 
   /** Fails with one fault per line. */

@@ -7,6 +7,8 @@ import java.io.StringReader;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import javax.xml.parsers.DocumentBuilderFactory;
@@ -29,18 +31,16 @@ final class Snippets {
               + "/.*\\.java");
 
   private final Manual manual;
-  private final List<String> sources;
+  private final SortedMap<Path, String> sources = new TreeMap<>();
   private final SnippetCommands commands;
   private final SnippetSettings settings;
 
   /** Creates a check that may write files to the directory {@code scratch}. */
   Snippets(Manual manual, Path scratch) {
     this.manual = manual;
-    this.sources =
-        manual.files().stream()
-            .filter(file -> QUOTABLE.matcher(file.toString().replace('\\', '/')).matches())
-            .map(file -> withoutIndentation(manual.text(file)))
-            .toList();
+    manual.files().stream()
+        .filter(file -> QUOTABLE.matcher(file.toString().replace('\\', '/')).matches())
+        .forEach(file -> sources.put(file, withoutIndentation(manual.text(file))));
     this.commands = new SnippetCommands(manual.root());
     this.settings = new SnippetSettings(scratch);
   }
@@ -81,10 +81,21 @@ final class Snippets {
   }
 
   private void requireExcerpt(String code) {
-    String excerpt = withoutIndentation(code);
-    if (sources.stream().noneMatch(source -> source.contains(excerpt))) {
-      throw new IllegalArgumentException("not an excerpt of a compiled example");
+    if (ImportsSection.isImports(code)) {
+      code.lines().forEach(this::sourceOf);
+    } else {
+      sourceOf(code);
     }
+  }
+
+  /** Returns the first compiled example that contains some code, and throws if there is none. */
+  Path sourceOf(String code) {
+    String excerpt = withoutIndentation(code);
+    return sources.entrySet().stream()
+        .filter(source -> source.getValue().contains(excerpt))
+        .findFirst()
+        .orElseThrow(() -> new IllegalArgumentException("not an excerpt of a compiled example"))
+        .getKey();
   }
 
   /** Strips each line and surrounds it with line feeds, so that only whole lines match. */
