@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Random;
 import javax.tools.ToolProvider;
 
@@ -68,8 +69,12 @@ final class GeneratedEvents {
     for (int i = 0; i < count; i++) {
       Source event = composite(3);
       declarations.append(
-          "public static %s event%d() throws Exception { return %s; }\n"
-              .formatted(event.type, i, event.value));
+          String.format(
+              Locale.ROOT,
+              "public static %s event%d() throws Exception { return %s; }\n",
+              event.type,
+              i,
+              event.value));
     }
     return "import java.math.*; import java.net.*; import java.time.*; import java.util.*; import"
         + " com.fasterxml.jackson.annotation.*; public class Events {\n"
@@ -101,7 +106,8 @@ final class GeneratedEvents {
 
   private static Source wrap(String container, String factory, Source element) {
     return new Source(
-        container + "<" + element.type + ">", factory.formatted(element.type, element.value));
+        container + "<" + element.type + ">",
+        String.format(Locale.ROOT, factory, element.type, element.value));
   }
 
   private Source hierarchy(int depth) {
@@ -110,8 +116,12 @@ final class GeneratedEvents {
         List.of("", "", "@JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = \"kind\")")
             .get(random.nextInt(3));
     declarations.append(
-        "%2$s public sealed interface %1$s {} public sealed interface Inner%1$s extends %1$s {} public enum Enum%1$s implements Inner%1$s { ONE }\n"
-            .formatted(root, annotation));
+        String.format(
+            Locale.ROOT,
+            "%2$s public sealed interface %1$s {} public sealed interface Inner%1$s extends %1$s {}"
+                + " public enum Enum%1$s implements Inner%1$s { ONE }\n",
+            root,
+            annotation));
     if (random.nextInt(5) == 0) {
       return new Source(root, "Enum" + root + ".ONE");
     }
@@ -129,12 +139,13 @@ final class GeneratedEvents {
       values.add(component.value);
     }
     declarations.append(
-        "%s public record %s(%s) %s {}\n"
-            .formatted(
-                random.nextInt(4) == 0 ? "@JsonIgnoreProperties(ignoreUnknown = true)" : "",
-                name,
-                String.join(", ", components),
-                parents));
+        String.format(
+            Locale.ROOT,
+            "%s public record %s(%s) %s {}\n",
+            random.nextInt(4) == 0 ? "@JsonIgnoreProperties(ignoreUnknown = true)" : "",
+            name,
+            String.join(", ", components),
+            parents));
     return new Source(name, "new " + name + "(" + String.join(", ", values) + ")");
   }
 
