@@ -62,7 +62,7 @@ final class ServiceHandle {
     this.name = name;
     this.protocol = protocol;
     this.services = PeerAccess.servicesOf(peer);
-PeerAccess.assumedNamesOf(peer).check("services", "access", name);
+    PeerAccess.assumedNamesOf(peer).check("services", "access", name);
     Map<String, List<String>> configured =
         services.settings().access().getOrDefault(name, Map.of());
     this.servers =

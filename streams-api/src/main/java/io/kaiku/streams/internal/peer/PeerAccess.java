@@ -1,9 +1,9 @@
 package io.kaiku.streams.internal.peer;
 
-import io.kaiku.streams.internal.AssumedNames;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.resume.PeerResumption;
 import io.kaiku.services.Services;
+import io.kaiku.streams.internal.AssumedNames;
 import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -18,9 +18,11 @@ public final class PeerAccess {
 
   /** Sets the accessors. {@code Peer} calls this when it is loaded. */
   public static void install(
-      Function<Object, PeerRuntime> accessor, Function<Object, AssumedNames> namesAccessor, Function<Substream, Object> wrapper) {
+      Function<Object, PeerRuntime> accessor,
+      Function<Object, AssumedNames> namesAccessor,
+      Function<Substream, Object> wrapper) {
     runtimes = accessor;
- names = namesAccessor;
+    names = namesAccessor;
     substreams = wrapper;
   }
 
