@@ -11,6 +11,7 @@ import io.kaiku.netty.NettyTransports;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.dns.RefusingResolver;
+import io.kaiku.netty.engine.AllocatorEvents;
 import io.kaiku.node.config.DeprecatedSettings;
 import io.kaiku.node.config.TransportConfigParser;
 import io.kaiku.node.metrics.Counters;
@@ -165,5 +166,10 @@ public final class NodeTransports implements TransportFactory {
       counters.count(name, times);
       log.note(name, remote, () -> detail);
     }
+  }
+
+  /** Keeps the transports from retaining their class loader. Call it before they first start. */
+  public static void allowUnloading() {
+    AllocatorEvents.disable();
   }
 }

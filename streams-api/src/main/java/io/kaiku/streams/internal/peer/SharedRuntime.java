@@ -44,6 +44,7 @@ final class SharedRuntime {
   static SharedRuntime acquire(Optional<ActorSystem<?>> callerSystem, Config config) {
     if (!config.getBoolean("kaiku.node.native-crypto")) {
       NativeCrypto.disable();
+      NodeTransports.allowUnloading();
     }
     JdkTimer.start();
     if (callerSystem.isEmpty()) {
