@@ -475,7 +475,9 @@ public final class Keeper
 
   private KeeperStatus.Health health() {
     return new KeeperStatus.Health(
-        Stream.concat(appender.usage().stream(), subscriptions.usage().stream()).toList(),
+        Stream.of(appender.usage(), subscriptions.usage(), List.of(reads.usage()))
+            .flatMap(List::stream)
+            .toList(),
         retentionClock.leadMs(),
         manifests.ignoredVersion);
   }

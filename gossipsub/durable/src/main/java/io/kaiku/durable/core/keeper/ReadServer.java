@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -42,7 +43,9 @@ final class ReadServer {
   private static final int STEP_BYTES = 8 << 20;
 
   private static final int MAX_WAITING = 4_096;
-  private static final int MAX_WAITING_PER_PEER = 64;
+
+  /** One peer can consume as many subscriptions as a topic can have. */
+  private static final int MAX_WAITING_PER_PEER = 1_024;
 
   /** A request with more wants does not wait, because each sync examines them. */
   private static final int MAX_WAITING_WANTS = 64;
@@ -55,11 +58,20 @@ final class ReadServer {
   private final Expiry expiry;
   private final long incarnation;
   private final SequencedMap<Client, Waiting> waiting = new LinkedHashMap<>();
+
+  /** The sum of the weights of each peer's waiting requests. */
+  private final Map<PeerId, Integer> weights = new LinkedHashMap<>();
+
   private final PageSizer<Client> sizer = new PageSizer<>();
 
   private record Client(PeerId peer, long id) {}
 
-  private record Waiting(Read request, Predicate<StreamId> visible, long untilMs) {}
+  private record Waiting(Read request, Predicate<StreamId> visible, long untilMs) {
+    /** A request with many wants counts as several, which bounds the memory of a peer. */
+    int weight() {
+      return Math.max(1, Math.ceilDiv(request.wants().size(), MAX_WAITING_WANTS));
+    }
+  }
 
   /** The next batch of a {@link Want}. */
   private record Head(long timeMs, StreamId stream, long number, long last) {}
@@ -80,34 +92,63 @@ final class ReadServer {
   /** Queues a request. It is answered after the next sync at the earliest. */
   void onRead(PeerId from, Read request) {
     var client = new Client(from, request.replica() ? -1 : request.client());
-    waiting.remove(client);
-    List<Client> others =
-        waiting.keySet().stream().filter(other -> other.peer.equals(from)).toList();
-    if (others.size() >= MAX_WAITING_PER_PEER) {
-      waiting.remove(others.getFirst());
-    }
+    remove(client);
     long waitMs =
         request.wants().size() > MAX_WAITING_WANTS ? 0 : Math.min(request.waitMs(), MAX_WAIT_MS);
-    waiting.put(
-        client,
+    var read =
         new Waiting(
             request,
             request.replica() ? stream -> true : context.visibleTo(from),
-            context.nowMs + waitMs));
+            context.nowMs + waitMs);
+    // The reader of a dropped request repeats it after a timeout, so all readers take turns.
+    while (weights.getOrDefault(from, 0) + read.weight() > MAX_WAITING_PER_PEER) {
+      remove(
+          waiting.keySet().stream()
+              .filter(other -> other.peer.equals(from))
+              .findFirst()
+              .orElseThrow());
+    }
+    waiting.put(client, read);
+    weights.merge(from, read.weight(), Integer::sum);
   }
 
   /** Drops the waiting requests of peers that may no longer read. */
   void onAccessChanged() {
-    waiting
-        .entrySet()
-        .removeIf(
+    waiting.entrySet().stream()
+        .filter(
             entry ->
-                !entry.getValue().request.replica()
-                    && !context.access.mayRead(entry.getKey().peer));
+                !entry.getValue().request.replica() && !context.access.mayRead(entry.getKey().peer))
+        .map(Map.Entry::getKey)
+        .toList()
+        .forEach(this::remove);
   }
 
   void onDisconnected(PeerId peer) {
     waiting.keySet().removeIf(client -> client.peer.equals(peer));
+    weights.remove(peer);
+  }
+
+  /** Returns the usage of the peer with the most waiting requests. */
+  Limit.Usage usage() {
+    return weights.entrySet().stream()
+        .max(Map.Entry.comparingByValue())
+        .map(
+            most ->
+                new Limit.Usage(
+                    Limit.READERS, most.getValue(), MAX_WAITING_PER_PEER, most.getKey().toString()))
+        .orElse(new Limit.Usage(Limit.READERS, 0, MAX_WAITING_PER_PEER));
+  }
+
+  private void remove(Client client) {
+    Waiting read = waiting.remove(client);
+    if (read != null) {
+      release(client, read);
+    }
+  }
+
+  private void release(Client client, Waiting read) {
+    weights.computeIfPresent(
+        client.peer, (same, sum) -> sum == read.weight() ? null : sum - read.weight());
   }
 
   /**
@@ -129,6 +170,7 @@ final class ReadServer {
             page.batches().stream().mapToLong(Bytes::size).sum()
                 + 128L * page.changes().streams().size();
         context.out.send(entry.getKey().peer, page);
+        release(entry.getKey(), read);
         entries.remove();
       }
     }

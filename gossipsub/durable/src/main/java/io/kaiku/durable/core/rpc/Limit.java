@@ -26,7 +26,11 @@ public enum Limit {
   CONSUMERS(
       Refusal.CONSUMER_LIMIT,
       "consumers of one subscription",
-      "run at most 64, because the others get no work");
+      "run at most 64, because the others get no work"),
+  READERS(
+      Refusal.READER_LIMIT,
+      "waiting reads of one peer",
+      "spread its consumers and replays over more peers");
 
   private final Refusal refusal;
   private final String unit;

@@ -35,7 +35,8 @@ public enum Refusal {
   DEAD_LETTER_QUOTA(
       21,
       "the consumer has reached its quota of dead letters; raise max-dead-letters-per-consumer"),
-  CLOCK_BEHIND(22, "its clock shows a time whose events have already expired; correct the clock");
+  CLOCK_BEHIND(22, "its clock shows a time whose events have already expired; correct the clock"),
+  READER_LIMIT(23, "a peer has too many consumers and replays of the topic, which delays them");
 
   private final int code;
   private final String text;
@@ -64,6 +65,7 @@ public enum Refusal {
           SUBSCRIPTION_LIMIT,
           NAME_LIMIT,
           CONSUMER_LIMIT,
+          READER_LIMIT,
           RESERVED_STATE_LIMIT,
           STATE_LIMIT ->
           TOO_MANY;

@@ -64,13 +64,18 @@ final class HostFixture {
     step(new In.Do<>(new Keeper.Start()));
   }
 
-  void advance(long durationMs) {
+  /** Lets time pass, and returns what the keeper sends then. */
+  List<DurableMessage> advance(long durationMs) {
     nowMs += durationMs;
-    step(new In.Fired<>(new KeeperHost.Timer(config.topic(), Keeper.Timer.TICK)));
+    return step(new In.Fired<>(new KeeperHost.Timer(config.topic(), Keeper.Timer.TICK)));
   }
 
   DurableMessage request(PeerId from, DurableMessage request) {
-    return step(new In.Received<>(from, new Envelope(config.topic(), request))).getFirst();
+    return send(from, request).getFirst();
+  }
+
+  List<DurableMessage> send(PeerId from, DurableMessage request) {
+    return step(new In.Received<>(from, new Envelope(config.topic(), request)));
   }
 
   KeeperStatus status() {

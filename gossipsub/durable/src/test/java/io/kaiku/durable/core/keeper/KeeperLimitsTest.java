@@ -8,11 +8,14 @@ import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Claim;
+import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Defined;
 import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -76,6 +79,20 @@ class KeeperLimitsTest {
   void namesOfSubscriptions() {
     keeper.start("orders", UNLIMITED);
     assertThat(assertAnnounced("too many names", i -> delete("s" + i))).isEqualTo(16_384);
+  }
+
+  @Test
+  void readersOfOnePeer() {
+    keeper.start("orders", UNLIMITED);
+    var first = (Page) keeper.request(CLIENT, new Read(1, 1, 0, false, Cursor.START, List.of(), 0));
+    for (int reader = 1; reader <= 1_025; reader++) {
+      var read = new Read(reader, 2, 0, false, first.changes().cursor(), List.of(), 2_000);
+      assertThat(keeper.send(CLIENT, read)).isEmpty();
+    }
+
+    assertThat(keeper.status().refusal()).isEqualTo(Refusal.READER_LIMIT);
+    assertThat(keeper.advance(2_000)).hasSize(1_024).hasOnlyElementsOfType(Page.class);
+    assertThat(keeper.status().refusal()).isNull();
   }
 
   @Test
