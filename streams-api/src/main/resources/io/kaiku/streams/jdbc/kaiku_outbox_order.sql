@@ -26,6 +26,10 @@ $$;
 
 DO $$
 BEGIN
+  -- The lock and the ctid would each cover only one partition.
+  IF (SELECT relkind <> 'r' OR relhassubclass FROM pg_class WHERE oid = 'kaiku_outbox'::regclass) THEN
+    RAISE feature_not_supported USING MESSAGE = 'the trigger needs a kaiku_outbox without partitions';
+  END IF;
   IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = 'kaiku_outbox'::regclass AND tgname = 'kaiku_outbox_order') THEN
     CREATE CONSTRAINT TRIGGER kaiku_outbox_order AFTER INSERT OR UPDATE OF topic ON kaiku_outbox
       INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION kaiku_outbox_order();

@@ -41,10 +41,8 @@ final class CommitOrder {
         WHERE seqrelid = pg_get_serial_sequence('kaiku_outbox', 'id')::regclass AND seqcache > 1)\
       """;
 
-  /** The trigger updates rows by their ctid, which is unique only in a table without partitions. */
-  private static final String IS_PLAIN_TABLE =
-      "SELECT relkind = 'r' AND NOT relhassubclass FROM pg_class WHERE oid ="
-          + " 'kaiku_outbox'::regclass";
+  /** The SQL state with which the script refuses a partitioned table. */
+  private static final String NOT_SUPPORTED = "0A000";
 
   private record Failure(Location location, long nanos) {}
 
@@ -82,18 +80,16 @@ final class CommitOrder {
       lastFailure = new Failure(location, System.nanoTime());
       LOG.warn(
           "concurrent transactions can publish the events of a key out of order, because {} has no"
-              + " trigger that orders them ({}); run the script {} of kaiku-streams-api as a"
-              + " migration",
+              + " trigger that orders them ({}); {}",
           location.table(),
           e.getMessage(),
-          Layout.pathOf(SCRIPT));
+          NOT_SUPPORTED.equals(e.getSQLState())
+              ? "use a plain table, or lock a row for the key before adding an event"
+              : "run the script " + Layout.pathOf(SCRIPT) + " of kaiku-streams-api as a migration");
     }
   }
 
   private static void install(Connection connection) throws SQLException {
-    if (!Sql.test(connection, IS_PLAIN_TABLE)) {
-      throw new SQLException("the trigger needs a table without partitions");
-    }
     // Writers queue behind a statement that waits for the table.
     Sql.execute(connection, "SET LOCAL lock_timeout = '2s'");
     Layout.run(connection, SCRIPT);

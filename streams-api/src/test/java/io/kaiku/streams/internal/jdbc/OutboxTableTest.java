@@ -168,6 +168,31 @@ class OutboxTableTest {
   }
 
   @Test
+  void aPartitionedTableGetsAWarningInsteadOfTheTrigger() throws Exception {
+    database.execute(
+        """
+        CREATE TABLE parent (LIKE kaiku_outbox INCLUDING DEFAULTS INCLUDING IDENTITY)
+          PARTITION BY LIST (topic);
+        CREATE TABLE part PARTITION OF parent DEFAULT;
+        DROP TABLE kaiku_outbox;
+        ALTER TABLE parent RENAME TO kaiku_outbox;
+        ALTER TABLE kaiku_outbox ADD CONSTRAINT kaiku_outbox_v1 PRIMARY KEY (topic, id)
+        """);
+    try (var log = new CapturedLog();
+        Connection writer = begin(database.direct());
+        Connection owner = database.direct().getConnection()) {
+      table = OutboxTable.open(database.direct(), "orders");
+      log.awaitLine("without partitions");
+      assertThatThrownBy(() -> Layout.run(owner, "kaiku_outbox_order"))
+          .hasMessageContaining("without partitions");
+      add(writer, 1);
+      writer.commit();
+    }
+
+    assertThat(events()).containsExactly(1);
+  }
+
+  @Test
   void aRoleThatMayNotRenumberRowsIsWarnedAndStillAddsEvents() throws Exception {
     String schema = database.direct().getCurrentSchema();
     database.execute("CREATE ROLE writer LOGIN; GRANT USAGE ON SCHEMA " + schema + " TO writer");
