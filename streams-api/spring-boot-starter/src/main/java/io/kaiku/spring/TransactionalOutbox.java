@@ -93,7 +93,7 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
     }
   }
 
-  /** Checks that the relays leave a connection to the application. */
+  /** Warns unless the relays leave a connection to the application. */
   private Database inspect(DataSource source) throws SQLException {
     try (Connection first = source.getConnection()) {
       // A lazy proxy takes no connection until it is used.
@@ -101,11 +101,10 @@ final class TransactionalOutbox implements KaikuOutbox, SmartInitializingSinglet
       try (Connection second = source.getConnection()) {
         second.getMetaData();
       } catch (SQLException e) {
-        throw new KaikuException.Misconfigured(
-            PROPERTY,
-            "the DataSource does not provide two connections at a time: " + e.getMessage(),
-            "enlarge the pool, because the outbox keeps one connection",
-            e);
+        LOG.warn(
+            "the DataSource does not provide two connections at a time ({}); the outbox keeps one,"
+                + " so enlarge the pool if this application runs transactions",
+            e.getMessage());
       }
       return new Database(source, TransactionTracker.observe(source, beans), first.getAutoCommit());
     }

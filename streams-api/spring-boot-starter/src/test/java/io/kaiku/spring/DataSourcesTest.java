@@ -260,13 +260,22 @@ class DataSourcesTest {
   }
 
   @Test
-  void aPoolThatTheRelaysWouldExhaustFailsTheStart() {
+  void anApplicationThatOnlyRelaysNeedsOneConnection() {
+    Inbox<String> published = keepOrders();
     HikariDataSource source = pool(1, true);
-    source.setConnectionTimeout(250);
+    source.setConnectionTimeout(2_000);
     source.setInitializationFailTimeout(60_000);
 
-    application(source, new JdbcTransactionManager(source))
-        .run(context -> assertThat(context).getFailure().hasMessageContaining("two connections"));
+    run(
+        application(source, new JdbcTransactionManager(source)),
+        () -> {
+          new JdbcTemplate(source.getDataSource())
+              .execute(
+                  "INSERT INTO kaiku_outbox (topic, key, subject, headers, payload) VALUES"
+                      + " ('orders', '', '', '{}', 'tea')");
+
+          assertThat(take(published, 1)).containsExactly("tea");
+        });
   }
 
   private HikariDataSource pool(int size, boolean autoCommit) {
