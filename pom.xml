@@ -50,6 +50,12 @@
     <!-- Most test JVMs exit before the optimising compiler and G1 have paid for themselves. -->
     <test.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</test.jvm>
     <test.timeout>180 s</test.timeout>
+    <!--
+      A module whose test classes mostly wait, or that other modules wait for, runs several of them at once.
+      A class that measures or changes the whole process is then @Isolated.
+    -->
+    <test.concurrent>false</test.concurrent>
+    <test.threads>2</test.threads>
     <jacoco.agent />
     <jacoco.skip>true</jacoco.skip>
     <!-- The profile "checks" compiles and runs the tests. -->
@@ -206,6 +212,12 @@
               <configurationParameters>
                 junit.jupiter.execution.timeout.testable.method.default = ${test.timeout}
                 junit.platform.discovery.issue.severity.critical = WARNING
+                junit.jupiter.execution.parallel.enabled = ${test.concurrent}
+                junit.jupiter.execution.parallel.mode.classes.default = concurrent
+                junit.jupiter.execution.parallel.config.strategy = fixed
+                junit.jupiter.execution.parallel.config.fixed.parallelism = ${test.threads}
+                # Without this limit, the pool starts another class whenever a test waits for a future.
+                junit.jupiter.execution.parallel.config.fixed.max-pool-size = ${test.threads}
               </configurationParameters>
             </properties>
             <forkedProcessTimeoutInSeconds>1200</forkedProcessTimeoutInSeconds>

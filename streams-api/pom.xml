@@ -16,6 +16,8 @@
   <properties>
     <module.name>io.kaiku.streams</module.name>
     <maven.javadoc.skip>false</maven.javadoc.skip>
+    <test.concurrent>true</test.concurrent>
+    <test.threads>6</test.threads>
   </properties>
 
   <dependencies>

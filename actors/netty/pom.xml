@@ -15,6 +15,8 @@
 
   <properties>
     <module.name>io.kaiku.netty</module.name>
+    <test.concurrent>true</test.concurrent>
+    <test.threads>4</test.threads>
   </properties>
 
   <dependencies>

@@ -15,6 +15,8 @@
 
   <properties>
     <module.name>io.kaiku.node</module.name>
+    <test.concurrent>true</test.concurrent>
+    <test.threads>3</test.threads>
   </properties>
 
   <dependencies>

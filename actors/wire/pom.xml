@@ -15,6 +15,7 @@
 
   <properties>
     <module.name>io.kaiku.wire</module.name>
+    <test.concurrent>true</test.concurrent>
   </properties>
 
   <dependencies>

@@ -13,6 +13,10 @@
   <name>Kaiku app</name>
   <description>The kaiku command line, the admin server, the web console and the demo.</description>
 
+  <properties>
+    <test.concurrent>true</test.concurrent>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>

@@ -15,6 +15,7 @@
 
   <properties>
     <commonmark.version>0.28.0</commonmark.version>
+    <test.concurrent>true</test.concurrent>
   </properties>
 
   <dependencies>

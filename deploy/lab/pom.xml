@@ -17,6 +17,7 @@
     <!-- The class path of deploy/kaiku. This module fills it, because it is the last one that the command line needs. -->
     <launcher.lib>${project.basedir}/../app/target/kaiku/lib</launcher.lib>
     <grpc.version>1.86.0</grpc.version>
+    <test.concurrent>true</test.concurrent>
   </properties>
 
   <dependencies>

@@ -26,9 +26,11 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
 
 /** Listen addresses on simulated hosts with IPv4, IPv6 or both. */
+@Isolated
 class DualStackTest {
   private static final String LOOPBACK_4 = "/ip4/127.0.0.1/tcp/1";
   private static final String PRIVATE_4 = "/ip4/10.0.0.1/tcp/1";

@@ -13,9 +13,11 @@ import kamon.metric.Instrument;
 import kamon.tag.Lookups;
 import kamon.tag.TagSet;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import scala.jdk.javaapi.CollectionConverters;
 
 /** The instruments that are registered in Kamon. */
+@Isolated
 class MetricsTest {
 
   @Test
