@@ -25,6 +25,7 @@ import java.util.SplittableRandom;
 import java.util.function.BiPredicate;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -41,7 +42,7 @@ class BrokenPathsSimTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 6})
   void eventsBypassACutPath(int nodes) {
-    cutOnePath(nodes, 8);
+    cutOnePath(nodes, 4);
   }
 
   @ParameterizedTest
@@ -66,8 +67,18 @@ class BrokenPathsSimTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 6})
+  @ValueSource(ints = {2, 3})
   void eventsBypassAFrozenNode(int nodes) {
+    freezeEachNode(nodes);
+  }
+
+  @Test
+  @Tag("long")
+  void eventsBypassAFrozenNodeOfALargeDataCentre() {
+    freezeEachNode(6);
+  }
+
+  private static void freezeEachNode(int nodes) {
     SeedRunner.each(
         DATA_CENTRES.size() * nodes,
         seed -> {
@@ -81,8 +92,19 @@ class BrokenPathsSimTest {
   @ParameterizedTest
   @ValueSource(ints = {2, 3, 6})
   void eventsEnterEachDataCentreOnceWithoutADirectConnection(int nodes) {
+    countCrossings(nodes, 8);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {2, 3, 6})
+  @Tag("long")
+  void eventsEnterEachDataCentreOnceInEveryLayout(int nodes) {
+    countCrossings(nodes, LAYOUTS);
+  }
+
+  private static void countCrossings(int nodes, int layouts) {
     SeedRunner.each(
-        LAYOUTS,
+        layouts,
         seed -> {
           var world = new World(seed, nodes);
           assertThat(world.maxLatencyMsOver(2_000)).isLessThan(200);

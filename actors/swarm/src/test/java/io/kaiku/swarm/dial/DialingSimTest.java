@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -58,9 +59,20 @@ class DialingSimTest {
   @ParameterizedTest
   @EnumSource
   void learnedRankingBeatsFixedRules(Network network) {
+    compareRankings(network, 1);
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  @Tag("long")
+  void learnedRankingBeatsFixedRulesWithMoreSeeds(Network network) {
+    compareRankings(network, 3);
+  }
+
+  private static void compareRankings(Network network, int seeds) {
     Figures go = new Figures();
     Figures learned = new Figures();
-    for (int seed = 1; seed <= 3; seed++) {
+    for (int seed = 1; seed <= seeds; seed++) {
       new World(network, seed, true, go).run();
       new World(network, seed, false, learned).run();
     }

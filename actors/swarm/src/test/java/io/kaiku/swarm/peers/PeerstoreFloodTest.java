@@ -171,7 +171,8 @@ class PeerstoreFloodTest {
     assertThat(store.bytes())
         .isLessThanOrEqualTo(config.maxBytes() + connected.size() * KEPT_BYTES);
     assertThat(all).allMatch(info -> info.addresses().size() <= config.perPeer().maxAddresses());
-    assertThat(all.stream().filter(info -> info.presence().connected()).map(PeerInfo::peer))
-        .containsExactlyElementsOf(connected);
+    assertThat(
+            all.stream().filter(info -> info.presence().connected()).map(PeerInfo::peer).toList())
+        .isEqualTo(List.copyOf(connected));
   }
 }

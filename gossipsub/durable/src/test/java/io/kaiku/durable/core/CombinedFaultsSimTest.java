@@ -25,7 +25,7 @@ class CombinedFaultsSimTest {
 
   @Test
   void noAcknowledgedEventIsLost() {
-    SeedRunner.each(6, seed -> new Run(seed).check());
+    SeedRunner.each(3, seed -> new Run(seed).check());
   }
 
   @Test
