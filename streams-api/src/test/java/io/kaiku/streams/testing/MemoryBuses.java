@@ -2,6 +2,7 @@ package io.kaiku.streams.testing;
 
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
+import io.kaiku.streams.internal.peer.PeerAccess;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -31,6 +32,12 @@ public final class MemoryBuses implements AutoCloseable {
 
   /** Stops the buses that have been started. */
   public void stopAll() {
+    // Consumers need their keepers for a last commit.
+    started.stream()
+        .filter(bus -> PeerAccess.durableOf(bus.peer()).module().keptTopics().isEmpty())
+        .map(EventBus::stop)
+        .toList()
+        .forEach(Poll::done);
     started.stream().map(EventBus::stop).toList().forEach(Poll::done);
     started.clear();
   }

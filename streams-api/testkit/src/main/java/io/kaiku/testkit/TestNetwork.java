@@ -303,7 +303,7 @@ public final class TestNetwork implements AutoCloseable {
     linkAll();
   }
 
-  /** Stops all buses, and deletes their stores. */
+  /** Stops all buses, the keepers last, and deletes their stores. */
   @Override
   public void close() {
     List<Peer> peers;
@@ -312,14 +312,19 @@ public final class TestNetwork implements AutoCloseable {
       peers = running().stream().map(Member::peer).toList();
     }
     try {
-      peers.stream()
-          .map(Peer::stop)
-          .toList()
-          .forEach(stopped -> await(stopped, "closing the network"));
+      // A consumer whose keepers have gone would wait until its last commit times out.
+      stopAll(
+          peers.stream()
+              .filter(peer -> PeerAccess.durableOf(peer).module().keptTopics().isEmpty()));
+      stopAll(peers.stream());
     } finally {
       system.terminate();
     }
     stores.deleteAll();
+  }
+
+  private static void stopAll(Stream<Peer> peers) {
+    peers.map(Peer::stop).toList().forEach(stopped -> await(stopped, "closing the network"));
   }
 
   private Member addKeeper() {

@@ -11,6 +11,7 @@ import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.streams.rpc.Request;
 import io.kaiku.streams.rpc.RequestTopic;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -40,6 +41,23 @@ class TestNetworkTest {
     assertThat(prices(shop).request("?").toCompletableFuture().join()).isEqualTo(shop.id());
     assertThat(shop.peer().addresses())
         .allMatch(address -> address.toString().startsWith("/memory/"));
+  }
+
+  @Test
+  void keepersStopLastSoThatConsumersCanCommit() {
+    CompletionStage<Boolean> consumerStoppedFirst;
+    try (var network = new TestNetwork()) {
+      EventBus keeper = network.bus(network.keep("orders"));
+      EventBus billing = network.bus("billing");
+      var billed = new Inbox<Integer>();
+      orders(billing).durable().consumer("billing").start(billed);
+      var unused = orders(billing).durable().publish(1);
+      assertThat(billed.takeValues(1)).containsExactly(1);
+      CompletableFuture<?> stopped = billing.peer().stopped().toCompletableFuture();
+      consumerStoppedFirst = keeper.peer().stopped().thenApply(done -> stopped.isDone());
+    }
+
+    assertThat(consumerStoppedFirst.toCompletableFuture().join()).isTrue();
   }
 
   @Test
