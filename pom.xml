@@ -47,8 +47,9 @@
     <test.heap>1g</test.heap>
     <!-- The JUnit tags of the tests that run. The profiles "system", "long" and "named-tests" select others. -->
     <test.tags>!system &amp; !long</test.tags>
-    <!-- Most test JVMs exit before the optimising compiler and G1 have paid for themselves. -->
-    <test.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</test.jvm>
+    <!-- Most test JVMs exit before the optimising compiler and G1 have paid for themselves. The long tests run
+         with the defaults, including the verification of bytecode. -->
+    <test.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote</test.jvm>
     <test.timeout>180 s</test.timeout>
     <!--
       A module whose test classes mostly wait, or that other modules wait for, runs several of them at once.

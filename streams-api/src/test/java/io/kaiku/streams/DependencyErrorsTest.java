@@ -17,9 +17,11 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The errors that an application gets if a library is missing or has an incompatible version. */
+@Tag("system")
 class DependencyErrorsTest {
   /**
    * Keeps the loaders from being collected. When a copy of Netty's native library is unloaded, it

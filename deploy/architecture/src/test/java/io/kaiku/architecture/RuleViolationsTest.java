@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
-import com.tngtech.archunit.core.importer.ImportOption;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -19,8 +18,7 @@ import org.junit.jupiter.api.TestFactory;
 class RuleViolationsTest {
   private static final JavaClasses VIOLATING_CLASSES =
       new ClassFileImporter()
-          .withImportOption(ImportOption.Predefined.ONLY_INCLUDE_TESTS)
-          .importPackages("io.kaiku");
+          .importUrl(RuleViolationsTest.class.getProtectionDomain().getCodeSource().getLocation());
 
   private static final Map<String, String> VIOLATIONS =
       new TreeMap<>(

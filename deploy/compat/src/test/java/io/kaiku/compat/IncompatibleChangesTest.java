@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Each check fails when the compiled classes or resources lose something that a release has. */
+@Tag("long")
 class IncompatibleChangesTest {
   @TempDir Path overlay;
 
@@ -102,7 +103,6 @@ class IncompatibleChangesTest {
   }
 
   @Test
-  @Tag("system")
   void aRemovedMetricFails() throws Exception {
     Build build = renamed("kaiku.topic.mesh", "kaiku.topic.mesX");
 

@@ -8,6 +8,7 @@ import io.kaiku.simkit.Latency;
 import io.kaiku.simkit.Loss;
 import io.kaiku.simkit.SeedRunner;
 import io.kaiku.simkit.Topology;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class GossipsubSimTest {
@@ -43,6 +44,7 @@ class GossipsubSimTest {
   }
 
   @Test
+  @Tag("long")
   void gossipRecoversLostMessages() {
     SeedRunner.each(
         2,

@@ -12,6 +12,7 @@ import io.kaiku.streams.testing.QueueingSubscriber;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ManyTopicsTest {
@@ -27,6 +28,7 @@ class ManyTopicsTest {
 
   /** Publishes one event per topic, and checks that the subscriptions are batched into few RPCs. */
   @Test
+  @Tag("long")
   void eventsArriveOnTenThousandTopics() {
     Queue<Received> received = new ConcurrentLinkedQueue<>();
     try (Peer publisher = start("");

@@ -29,6 +29,7 @@ class DhtSimulationTest {
   }
 
   @Test
+  @Tag("long")
   void takesLessThanTwiceAsLongWithAThirdOfPeersDead() {
     var gone = run(2_000, new Faults("", 30, 0, 0, 0, 0, 1));
     var silent = run(2_000, new Faults("", 0, 30, 0, 0, 0, 1));
@@ -48,12 +49,14 @@ class DhtSimulationTest {
   }
 
   @Test
+  @Tag("long")
   void findsPeersWhenHalfAreHostile() {
     assertThat(run(2_000, new Faults("", 0, 0, 0, 0, 50, 3)).foundPercent())
         .isGreaterThanOrEqualTo(99);
   }
 
   @Test
+  @Tag("long")
   void findsEveryPeerUnderSteadyChurn() {
     var report = run(3_000, Faults.ofSteadyChurn(100));
 
@@ -76,6 +79,7 @@ class DhtSimulationTest {
   }
 
   @Test
+  @Tag("long")
   void findsRecordsUnderChurn() {
     assertThat(run(100, new Faults("", 0, 0, 10, 0, 0, 1)).foundPercent())
         .isGreaterThanOrEqualTo(99);

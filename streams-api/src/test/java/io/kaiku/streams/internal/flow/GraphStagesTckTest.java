@@ -14,14 +14,11 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.reactivestreams.tck.TestEnvironment;
 import org.reactivestreams.tck.flow.FlowPublisherVerification;
 import org.reactivestreams.tck.flow.FlowSubscriberBlackboxVerification;
 
-/** Runs the Reactive Streams TCK against the adapters. Some rules wait for a whole timeout. */
-@Execution(ExecutionMode.CONCURRENT)
+/** Runs the Reactive Streams TCK against the adapters. */
 class GraphStagesTckTest {
   private static ActorSystem<Void> system;
 

@@ -133,6 +133,7 @@ class ScenariosSimTest {
     "ip-colocation, graylisted",
     "score-laundering, graylisted"
   })
+  @Tag("long")
   void spamIsRejected(String name, String reason) {
     assertThat(passed(name, "peers = 8, messages = 10, attack.from = 5s").rejections())
         .containsKey(reason);
