@@ -62,7 +62,7 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
   @Option(
       names = "--only",
       paramLabel = "throughput|latency",
-      description = "Measure only throughput, or only latency at 1000 events/s of 128 bytes.")
+      description = "Measure only throughput, or only the latency of events of 128 bytes.")
   private @Nullable String only;
 
   @Mixin private final BusOptions options = new BusOptions();
@@ -110,6 +110,11 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
           name.equals("nats") || name.equals("pekko"),
           "--against accepts nats, pekko, not " + name);
     }
+    OptionChecks.require(
+        spec,
+        !against.contains("pekko")
+            || (options.traffic().roundTripMs() == 0 && options.traffic().awaiting() == 0),
+        "Pekko cannot be measured with --round-trip-ms or --awaiting");
     return Stream.of(BusSystem.values()).filter(rival -> against.contains(rival.label())).toList();
   }
 
@@ -128,10 +133,15 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
     for (int subscribers : subscriberCounts) {
       OptionChecks.check(spec, "--subscribers", subscribers, 1, MAX_SUBSCRIBERS);
       if (throughput) {
-        sizes.forEach(size -> workloads.add(new BusWorkload(Kind.THROUGHPUT, size, subscribers)));
+        sizes.forEach(
+            size ->
+                workloads.add(
+                    new BusWorkload(Kind.THROUGHPUT, size, subscribers, options.traffic())));
       }
       if (latency) {
-        workloads.add(new BusWorkload(Kind.LATENCY, BusWorkload.LATENCY_BYTES, subscribers));
+        workloads.add(
+            new BusWorkload(
+                Kind.LATENCY, BusWorkload.LATENCY_BYTES, subscribers, options.traffic()));
       }
     }
     return workloads.stream().distinct().toList();
@@ -142,6 +152,11 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
         results
             .json()
             .put("seconds", options.seconds)
+            .put("topics", options.traffic().topics())
+            .put("roundTripMs", options.traffic().roundTripMs())
+            .put("awaiting", options.traffic().awaiting())
+            .put("rate", options.traffic().rate())
+            .put("content", options.content().label())
             .put("warmUpSeconds", options.warmUpS)
             .put("windowMiB", options.windowMiB)
             .put("subscriberHeapMiB", options.subscriberHeapMiB)
@@ -156,12 +171,14 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
         String.format(
             Locale.ROOT,
             "%d s after a warm-up of %d s; window %d MiB; subscriber heap %d MiB; %s optional"
-                + " libraries",
+                + " libraries; %s events%s",
             options.seconds,
             options.warmUpS,
             options.windowMiB,
             options.subscriberHeapMiB,
-            options.optionalLibraries ? "with" : "no"));
+            options.optionalLibraries ? "with" : "no",
+            options.content().label(),
+            options.traffic().describe()));
     outputOptions.output().event(json, () -> String.join(System.lineSeparator(), lines));
   }
 }

@@ -1,6 +1,7 @@
 package io.kaiku.lab.bench;
 
 import io.kaiku.app.cli.TimeConverter;
+import io.kaiku.lab.bench.bus.EventContent;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Model.CommandSpec;
@@ -9,6 +10,9 @@ import picocli.CommandLine.Option;
 /** The options of {@code kaiku bench bus} that apply to each of its runs. */
 final class BusOptions {
   private static final int MAX_SECONDS = 600;
+
+  /** A subscriber keeps and reports the latency of each. */
+  private static final int MAX_TIMED_EVENTS = 1_200_000;
 
   /** The queues of the NATS server and of Pekko are sized for a window up to this. */
   private static final int MAX_WINDOW_MIB = 64;
@@ -66,12 +70,59 @@ final class BusOptions {
               + " such as kaiku-throughput-128x4-subscriber2.")
   List<String> jvmOptions = new ArrayList<>();
 
+  @Option(
+      names = "--topics",
+      paramLabel = "N",
+      defaultValue = "1",
+      description = "Topics, among which each event takes one at random, 1 to 5000 (default: 1).")
+  private int topics;
+
+  @Option(
+      names = "--round-trip-ms",
+      paramLabel = "N",
+      description = "Connect each subscriber through a proxy with this round trip, up to 1000.")
+  private int roundTripMs;
+
+  @Option(
+      names = "--awaiting",
+      paramLabel = "THREADS",
+      description = "Measure throughput with up to 1024 threads that each await their publish.")
+  private int awaiting;
+
+  @Option(
+      names = "--rate",
+      paramLabel = "N",
+      defaultValue = "1000",
+      description = "Events a second for latency, 1 to 20000 (default: ${DEFAULT-VALUE}).")
+  private int rate;
+
+  @Option(
+      names = "--incompressible",
+      description = "Fill events with random bytes instead of JSON.")
+  private boolean incompressible;
+
+  BusWorkload.Traffic traffic() {
+    return new BusWorkload.Traffic(topics, roundTripMs, awaiting, rate);
+  }
+
+  EventContent content() {
+    return incompressible ? EventContent.RANDOM : EventContent.JSON;
+  }
+
   void validate(CommandSpec spec) {
+    OptionChecks.check(spec, "--topics", topics, 1, 5_000);
+    OptionChecks.check(spec, "--round-trip-ms", roundTripMs, 0, 1_000);
+    OptionChecks.check(spec, "--awaiting", awaiting, 0, 1_024);
+    OptionChecks.check(spec, "--rate", rate, 1, 20_000);
     OptionChecks.check(spec, "--seconds", seconds, 1, MAX_SECONDS);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, MAX_SECONDS);
     OptionChecks.check(spec, "--window-mib", windowMiB, 1, MAX_WINDOW_MIB);
     OptionChecks.check(
         spec, "--subscriber-heap-mib", subscriberHeapMiB, MIN_HEAP_MIB, MAX_HEAP_MIB);
+    OptionChecks.require(
+        spec,
+        rate * seconds <= MAX_TIMED_EVENTS,
+        "--rate times --seconds must not exceed " + MAX_TIMED_EVENTS);
     OptionChecks.checkJvmOptions(spec, jvmOptions);
   }
 

@@ -81,13 +81,18 @@ final class BusRun {
       address = broker.url();
     }
     address = startWorker("publisher", List.of(), address).ready().path("address").asText();
+    if (workload.traffic().roundTripMs() > 0) {
+      address =
+          DelayProxy.start(
+              address, TimeUnit.MILLISECONDS.toNanos(workload.traffic().roundTripMs()) / 2);
+    }
     int timedEvents = workload.kind() == BusWorkload.Kind.LATENCY ? timedEvents() : 0;
     var heap = List.of("-Xmx" + options.subscriberHeapMiB + "m");
     for (int i = 0; i < workload.subscribers(); i++) {
       startWorker("subscriber" + (i + 1), heap, address)
-          .execute("subscribe " + i + ' ' + workload.bytes() + ' ' + timedEvents);
+          .execute("subscribe " + i + ' ' + timedEvents);
     }
-    publisher().execute("probe " + workload.bytes() + ' ' + options.window(workload.bytes()));
+    publisher().execute("probe " + options.window(workload.bytes()));
   }
 
   private WorkerProcess startWorker(String role, List<String> jvmOptions, String address)
@@ -106,7 +111,11 @@ final class BusRun {
             address,
             directory.toString(),
             progressFile.toString(),
-            Integer.toString(workload.subscribers())));
+            Integer.toString(workload.subscribers()),
+            Integer.toString(workload.bytes()),
+            options.content().name(),
+            Integer.toString(workload.traffic().topics()),
+            Integer.toString(workload.traffic().streams())));
     workers.add(WorkerProcess.start(List.of(), command));
     return workers.getLast();
   }
@@ -121,7 +130,8 @@ final class BusRun {
   }
 
   private BusOutcome throughput() {
-    publisher().send("flood");
+    int awaiting = workload.traffic().awaiting();
+    publisher().send(awaiting == 0 ? "flood" : "flood-and-wait " + awaiting);
     await(options.warmUpS);
     Sample first = sample();
     await(options.seconds);
@@ -133,7 +143,7 @@ final class BusRun {
   }
 
   private BusOutcome latency() {
-    int rate = BusWorkload.LATENCY_RATE;
+    int rate = workload.traffic().rate();
     publisher().execute("pace " + WARM_UP_RATE + ' ' + WARM_UP_RATE * options.warmUpS * 2 / 3);
     publisher().execute("pace " + rate + ' ' + rate * options.warmUpS / 3);
     Sample first = sample();
@@ -201,7 +211,7 @@ final class BusRun {
   }
 
   private int timedEvents() {
-    return BusWorkload.LATENCY_RATE * options.seconds;
+    return workload.traffic().rate() * options.seconds;
   }
 
   private WorkerProcess publisher() {

@@ -7,17 +7,17 @@ import java.util.Locale;
 import java.util.OptionalDouble;
 
 /** One workload of {@code kaiku bench bus}, with Kaiku's targets for it. */
-record BusWorkload(Kind kind, int bytes, int subscribers) {
+record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
   static final Metric RATE = new Metric("eventsPerSecond", "events/s", true);
   static final Metric P50 = new Metric("p50Micros", "p50 µs", false);
   static final Metric P99 = new Metric("p99Micros", "p99 µs", false);
 
-  /** The size and the rate of the events whose latency is measured. */
+  /** The size and the default rate of the events whose latency is measured. */
   static final int LATENCY_BYTES = 128;
 
   static final int LATENCY_RATE = 1_000;
 
-  private static final List<Integer> TARGET_BYTES = List.of(128, 1_024, 16_384);
+  private static final List<Integer> TARGET_BYTES = List.of(128, 512, 1_024, 16_384);
   private static final List<Integer> TARGET_SUBSCRIBERS = List.of(1, 4);
 
   /** What a workload measures. */
@@ -28,6 +28,32 @@ record BusWorkload(Kind kind, int bytes, int subscribers) {
     String label() {
       return name().toLowerCase(Locale.ROOT);
     }
+  }
+
+  /**
+   * How the events are published and carried.
+   *
+   * @param roundTripMs the delay that a proxy adds to each subscriber's connection
+   * @param awaiting the threads that await each publish, or 0 for one thread that does not wait
+   * @param rate the events a second at which latency is measured
+   */
+  record Traffic(int topics, int roundTripMs, int awaiting, int rate) {
+    static final Traffic SIMPLE = new Traffic(1, 0, 0, LATENCY_RATE);
+
+    int streams() {
+      return Math.max(topics, awaiting);
+    }
+
+    String describe() {
+      return (topics == 1 ? "" : "; " + topics + " topics")
+          + (roundTripMs == 0 ? "" : "; round trip " + roundTripMs + " ms")
+          + (awaiting == 0 ? "" : "; " + awaiting + " awaiting threads")
+          + (rate == LATENCY_RATE ? "" : "; latency at " + rate + " events/s");
+    }
+  }
+
+  BusWorkload(Kind kind, int bytes, int subscribers) {
+    this(kind, bytes, subscribers, Traffic.SIMPLE);
   }
 
   List<Metric> metrics() {
@@ -48,6 +74,10 @@ record BusWorkload(Kind kind, int bytes, int subscribers) {
     }
     if (metric.equals(P99)) {
       return OptionalDouble.of(0.5);
+    }
+    if (!traffic.equals(Traffic.SIMPLE)) {
+      boolean isFlood = metric.equals(RATE) && traffic.awaiting == 0 && traffic.roundTripMs == 0;
+      return OptionalDouble.of(isFlood && traffic.topics > 1 ? 1.2 : 1);
     }
     return OptionalDouble.of(metric.equals(RATE) && bytes == 128 && subscribers == 1 ? 1.5 : 1);
   }

@@ -31,11 +31,11 @@ final class DelayProxy {
   private record Delayed(Bytes bytes, long atNanos) {}
 
   /**
-   * Starts a proxy for a multiaddr or a bare port, and returns the same address with the proxy's
-   * port.
+   * Starts a proxy for a multiaddr, a URL or a bare port, and returns the same address with the
+   * proxy's port.
    */
   static String start(String address, long delayNanos) throws IOException {
-    String port = address.replaceFirst("^.*/tcp/", "").replaceFirst("/.*", "");
+    String port = address.replaceFirst("^.*(/tcp/|:)", "").replaceFirst("/.*", "");
     InetAddress loopback = InetAddress.getLoopbackAddress();
     var target = new InetSocketAddress(loopback, Integer.parseInt(port));
     var listening = new ServerSocket(0, 0, loopback);

@@ -1,10 +1,16 @@
 package io.kaiku.lab.bench.bus;
 
-/** The connection of a worker process to one topic of the system that is measured. */
-interface BusClient {
-  String TOPIC = "bench";
+import java.util.List;
+import java.util.stream.IntStream;
 
-  /** Receives payloads, one at a time. */
+/** The connection of a worker process to the system that is measured. */
+interface BusClient {
+  /** Returns the names of the topics. The other methods take an index into this list. */
+  static List<String> topicNames(int count) {
+    return IntStream.range(0, count).mapToObj(index -> "bench" + index).toList();
+  }
+
+  /** Receives payloads, one at a time for each topic. */
   @FunctionalInterface
   interface Handler {
     void on(byte[] array, int offset, int size);
@@ -14,8 +20,12 @@ interface BusClient {
   String address();
 
   /** Publishes an event without waiting for its delivery. The client takes over the array. */
-  void publish(byte[] payload);
+  void publish(int topic, byte[] payload);
 
+  /** Publishes an event, and waits until the next process has acknowledged it. */
+  void publishAndWait(int topic, byte[] payload);
+
+  /** Subscribes to all topics. */
   void subscribe(Handler handler);
 
   /** Disconnects, and blocks until that is done. */

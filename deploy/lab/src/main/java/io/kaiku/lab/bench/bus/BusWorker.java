@@ -25,18 +25,20 @@ import org.jspecify.annotations.Nullable;
 public final class BusWorker {
   private final BusClient client;
   private final SharedProgress progress;
+  private final LoadGenerator.Shape shape;
   private @Nullable LoadGenerator generator;
   private @Nullable EventRecorder recorder;
 
-  private BusWorker(BusClient client, SharedProgress progress) {
+  private BusWorker(BusClient client, SharedProgress progress, LoadGenerator.Shape shape) {
+    this.shape = shape;
     this.client = client;
     this.progress = progress;
   }
 
   /**
    * Runs a worker. The arguments are the {@link BusSystem}, the address to join or an empty string,
-   * the directory of the {@link TlsCredentials}, the file of the {@link SharedProgress}, and the
-   * number of subscribers.
+   * the directory of the {@link TlsCredentials}, the file of the {@link SharedProgress}, the number
+   * of subscribers, and the size, the content, the topics and the streams of the events.
    */
   public static void main(String[] arguments) {
     Logging.initialize();
@@ -44,8 +46,16 @@ public final class BusWorker {
     try {
       var progress = new SharedProgress(Path.of(arguments[3]), Integer.parseInt(arguments[4]));
       var credentials = new TlsCredentials(Path.of(arguments[2]));
-      new BusWorker(connect(BusSystem.valueOf(arguments[0]), arguments[1], credentials), progress)
-          .serve();
+      var shape =
+          new LoadGenerator.Shape(
+              Integer.parseInt(arguments[5]),
+              EventContent.valueOf(arguments[6]),
+              Integer.parseInt(arguments[7]),
+              Integer.parseInt(arguments[8]));
+      List<String> topics = BusClient.topicNames(shape.topics());
+      BusClient client =
+          connect(BusSystem.valueOf(arguments[0]), arguments[1], credentials, topics);
+      new BusWorker(client, progress, shape).serve();
     } catch (IOException | GeneralSecurityException | InterruptedException | RuntimeException e) {
       String message = e instanceof CommandException ? e.getMessage() : e.toString();
       respond(JsonFields.event("error").put("message", message));
@@ -54,12 +64,13 @@ public final class BusWorker {
     System.exit(exitCode);
   }
 
-  private static BusClient connect(BusSystem system, String address, TlsCredentials credentials)
+  private static BusClient connect(
+      BusSystem system, String address, TlsCredentials credentials, List<String> topics)
       throws IOException, GeneralSecurityException, InterruptedException {
     return switch (system) {
-      case KAIKU -> new KaikuClient(address);
-      case NATS -> new NatsClient(address, credentials);
-      case PEKKO -> new PekkoClient(address, credentials);
+      case KAIKU -> new KaikuClient(address, topics);
+      case NATS -> new NatsClient(address, credentials, topics);
+      case PEKKO -> new PekkoClient(address, credentials, topics);
     };
   }
 
@@ -80,12 +91,14 @@ public final class BusWorker {
   private JsonFields execute(List<String> words) {
     List<Long> numbers = words.stream().skip(1).map(Long::valueOf).toList();
     return switch (words.getFirst()) {
-      case "subscribe" ->
-          subscribe(
-              numbers.get(0).intValue(), numbers.get(1).intValue(), numbers.get(2).intValue());
-      case "probe" -> probe(numbers.get(0).intValue(), numbers.get(1).intValue());
+      case "subscribe" -> subscribe(numbers.get(0).intValue(), numbers.get(1).intValue());
+      case "probe" -> probe(numbers.getFirst().intValue());
       case "flood" -> {
         generator().flood();
+        yield drain();
+      }
+      case "flood-and-wait" -> {
+        generator().floodAndWait(numbers.getFirst().intValue());
         yield drain();
       }
       case "pace" -> {
@@ -100,14 +113,14 @@ public final class BusWorker {
     };
   }
 
-  private JsonFields subscribe(int index, int size, int timedEvents) {
-    recorder = new EventRecorder(progress, index, size, timedEvents);
+  private JsonFields subscribe(int index, int timedEvents) {
+    recorder = new EventRecorder(progress, index, shape.bytes(), shape.streams(), timedEvents);
     client.subscribe(recorder);
     return JsonFields.event("subscribed");
   }
 
-  private JsonFields probe(int size, int window) {
-    generator = new LoadGenerator(client, progress, size, window);
+  private JsonFields probe(int window) {
+    generator = new LoadGenerator(client, progress, shape, window);
     if (!generator.probe()) {
       throw new CommandException(ExitCode.FAILED, "a subscriber has received no event in a minute");
     }

@@ -2,10 +2,15 @@ package io.kaiku.lab.bench.bus;
 
 import io.kaiku.app.cli.JsonFields;
 import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 
 /** The handler of a subscriber: checks the sequence, records latencies and returns credit. */
 final class EventRecorder implements BusClient.Handler {
-  private final SequenceChecker checker = new SequenceChecker();
+  private final List<SequenceChecker> checkers;
+  private final BitSet probed = new BitSet();
   private final SharedProgress progress;
   private final int index;
   private final int expectedSize;
@@ -13,12 +18,16 @@ final class EventRecorder implements BusClient.Handler {
   /** A ring of the latest latencies. The warm-up uses it too, and so runs the same code. */
   private final long[] latencyNanos;
 
+  private final AtomicLong timed = new AtomicLong();
+
   /**
    * Creates the handler of the subscriber with this index.
    *
-   * @param timedEvents the number of events at the end of the stream whose latency is reported
+   * @param timedEvents the number of events at the end of the run whose latency is reported
    */
-  EventRecorder(SharedProgress progress, int index, int expectedSize, int timedEvents) {
+  EventRecorder(
+      SharedProgress progress, int index, int expectedSize, int streams, int timedEvents) {
+    this.checkers = Stream.generate(SequenceChecker::new).limit(streams).toList();
     this.progress = progress;
     this.index = index;
     this.expectedSize = expectedSize;
@@ -31,22 +40,36 @@ final class EventRecorder implements BusClient.Handler {
       return; // counts as missed
     }
     long sequence = Payload.sequence(array, offset);
-    if (sequence != Payload.PROBE) {
-      if (latencyNanos.length > 0) {
-        long nanos = System.nanoTime() - Payload.sentNanos(array, offset);
-        latencyNanos[Math.floorMod(sequence, latencyNanos.length)] = nanos;
-      }
-      checker.record(sequence);
+    int stream = Payload.stream(array, offset);
+    if (sequence == Payload.PROBE) {
+      onProbe(stream);
+      return;
     }
-    progress.setPosition(index, checker.next());
+    if (latencyNanos.length > 0) {
+      long nanos = System.nanoTime() - Payload.sentNanos(array, offset);
+      latencyNanos[Math.floorMod(timed.getAndIncrement(), latencyNanos.length)] = nanos;
+    }
+    SequenceChecker checker = checkers.get(stream);
+    long before = checker.next();
+    checker.record(sequence);
+    progress.advance(index, checker.next() - before);
   }
 
-  /** Returns the faults and latencies of a stream that has ended after this many events. */
+  private synchronized void onProbe(int stream) {
+    probed.set(stream);
+    if (probed.cardinality() == checkers.size() && progress.position(index) == 0) {
+      progress.advance(index, 1);
+    }
+  }
+
+  /** Returns the faults and latencies of a run that has ended after this many events. */
   JsonFields report(long published) {
     // Reading the position makes the writes of the handler visible to this thread.
     var report = JsonFields.event("report").put("position", progress.position(index));
-    return checker
-        .faults(published)
+    long missedAtEnd = Math.max(0, published + 1 - progress.position(index));
+    return checkers.stream()
+        .map(checker -> checker.faults(0))
+        .reduce(new DeliveryFaults(missedAtEnd, 0, 0), DeliveryFaults::plus)
         .addTo(report)
         .put("eachNanos", Arrays.stream(latencyNanos).boxed().toList());
   }

@@ -6,18 +6,19 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
+import java.util.List;
 import org.eclipse.jetty.server.Handler;
 
 /** An {@link EventBus} with default settings, under which events are signed and ordered. */
 final class KaikuClient implements BusClient {
   private final EventBus bus;
-  private final EventTopic<Bytes> topic;
+  private final List<EventTopic<Bytes>> topics;
 
   /** Starts a bus. The seed is empty for the first one. */
-  KaikuClient(String seed) {
+  KaikuClient(String seed, List<String> names) {
     var builder = EventBus.builder().listen(CommandPeer.LOOPBACK);
     bus = (seed.isEmpty() ? builder : builder.seeds(seed)).startBlocking();
-    topic = bus.topic(TOPIC, Codec.bytes());
+    topics = names.stream().map(name -> bus.topic(name, Codec.bytes())).toList();
   }
 
   @Override
@@ -26,19 +27,26 @@ final class KaikuClient implements BusClient {
   }
 
   @Override
-  public void publish(byte[] payload) {
+  public void publish(int topic, byte[] payload) {
     // The bus logs a failure, and the subscribers count the event as missed.
-    var unused = topic.publish(Bytes.wrap(payload));
+    var unused = topics.get(topic).publish(Bytes.wrap(payload));
+  }
+
+  @Override
+  public void publishAndWait(int topic, byte[] payload) {
+    var unused = topics.get(topic).publish(Bytes.wrap(payload)).toCompletableFuture().join();
   }
 
   @Override
   public void subscribe(Handler handler) {
-    var unused =
-        topic.subscribe(
-            event -> {
-              Bytes payload = event.value();
-              handler.on(payload.array(), payload.offset(), payload.size());
-            });
+    for (EventTopic<Bytes> topic : topics) {
+      var unused =
+          topic.subscribe(
+              event -> {
+                Bytes payload = event.value();
+                handler.on(payload.array(), payload.offset(), payload.size());
+              });
+    }
   }
 
   @Override

@@ -1,10 +1,15 @@
 package io.kaiku.lab.bench.bus;
 
+import java.util.Arrays;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
 
 /**
- * Publishes numbered events from one thread, at most one credit window ahead of the slowest
+ * Publishes numbered events on topics at random, at most one credit window ahead of the slowest
  * subscriber. None of the systems slows a publisher for a slow handler, so without the window each
  * would drop events.
  */
@@ -19,19 +24,33 @@ final class LoadGenerator {
   private final SharedProgress progress;
   private final int size;
   private final int window;
+  private final int topics;
+  private final byte[] content;
+  private final SplittableRandom random = new SplittableRandom(1);
 
-  /** The sequence number of the next event. */
+  /** The last sequence number of each stream. */
+  private final long[] sequences;
+
+  private int contentOffset;
+
+  /** The number of the next event among those of all streams. */
   private long next = 1;
 
-  /** The first sequence number for which there is no credit yet. */
+  /** The first number for which there is no credit yet. */
   private long limit;
 
   private boolean stalled;
 
-  LoadGenerator(BusClient client, SharedProgress progress, int size, int window) {
+  /** The events of a run. The streams take the topics in turn. */
+  record Shape(int bytes, EventContent content, int topics, int streams) {}
+
+  LoadGenerator(BusClient client, SharedProgress progress, Shape shape, int window) {
     this.client = client;
     this.progress = progress;
-    this.size = size;
+    this.size = shape.bytes;
+    this.topics = shape.topics;
+    this.content = shape.content.sample();
+    this.sequences = new long[shape.streams];
     this.window = window;
   }
 
@@ -51,7 +70,9 @@ final class LoadGenerator {
       if (System.nanoTime() - startNanos > 2 * STALL_TIMEOUT_NANOS) {
         return false;
       }
-      client.publish(Payload.create(size, Payload.PROBE));
+      for (int stream = 0; stream < sequences.length; stream++) {
+        client.publish(stream % topics, payloadOf(stream, Payload.PROBE));
+      }
       LockSupport.parkNanos(PROBE_INTERVAL_NANOS);
     }
     return true;
@@ -60,8 +81,49 @@ final class LoadGenerator {
   /** Publishes as fast as the window allows, until {@link SharedProgress#stop} or a stall. */
   void flood() {
     while (!progress.isStopped() && awaitCredit()) {
-      client.publish(Payload.create(size, next++));
+      int stream = random.nextInt(sequences.length);
+      client.publish(stream % topics, nextPayload(stream));
     }
+  }
+
+  /** Floods from several threads, each of which awaits the acknowledgement of every event. */
+  void floodAndWait(int threads) {
+    Executor platformThreads = task -> Thread.ofPlatform().daemon().start(task);
+    IntStream.range(0, threads)
+        .mapToObj(
+            index ->
+                CompletableFuture.runAsync(() -> floodAndWait(index, threads), platformThreads))
+        .toList()
+        .forEach(CompletableFuture::join);
+  }
+
+  private void floodAndWait(int thread, int threads) {
+    int ownStreams = Math.ceilDiv(sequences.length - thread, threads);
+    while (!progress.isStopped()) {
+      int stream;
+      byte[] payload;
+      synchronized (this) {
+        if (!awaitCredit()) {
+          return;
+        }
+        stream = thread + threads * random.nextInt(ownStreams);
+        payload = nextPayload(stream);
+      }
+      client.publishAndWait(stream % topics, payload);
+    }
+  }
+
+  private byte[] nextPayload(int stream) {
+    next++;
+    return payloadOf(stream, ++sequences[stream]);
+  }
+
+  private byte[] payloadOf(int stream, long sequence) {
+    int from = contentOffset + size > content.length ? 0 : contentOffset;
+    contentOffset = from + size;
+    byte[] payload = Arrays.copyOfRange(content, from, contentOffset);
+    Payload.setHeader(payload, stream, sequence);
+    return payload;
   }
 
   /** Publishes events on a fixed schedule, each with the time just before its publication. */
@@ -72,9 +134,10 @@ final class LoadGenerator {
       for (long now = System.nanoTime(); now - dueNanos < 0; now = System.nanoTime()) {
         LockSupport.parkNanos(dueNanos - now);
       }
-      byte[] payload = Payload.create(size, next++);
+      int stream = random.nextInt(sequences.length);
+      byte[] payload = nextPayload(stream);
       Payload.setSentNanos(payload, System.nanoTime());
-      client.publish(payload);
+      client.publish(stream % topics, payload);
     }
   }
 

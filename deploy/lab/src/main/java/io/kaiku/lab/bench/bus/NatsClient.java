@@ -4,18 +4,24 @@ import io.nats.client.Connection;
 import io.nats.client.Dispatcher;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeoutException;
 import org.eclipse.jetty.server.Handler;
 
 /** A core NATS connection over TLS. Its queues are limited only by the credit window. */
 final class NatsClient implements BusClient {
   private static final int UNLIMITED = 0;
+  private static final Duration FLUSH_TIMEOUT = Duration.ofSeconds(30);
 
   private final String url;
+  private final List<String> subjects;
   private final Connection connection;
 
-  NatsClient(String url, TlsCredentials credentials)
+  NatsClient(String url, TlsCredentials credentials, List<String> subjects)
       throws IOException, GeneralSecurityException, InterruptedException {
     this.url = url;
+    this.subjects = subjects;
     this.connection = NatsConnections.open(url, credentials);
   }
 
@@ -25,8 +31,21 @@ final class NatsClient implements BusClient {
   }
 
   @Override
-  public void publish(byte[] payload) {
-    connection.publish(TOPIC, payload);
+  public void publish(int topic, byte[] payload) {
+    connection.publish(subjects.get(topic), payload);
+  }
+
+  @Override
+  public void publishAndWait(int topic, byte[] payload) {
+    publish(topic, payload);
+    try {
+      connection.flush(FLUSH_TIMEOUT);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IllegalStateException(e);
+    } catch (TimeoutException e) {
+      throw new IllegalStateException("the NATS server does not respond", e);
+    }
   }
 
   @Override
@@ -35,7 +54,7 @@ final class NatsClient implements BusClient {
         connection.createDispatcher(
             message -> handler.on(message.getData(), 0, message.getData().length));
     dispatcher.setPendingLimits(UNLIMITED, UNLIMITED);
-    dispatcher.subscribe(TOPIC);
+    subjects.forEach(dispatcher::subscribe);
   }
 
   @Override

@@ -4,7 +4,10 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
-/** The format of an event: its sequence number, the time of its publication, and padding. */
+/**
+ * The format of an event: its stream, its sequence number in that stream, the time of its
+ * publication, and its content. A stream has one topic and one publishing thread.
+ */
 public final class Payload {
   public static final int MIN_BYTES = 2 * Long.BYTES;
 
@@ -13,6 +16,8 @@ public final class Payload {
 
   private static final VarHandle LONGS =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
+
+  private static final int SEQUENCE_BITS = 48;
 
   private Payload() {}
 
@@ -23,12 +28,21 @@ public final class Payload {
     return payload;
   }
 
+  /** Overwrites the start of an event's content. */
+  static void setHeader(byte[] payload, int stream, long sequence) {
+    LONGS.set(payload, 0, (long) stream << SEQUENCE_BITS | sequence);
+  }
+
+  static int stream(byte[] array, int offset) {
+    return (int) ((long) LONGS.get(array, offset) >>> SEQUENCE_BITS);
+  }
+
   static void setSentNanos(byte[] payload, long nanos) {
     LONGS.set(payload, Long.BYTES, nanos);
   }
 
   public static long sequence(byte[] array, int offset) {
-    return (long) LONGS.get(array, offset);
+    return (long) LONGS.get(array, offset) & ((1L << SEQUENCE_BITS) - 1);
   }
 
   static long sentNanos(byte[] array, int offset) {

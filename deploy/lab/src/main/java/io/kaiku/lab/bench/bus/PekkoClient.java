@@ -22,6 +22,7 @@ final class PekkoClient implements BusClient {
 
   private final ActorSystem system;
   private final ActorRef mediator;
+  private final List<String> topics;
 
   /** Passes the events that it receives to a handler. */
   private static final class Subscriber extends AbstractActor {
@@ -40,7 +41,8 @@ final class PekkoClient implements BusClient {
   }
 
   /** Starts a member. The seed is empty for the first one. */
-  PekkoClient(String seed, TlsCredentials credentials) {
+  PekkoClient(String seed, TlsCredentials credentials, List<String> topics) {
+    this.topics = topics;
     String keyStore = credentials.keyStore().toString();
     Config keys =
         ConfigFactory.parseMap(
@@ -63,15 +65,23 @@ final class PekkoClient implements BusClient {
   }
 
   @Override
-  public void publish(byte[] payload) {
-    mediator.tell(new DistributedPubSubMediator.Publish(TOPIC, payload), ActorRef.noSender());
+  public void publish(int topic, byte[] payload) {
+    mediator.tell(
+        new DistributedPubSubMediator.Publish(topics.get(topic), payload), ActorRef.noSender());
+  }
+
+  @Override
+  public void publishAndWait(int topic, byte[] payload) {
+    throw new UnsupportedOperationException("Pekko does not acknowledge a publish");
   }
 
   @Override
   public void subscribe(Handler handler) {
     ActorRef subscriber =
         system.actorOf(Props.create(Subscriber.class, () -> new Subscriber(handler)));
-    mediator.tell(new DistributedPubSubMediator.Subscribe(TOPIC, subscriber), subscriber);
+    for (String topic : topics) {
+      mediator.tell(new DistributedPubSubMediator.Subscribe(topic, subscriber), subscriber);
+    }
   }
 
   @Override

@@ -14,8 +14,8 @@ import java.nio.file.StandardOpenOption;
  * credit channel from the subscribers to the publisher, and the source of the measured rate. It
  * does not use the system that is measured, and so costs every contender the same.
  *
- * <p>A position is the sequence number of the next event that the subscriber expects. It is 0 until
- * the subscriber has received a probe.
+ * <p>A position is one more than the number of events that the subscriber has handled or skipped.
+ * It is 0 until the subscriber has received a probe in every stream.
  */
 public final class SharedProgress {
   private static final VarHandle LONGS =
@@ -44,8 +44,8 @@ public final class SharedProgress {
     return (subscriber + 1) * STRIDE;
   }
 
-  void setPosition(int subscriber, long position) {
-    LONGS.setRelease(memory, offset(subscriber), position);
+  void advance(int subscriber, long events) {
+    var unused = (long) LONGS.getAndAdd(memory, offset(subscriber), events);
   }
 
   long position(int subscriber) {

@@ -15,15 +15,20 @@ class LoadGeneratorTest {
   @Test
   void fillsTheWindowOfTheSlowestSubscriberAndNoMore(@TempDir Path directory) throws Exception {
     var progress = new SharedProgress(directory.resolve("progress"), 2);
-    var fast = new EventRecorder(progress, 0, Payload.MIN_BYTES, 0);
-    var slow = new EventRecorder(progress, 1, Payload.MIN_BYTES, 0);
+    var fast = new EventRecorder(progress, 0, Payload.MIN_BYTES, 1, 0);
+    var slow = new EventRecorder(progress, 1, Payload.MIN_BYTES, 1, 0);
     var backlog = new LinkedBlockingQueue<byte[]>();
     var client =
         new BusClient() {
           long greatestLead;
 
           @Override
-          public void publish(byte[] payload) {
+          public void publishAndWait(int topic, byte[] payload) {
+            publish(topic, payload);
+          }
+
+          @Override
+          public void publish(int topic, byte[] payload) {
             long sequence = Payload.sequence(payload, 0);
             greatestLead = Math.max(greatestLead, sequence - progress.position(1) + 1);
             fast.on(payload, 0, payload.length);
@@ -41,9 +46,14 @@ class LoadGeneratorTest {
           @Override
           public void close() {}
         };
-    progress.setPosition(0, 1);
-    progress.setPosition(1, 1);
-    var generator = new LoadGenerator(client, progress, Payload.MIN_BYTES, WINDOW);
+    progress.advance(0, 1);
+    progress.advance(1, 1);
+    var generator =
+        new LoadGenerator(
+            client,
+            progress,
+            new LoadGenerator.Shape(Payload.MIN_BYTES, EventContent.RANDOM, 1, 1),
+            WINDOW);
 
     Thread publisher = Thread.ofPlatform().daemon().start(generator::flood);
     for (int round = 0; round < 5; round++) {
