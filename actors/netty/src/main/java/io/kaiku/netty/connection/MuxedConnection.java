@@ -8,6 +8,7 @@ import io.kaiku.kernel.net.SubstreamHandler;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.substream.SubstreamExecutor;
 import io.kaiku.wire.MuxStream;
+import io.kaiku.wire.yamux.ReceiveBudget;
 import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.time.Duration;
@@ -58,6 +59,11 @@ public final class MuxedConnection implements Connection, SubstreamExecutor {
   /** Sets the muxer. Must be called once, before any other method. */
   public void setMuxer(Muxer newMuxer) {
     muxer = newMuxer;
+  }
+
+  /** Returns the memory budget that all connections share. */
+  public ReceiveBudget memory() {
+    return raw.context().memory();
   }
 
   @Override

@@ -48,8 +48,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p><b>Acknowledgements.</b> If the protocol id starts with {@code /kaiku/}, the receiver
  * acknowledges messages, and the empty message is reserved for requesting that. When a connection
- * to another host is lost, unacknowledged messages are retransmitted on the next one, so the
- * receiver must tolerate duplicates.
+ * is lost, unacknowledged messages are retransmitted on the next one, so the receiver must tolerate
+ * duplicates.
  *
  * <p>An instance belongs to one actor, and must not be reused after that actor restarts. Call its
  * methods in that actor.
@@ -140,12 +140,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   }
 
   private void open(PeerId peer, String protocol) {
-    PeerSendQueue queue =
-        new PeerSendQueue(
-            config.maxQueueBytes(),
-            config.maxQueueFrames(),
-            (frame, cause) -> onDropped(peer, frame, cause));
-    MessageStreamSender link = new MessageStreamSender(this, peer, protocol, queue);
+    MessageStreamSender link = new MessageStreamSender(this, peer, protocol);
     links.put(peer, link);
     link.start();
   }

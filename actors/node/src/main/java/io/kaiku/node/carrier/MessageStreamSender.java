@@ -7,15 +7,18 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.Substream;
+import io.kaiku.netty.connection.MuxedConnection;
 import io.kaiku.node.carrier.LinkCodec.Frame;
 import io.kaiku.node.carrier.PeerSendQueue.Pace;
 import io.kaiku.node.carrier.core.AckTracker;
+import io.kaiku.node.carrier.core.LinkWindow;
 import io.kaiku.node.carrier.core.StreamRecovery;
 import io.kaiku.node.carrier.core.StreamRecovery.Action;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.CarrierEvent;
 import io.kaiku.node.protocol.CarrierEvent.Cause;
 import io.kaiku.node.protocol.Tools;
+import io.kaiku.wire.yamux.ReceiveBudget;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -62,6 +65,7 @@ final class MessageStreamSender {
   private @Nullable Ending lastEnding;
   private Runnable resetStaleInbound = () -> {};
   private boolean pinged;
+  private volatile @Nullable ReceiveBudget memory;
   private volatile @Nullable FrameWriter writer;
 
   /**
@@ -79,13 +83,18 @@ final class MessageStreamSender {
   /** Whether the event loop has taken a frame from the queue and not yet recorded it as sent. */
   private volatile boolean polling;
 
-  MessageStreamSender(LinkCarrier<?> carrier, PeerId peer, String protocol, PeerSendQueue queue) {
+  MessageStreamSender(LinkCarrier<?> carrier, PeerId peer, String protocol) {
     this.carrier = carrier;
     this.host = carrier.host();
     this.tools = host.context().tools();
     this.peer = peer;
     this.protocol = protocol;
-    this.queue = queue;
+    this.queue =
+        new PeerSendQueue(
+            carrier.config().maxQueueBytes(),
+            carrier.config().maxQueueFrames(),
+            (frame, cause) -> carrier.onDropped(peer, frame, cause),
+            this::releaseMemory);
   }
 
   // Handlers of connection and substream events.
@@ -156,15 +165,15 @@ final class MessageStreamSender {
     Connection connection = opened.connection();
     int window = 0;
     if (LinkCarrier.hasAcks(opened.protocol())) {
-      window =
-          StreamRecovery.windowBytes(
-              connection.remoteAddress().scope(),
-              connection.limited(),
-              carrier.config().maxQueueBytes());
-      AckTracker<Frame> tracker = new AckTracker<>(window);
-      boolean windowed = window > 0;
+      window = StreamRecovery.windowBytes(connection.limited(), carrier.config().maxQueueBytes());
+
+      if (memory == null && connection instanceof MuxedConnection muxed) {
+        memory = muxed.memory();
+      }
+      var tracker =
+          new AckTracker<Frame>(new LinkWindow(window, connection.limited() ? null : memory));
       acks = tracker;
-      opened.inbound().subscribe(new ChunkSubscriber(bytes -> onAcks(tracker, bytes, windowed)));
+      opened.inbound().subscribe(new ChunkSubscriber(bytes -> onAcks(tracker, bytes)));
     } else {
       opened.inbound().subscribe(ChunkSubscriber.expectingNothing(opened));
     }
@@ -212,7 +221,7 @@ final class MessageStreamSender {
         case RESET -> resetSubstream();
         case RETRANSMIT -> retransmit();
         case REPORT_RESUMED -> {
-          queue.requeue(List.of(), nowMs());
+          queue.requeue(List.of(), 0, nowMs());
           host.rerouted(peer);
         }
         case BREAK -> breakLink(Objects.requireNonNull(lastEnding));
@@ -268,9 +277,17 @@ final class MessageStreamSender {
             withAcks(AckTracker::retained, List.of()),
             frame -> frame.framed().size(),
             frame -> carrier.onDropped(peer, frame, Cause.OVERFLOW));
+    long borrowedBytes = withAcks(AckTracker::closeWindow, 0L);
     acks = null;
     migrating = false;
-    queue.requeue(frames, nowMs());
+    queue.requeue(frames, borrowedBytes, nowMs());
+  }
+
+  private void releaseMemory(long bytes) {
+    ReceiveBudget budget = memory;
+    if (budget != null) {
+      budget.release(bytes);
+    }
   }
 
   private void breakLink(Ending ending) {
@@ -291,6 +308,7 @@ final class MessageStreamSender {
    */
   void abandonAcks() {
     List<Object> keys = withAcks(AckTracker::abandon, List.of());
+    releaseMemory(withAcks(AckTracker::closeWindow, 0L));
     acks = null;
     carrier.report(peer, keys.stream().map(CarrierEvent.Written::new).toList());
   }
@@ -362,22 +380,17 @@ final class MessageStreamSender {
       if (tracker.pollRequest(false, nowMs)) {
         return ACK_REQUEST;
       }
-      Frame frame = migrating || tracker.isWindowFull() ? null : queue.poll(nowMs);
+      Frame frame = migrating || !tracker.makeRoom() ? null : queue.poll(nowMs);
       if (frame == null) {
         return tracker.pollRequest(true, nowMs) ? ACK_REQUEST : null;
       }
-      if (frame.confirmed() && frame.key() != null) {
-        tracker.onSent(frame.key());
-      } else if (frame.key() != null) {
-        tracker.onSent();
-      }
-      tracker.retain(frame, frame.framed().size());
+      tracker.onSent(frame, frame.framed().size(), frame.confirmed() ? frame.key() : null);
       return frame.framed();
     }
   }
 
   /** Handles bytes from the peer, each of which is the response to one {@link #ACK_REQUEST}. */
-  private void onAcks(AckTracker<Frame> tracker, Bytes bytes, boolean windowed) {
+  private void onAcks(AckTracker<Frame> tracker, Bytes bytes) {
     List<Object> keys;
     synchronized (tracker) {
       keys = tracker.onResponses(bytes.size(), nowMs());
@@ -385,9 +398,7 @@ final class MessageStreamSender {
     List<CarrierEvent> events = new ArrayList<>(keys.size());
     keys.forEach(key -> events.add(new CarrierEvent.Received(key)));
     carrier.report(peer, events);
-    if (windowed) {
-      wake();
-    }
+    wake();
   }
 
   // Methods that report whether the remote peer keeps up with the messages sent to it.

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,6 +55,12 @@ final class PeerSendQueue {
   private final BiConsumer<Frame, Cause> onDropped;
   private final List<Deque<Entry>> byPriority = new ArrayList<>();
   private final Map<Object, List<Entry>> byKey = new HashMap<>();
+  private final LongConsumer onRepaid;
+
+  /** The room beyond the limits that retransmitted frames have brought along from their window. */
+  private long borrowedBytes;
+
+  private int borrowedFrames;
   private int maxBytes;
   private long bytes;
   private int frames;
@@ -65,8 +72,11 @@ final class PeerSendQueue {
    * Creates an empty queue.
    *
    * @param onDropped receives each dropped frame; it runs under the queue's lock and must not block
+   * @param onRepaid receives the borrowed bytes of {@link #requeue} as frames leave the queue
    */
-  PeerSendQueue(int maxBytes, int maxFrames, BiConsumer<Frame, Cause> onDropped) {
+  PeerSendQueue(
+      int maxBytes, int maxFrames, BiConsumer<Frame, Cause> onDropped, LongConsumer onRepaid) {
+    this.onRepaid = onRepaid;
     this.maxBytes = maxBytes;
     this.maxFrames = maxFrames;
     this.onDropped = onDropped;
@@ -90,7 +100,7 @@ final class PeerSendQueue {
       onDropped.accept(frame, Cause.OVERFLOW);
       return;
     }
-    while (bytes + size > maxBytes || frames >= maxFrames) {
+    while (bytes + size > maxBytes + borrowedBytes || frames >= maxFrames + borrowedFrames) {
       lastOverflowMs = OptionalLong.of(nowMs);
       Entry victim = findVictim(frame.priority());
       if (victim == null) {
@@ -121,6 +131,7 @@ final class PeerSendQueue {
           continue;
         }
         unindex(next, frame);
+        repay(Math.max(frame.framed().size(), borrowedBytes - bytes));
         if (nowMs - next.queuedAtMs <= frame.ttlMs()) {
           lastProgressMs = nowMs;
           return frame;
@@ -134,11 +145,25 @@ final class PeerSendQueue {
   /**
    * Queues frames for retransmission, ahead of the queued frames of the same priority, and restarts
    * the time to live of all queued frames.
+   *
+   * @param borrowed the memory that their window had borrowed, by which they may exceed the limit
    */
-  synchronized void requeue(List<Frame> unacknowledged, long nowMs) {
+  synchronized void requeue(List<Frame> unacknowledged, long borrowed, long nowMs) {
+    borrowedBytes += borrowed;
+    borrowedFrames += borrowed > 0 ? unacknowledged.size() : 0;
     List<Frame> all = new ArrayList<>(unacknowledged);
     removeAll(all::add);
     all.forEach(frame -> offer(frame, nowMs));
+    repay(borrowedBytes - bytes);
+  }
+
+  private void repay(long most) {
+    long repaid = Math.min(borrowedBytes, most);
+    if (repaid > 0) {
+      borrowedBytes -= repaid;
+      borrowedFrames = borrowedBytes == 0 ? 0 : Math.min(borrowedFrames, frames);
+      onRepaid.accept(repaid);
+    }
   }
 
   /** Drops the frames with the given key. */
@@ -148,12 +173,14 @@ final class PeerSendQueue {
       for (Entry entry : List.copyOf(entries)) {
         drop(entry, Cause.CANCELLED);
       }
+      repay(borrowedBytes - bytes);
     }
   }
 
   /** Drops all frames. */
   synchronized void clear(Cause cause) {
     removeAll(frame -> onDropped.accept(frame, cause));
+    repay(borrowedBytes);
   }
 
   private void removeAll(Consumer<Frame> action) {

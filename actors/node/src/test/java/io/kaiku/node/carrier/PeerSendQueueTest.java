@@ -8,6 +8,7 @@ import io.kaiku.node.protocol.CarrierEvent.Cause;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class PeerSendQueueTest {
@@ -15,8 +16,10 @@ class PeerSendQueueTest {
   private static final long TTL_MS = 1_000;
 
   private final List<String> lost = new ArrayList<>();
+  private final List<Long> repaid = new ArrayList<>();
   private final PeerSendQueue queue =
-      new PeerSendQueue(100, 5, (what, why) -> lost.add(what.framed().utf8() + " " + why));
+      new PeerSendQueue(
+          100, 5, (what, why) -> lost.add(what.framed().utf8() + " " + why), repaid::add);
 
   @Test
   void pollsByPriorityAndThenByAge() {
@@ -64,6 +67,25 @@ class PeerSendQueueTest {
 
     assertThat(lost).containsExactly("x".repeat(60) + " OVERFLOW", "z".repeat(101) + " OVERFLOW");
     assertThat(queue.bytes()).isEqualTo(60);
+  }
+
+  @Test
+  void theFramesOfAGrownWindowFitUntilTheyAreSentAgain() {
+    List<String> texts = IntStream.range(1_000, 1_100).mapToObj(Integer::toString).toList();
+    offer("last", 1);
+
+    queue.requeue(
+        texts.stream().map(text -> new Frame(Bytes.utf8(text), 1, TTL_MS, null, false)).toList(),
+        350,
+        0);
+
+    assertThat(repaid).isEmpty();
+    assertThat(drain()).startsWith(texts.toArray(String[]::new)).endsWith("last");
+    assertThat(repaid.stream().mapToLong(bytes -> bytes).sum()).isEqualTo(350);
+    assertThat(lost).isEmpty();
+    offer("x".repeat(60), 1);
+    offer("y".repeat(60), 1);
+    assertThat(lost).hasSize(1);
   }
 
   @Test
@@ -128,7 +150,7 @@ class PeerSendQueueTest {
     for (long seed = 0; seed < 300; seed++) {
       Random random = new Random(seed);
       int[] outcomes = new int[1];
-      PeerSendQueue any = new PeerSendQueue(500, 20, (what, why) -> outcomes[0]++);
+      PeerSendQueue any = new PeerSendQueue(500, 20, (what, why) -> outcomes[0]++, repaid::add);
       int offered = 0;
       for (int step = 0; step < 400; step++) {
         switch (random.nextInt(8)) {

@@ -107,6 +107,7 @@ class StreamRecoveryTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
+        "/ip4/127.0.0.1",
         "/ip4/8.8.8.8",
         "/ip4/10.0.0.1",
         "/ip4/100.64.0.1",
@@ -195,17 +196,6 @@ class StreamRecoveryTest {
 
     actor.tell(new ChatModule.IsSlow(ALICE.peerId()));
     expect("slow true");
-  }
-
-  @Test
-  void peerOnLoopbackIsDownAsSoonAsItsConnectionIsLost() throws InterruptedException {
-    StubConnection connection = connect(LOOPBACK);
-    expect("up " + NAME);
-    new TextStream(accept(connection).theirs()).skip("hello");
-
-    swarm.connections.remove(connection, LOST);
-
-    expect("down " + NAME);
   }
 
   private StubConnection connect(String address) {

@@ -64,7 +64,7 @@ public record YamuxConfig(Sending sending, Windows windows, Limits limits) {
   public record Windows(int maxStreamWindow, long connectionBudget) {
     /** Returns 16 MiB per substream and 64 MiB per connection. */
     public static Windows defaults() {
-      return new Windows(16 * MIB, 64L * MIB);
+      return new Windows(32 * MIB, 64L * MIB);
     }
 
     public Windows {

@@ -4,6 +4,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The sender's side of the cumulative acknowledgements on one substream. Not thread-safe.
@@ -26,41 +27,24 @@ public final class AckTracker<F> {
   /** The number of messages after which a busy sender requests an acknowledgement. */
   private static final int MESSAGES_PER_REQUEST = 64;
 
-  /**
-   * The interval between acknowledgement requests while the sent messages need no acknowledgement.
-   * These requests detect a peer that has stopped reading.
-   */
-  private static final long LIVENESS_INTERVAL_MS = 1_000;
-
-  /**
-   * The age at which an unanswered request is forgotten. This bounds the state that is kept for a
-   * peer that reads but never responds.
-   */
-  private static final long REQUEST_EXPIRY_MS = 10_000;
+  /** The same in bytes. Frequent responses keep the window moving evenly. */
+  private static final int BYTES_PER_REQUEST = 128 << 10;
 
   /** An outstanding request, with the keys and the retained frames that it covers. */
   private record Request(List<Object> keys, int frames, long bytes, long sentAtMs) {}
 
-  private final int windowBytes;
+  private final LinkWindow window;
   private final Deque<Request> requests = new ArrayDeque<>();
   private final Deque<F> retained = new ArrayDeque<>(0);
   private long retainedBytes;
 
   // The keys of the messages that were sent since the last acknowledgement request. The following
-  // fields count the messages, frames and bytes of the same period.
+  // fields count the frames and bytes of the same period.
   private List<Object> newKeys = new ArrayList<>();
-  private int newMessages;
   private int newFrames;
   private long newBytes;
 
-  private long lastRequestMs;
   private long silentSinceMs;
-
-  /**
-   * The number of acknowledgement requests that have expired unanswered. Responses arrive in order,
-   * so this many late responses must be skipped.
-   */
-  private long expired;
 
   /**
    * The estimated round-trip time of an acknowledgement request on an otherwise idle substream, or
@@ -68,44 +52,34 @@ public final class AckTracker<F> {
    */
   private long roundTripMs = -1;
 
+  /** Creates the tracker of a new substream. */
+  public AckTracker(LinkWindow window) {
+    this.window = window;
+  }
+
   /**
-   * Creates the tracker of a new substream.
+   * Retains a sent frame until it is acknowledged.
    *
-   * @param windowBytes how many unacknowledged bytes to retain; 0 retains nothing and sets no limit
+   * @param key what {@link #onResponses} returns then, or null
    */
-  public AckTracker(int windowBytes) {
-    this.windowBytes = windowBytes;
-  }
-
-  /**
-   * Records a sent message whose key {@link #onResponses} returns once the message is acknowledged.
-   */
-  public void onSent(Object key) {
-    newKeys.add(key);
-    newMessages++;
-  }
-
-  /**
-   * Records a sent message that has no key, so that {@link #onResponses} does not report its
-   * acknowledgement.
-   */
-  public void onSent() {
-    newMessages++;
-  }
-
-  /** Retains a sent frame until it is acknowledged, unless the retransmission window is 0. */
-  public void retain(F frame, int bytes) {
-    if (windowBytes > 0) {
-      retained.add(frame);
-      retainedBytes += bytes;
-      newFrames++;
-      newBytes += bytes;
+  public void onSent(F frame, int bytes, @Nullable Object key) {
+    if (key != null) {
+      newKeys.add(key);
     }
+    retained.add(frame);
+    retainedBytes += bytes;
+    newFrames++;
+    newBytes += bytes;
   }
 
-  /** Returns whether the sender must wait for an acknowledgement before it sends another frame. */
-  public boolean isWindowFull() {
-    return windowBytes > 0 && retainedBytes >= windowBytes;
+  /** Returns whether the window allows another frame, after growing if it can. */
+  public boolean makeRoom() {
+    return window.makeRoom(retainedBytes);
+  }
+
+  /** Returns the bytes that the window has borrowed, which the caller must release from now on. */
+  public long closeWindow() {
+    return window.close();
   }
 
   /** Returns the retained frames, the oldest first. */
@@ -121,11 +95,7 @@ public final class AckTracker<F> {
    */
   public boolean pollRequest(boolean idle, long nowMs) {
     boolean due =
-        idle
-            ? !newKeys.isEmpty()
-                || newFrames > 0
-                || (newMessages > 0 && nowMs - lastRequestMs >= LIVENESS_INTERVAL_MS)
-            : Math.max(newMessages, newFrames) >= MESSAGES_PER_REQUEST;
+        idle ? newFrames > 0 : (newFrames >= MESSAGES_PER_REQUEST || newBytes >= BYTES_PER_REQUEST);
     if (!due) {
       return false;
     }
@@ -133,13 +103,7 @@ public final class AckTracker<F> {
       silentSinceMs = nowMs;
     }
     requests.add(new Request(newKeys, newFrames, newBytes, nowMs));
-    while (retained.isEmpty() && oldestRequestAgeMs(nowMs) > REQUEST_EXPIRY_MS) {
-      requests.remove();
-      expired++;
-    }
-    lastRequestMs = nowMs;
     newKeys = new ArrayList<>();
-    newMessages = 0;
     newFrames = 0;
     newBytes = 0;
     return true;
@@ -151,18 +115,19 @@ public final class AckTracker<F> {
    */
   public List<Object> onResponses(int count, long nowMs) {
     List<Object> acknowledged = new ArrayList<>();
-    long skipped = Math.min(expired, count);
-    expired -= skipped;
-    for (long i = skipped; i < count && !requests.isEmpty(); i++) {
+
+    for (int i = 0; i < count && !requests.isEmpty(); i++) {
       Request request = requests.remove();
       acknowledged.addAll(request.keys());
       retainedBytes -= request.bytes();
       for (int frame = 0; frame < request.frames(); frame++) {
         retained.remove();
       }
-      if (requests.isEmpty()) {
-        sampleRoundTrip(nowMs - request.sentAtMs());
+      long sampleMs = nowMs - request.sentAtMs();
+      if (requests.isEmpty() || roundTripMs < 0 || sampleMs < roundTripMs) {
+        sampleRoundTrip(sampleMs);
       }
+      window.onAcknowledged(request.bytes(), retainedBytes, sampleMs, roundTripMs, nowMs);
     }
     silentSinceMs = nowMs;
     return acknowledged;

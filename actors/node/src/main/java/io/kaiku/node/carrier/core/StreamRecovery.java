@@ -1,6 +1,5 @@
 package io.kaiku.node.carrier.core;
 
-import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.End;
 import java.util.ArrayList;
@@ -134,14 +133,10 @@ public final class StreamRecovery<F> {
 
   /**
    * Returns how many unacknowledged bytes are retained for retransmission on a substream with
-   * acknowledgements. The result is 0 on loopback, where a connection is lost only with its
-   * process.
+   * acknowledgements. A {@link LinkWindow} grows from this size.
    */
-  public static int windowBytes(AddressScope scope, boolean limited, int maxQueueBytes) {
-    if (scope == AddressScope.LOOPBACK) {
-      return 0;
-    }
-    return limited ? LIMITED_WINDOW_BYTES : maxQueueBytes / 2;
+  public static int windowBytes(boolean limited, int maxQueueBytes) {
+    return limited ? LIMITED_WINDOW_BYTES : Math.ceilDiv(maxQueueBytes, 2);
   }
 
   /** Starts the first attempt to open a substream. */

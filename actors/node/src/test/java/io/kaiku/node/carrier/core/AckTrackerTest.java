@@ -9,17 +9,17 @@ import org.junit.jupiter.api.Test;
 
 class AckTrackerTest {
 
-  private final AckTracker<Integer> acks = new AckTracker<>(0);
+  private final AckTracker<Integer> acks = new AckTracker<>(new LinkWindow(1_000, null));
 
   @Test
   void requestsAnAckWhenIdleOrAfter64Messages() {
     assertThat(acks.pollRequest(true, 0)).isFalse();
-    acks.onSent("a");
+    acks.onSent(0, 1, "a");
     assertThat(acks.pollRequest(false, 0)).isFalse();
     assertThat(acks.pollRequest(true, 0)).isTrue();
     assertThat(acks.pollRequest(true, 0)).isFalse();
     for (int i = 0; i < 64; i++) {
-      acks.onSent(i);
+      acks.onSent(0, 1, i);
     }
     assertThat(acks.pollRequest(false, 0)).isTrue();
   }
@@ -28,7 +28,7 @@ class AckTrackerTest {
   void responseAcknowledgesTheMessagesBeforeItsRequest() {
     send("a", 0);
     send("b", 0);
-    acks.onSent("c");
+    acks.onSent(0, 1, "c");
 
     assertThat(acks.onResponses(1, 5)).containsExactly("a");
     assertThat(acks.onResponses(7, 5)).as("more responses than requests").containsExactly("b");
@@ -37,23 +37,12 @@ class AckTrackerTest {
   }
 
   @Test
-  void messagesWithoutAKeyCauseOneRequestPerSecond() {
-    acks.onSent();
-    assertThat(acks.pollRequest(true, 5_000)).isTrue();
-    acks.onSent();
-    assertThat(acks.pollRequest(true, 5_999)).isFalse();
-    assertThat(acks.pollRequest(true, 6_000)).isTrue();
-    assertThat(acks.pollRequest(true, 9_000)).isFalse();
-    assertThat(acks.silenceMs(9_000)).isEqualTo(4_000);
-  }
+  void aLargeFrameRequestsAnAckAtOnce() {
+    acks.onSent(0, 128 << 10, null);
 
-  @Test
-  void requestWithoutAResponseExpires() {
-    send("a", 0);
-    send("b", 11_000);
-
-    assertThat(acks.onResponses(1, 11_001)).isEmpty();
-    assertThat(acks.onResponses(1, 11_002)).containsExactly("b");
+    assertThat(acks.pollRequest(false, 0)).isTrue();
+    assertThat(acks.onResponses(1, 1)).isEmpty();
+    assertThat(acks.retained()).isEmpty();
   }
 
   @Test
@@ -111,22 +100,21 @@ class AckTrackerTest {
   void everyFrameIsEitherAcknowledgedInOrderOrRetainedWithinTheWindow() {
     for (long seed = 0; seed < 100; seed++) {
       SplittableRandom random = new SplittableRandom(seed);
-      AckTracker<Integer> tracker = new AckTracker<>(1_000);
+      AckTracker<Integer> tracker = new AckTracker<>(new LinkWindow(1_000, null));
       List<Object> sent = new ArrayList<>();
       List<Object> acknowledged = new ArrayList<>();
       for (int step = 0; step < 500; step++) {
         long nowMs = 100L * step;
         if (random.nextInt(20) == 0) {
           acknowledged.addAll(tracker.onResponses(random.nextInt(4), nowMs));
-        } else if (tracker.isWindowFull() || random.nextInt(30) == 0) {
+        } else if (!tracker.makeRoom() || random.nextInt(30) == 0) {
           tracker.pollRequest(true, nowMs);
         } else if (!tracker.pollRequest(false, nowMs)) {
-          tracker.onSent(step);
-          tracker.retain(step, 10);
+          tracker.onSent(step, 10, step);
           sent.add(step);
         }
         int unacknowledged = sent.size() - acknowledged.size();
-        assertThat(tracker.isWindowFull()).as("seed %d", seed).isEqualTo(unacknowledged == 100);
+        assertThat(!tracker.makeRoom()).as("seed %d", seed).isEqualTo(unacknowledged == 100);
       }
       acknowledged.addAll(tracker.retained());
       assertThat(acknowledged).as("seed %d", seed).isEqualTo(sent);
@@ -134,7 +122,7 @@ class AckTrackerTest {
   }
 
   private void send(String key, long nowMs) {
-    acks.onSent(key);
+    acks.onSent(0, 1, key);
     assertThat(acks.pollRequest(true, nowMs)).isTrue();
   }
 }

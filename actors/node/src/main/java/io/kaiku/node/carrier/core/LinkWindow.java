@@ -1,0 +1,97 @@
+package io.kaiku.node.carrier.core;
+
+import io.kaiku.wire.yamux.ReceiveBudget;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Limits the unacknowledged bytes of a link to a little more than its path holds, which is the
+ * measured delivery rate times the round trip. A larger window would only fill buffers, in which
+ * all traffic of the connection waits. Not thread-safe.
+ *
+ * <p>The bytes beyond the minimum are borrowed from a budget while they are unacknowledged, so an
+ * idle link holds nothing, and stalled links together hold no more than the budget.
+ */
+public final class LinkWindow {
+  /** The window as a multiple of what the path holds, if a queue on it has lasted a whole round. */
+  private static final double GAIN = 1.25;
+
+  /** The same otherwise, when the path may hold much more. */
+  private static final double PROBING_GAIN = 2;
+
+  /**
+   * Covers short pauses of either process. It is also the shortest time that a rate is measured.
+   */
+  private static final long HEADROOM_MS = 20;
+
+  private static final int BORROW_STEP_BYTES = 256 << 10;
+
+  private final int minBytes;
+  private @Nullable ReceiveBudget budget;
+  private long targetBytes;
+  private long borrowedBytes;
+  private long roundStartMs;
+  private long roundBytes;
+  private long leastDelayMs = Long.MAX_VALUE;
+
+  /**
+   * Creates a window of the minimum size.
+   *
+   * @param budget null if the window must not grow
+   */
+  public LinkWindow(int minBytes, @Nullable ReceiveBudget budget) {
+    this.minBytes = minBytes;
+    this.budget = budget;
+    this.targetBytes = minBytes;
+  }
+
+  /** Returns whether one more frame may be sent, and borrows what is needed for that. */
+  boolean makeRoom(long unacknowledgedBytes) {
+    if (unacknowledgedBytes >= targetBytes) {
+      return false;
+    }
+    long lacking = unacknowledgedBytes - minBytes - borrowedBytes;
+    if (lacking < 0) {
+      return true;
+    }
+    if (budget == null || !budget.reserveGrowth(lacking + BORROW_STEP_BYTES, borrowedBytes)) {
+      return false;
+    }
+    borrowedBytes += lacking + BORROW_STEP_BYTES;
+    return true;
+  }
+
+  /**
+   * Measures the delivery rate, and returns the memory that is no longer needed.
+   *
+   * @param delayMs how long this acknowledgement has taken
+   * @param roundTripMs the round trip without queueing
+   */
+  void onAcknowledged(
+      long bytes, long unacknowledgedBytes, long delayMs, long roundTripMs, long nowMs) {
+    long spare = borrowedBytes - Math.max(0, unacknowledgedBytes - minBytes);
+    if (budget != null && spare > 0) {
+      budget.release(spare);
+      borrowedBytes -= spare;
+    }
+    roundBytes += bytes;
+    leastDelayMs = Math.min(leastDelayMs, delayMs);
+    long elapsedMs = nowMs - roundStartMs;
+    if (elapsedMs >= Math.max(HEADROOM_MS, roundTripMs)) {
+      double gain = leastDelayMs < roundTripMs + HEADROOM_MS / 2 ? PROBING_GAIN : GAIN;
+      long wanted = (long) (roundBytes * (gain * roundTripMs + HEADROOM_MS) / elapsedMs);
+      // It shrinks slowly, so that it outlasts a pause.
+      targetBytes = Math.clamp(wanted, Math.max(minBytes, targetBytes * 7 / 8), 2 * targetBytes);
+      roundStartMs = nowMs;
+      roundBytes = 0;
+      leastDelayMs = Long.MAX_VALUE;
+    }
+  }
+
+  /** Stops borrowing, and returns the borrowed bytes, which the caller must release. */
+  long close() {
+    long bytes = borrowedBytes;
+    borrowedBytes = 0;
+    budget = null;
+    return bytes;
+  }
+}
