@@ -2,6 +2,7 @@ package io.kaiku.gossipsub.actor;
 
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.ordering.SealScheduler;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
@@ -15,15 +16,13 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes events in the ordered streams of this peer: collects them into batches, signs those on
- * the calling thread, and passes them to the {@link PublishQueue}. It outlives the router.
- * Thread-safe.
+ * Publishes events in the ordered streams of this peer: collects them into batches, signs those,
+ * and passes them to the {@link PublishQueue}. It outlives the router. Thread-safe.
  *
- * <p>{@link StreamWriter#lingerNanos} decides when a batch is sealed.
+ * <p>{@link SealScheduler} decides when a batch is sealed.
  */
 public final class BatchPublisher {
 
@@ -32,6 +31,7 @@ public final class BatchPublisher {
   private final MessageAuthor author;
   private final Tools tools;
   private final PublishWindow window;
+  private final Sealer sealer;
   private final CopyPublisher copies;
   private final Map<String, Writer> writers = new ConcurrentHashMap<>();
 
@@ -53,6 +53,13 @@ public final class BatchPublisher {
     boolean traceRequested;
     @Nullable Batch sealed;
 
+    /** Null if the caller has sealed the batch. */
+    @Nullable Writer writer;
+
+    // Whether the sealer and the window know that the batch no longer waits. Guarded by this.
+    boolean dispatched;
+    boolean sent;
+
     /** The result of the plain copies, if there are any. */
     volatile @Nullable CompletionStage<PublishResult> copies;
   }
@@ -64,7 +71,11 @@ public final class BatchPublisher {
     this.author = author;
     this.tools = tools;
     this.window =
-        new PublishWindow(settings.maxWaiting(), settings.maxWaitingBytes(), pubSub.executor);
+        settings.adaptiveWindow()
+            ? PublishWindow.adaptive(
+                settings.maxWaiting(), settings.maxWaitingBytes(), pubSub.executor)
+            : new PublishWindow(settings.maxWaiting(), settings.maxWaitingBytes(), pubSub.executor);
+    this.sealer = new Sealer(pubSub.executor);
     this.copies = new CopyPublisher(author, pubSub.publishQueue, pubSub.executor);
   }
 
@@ -162,6 +173,14 @@ public final class BatchPublisher {
     }
   }
 
+  /** Handles a batch that has left the router's queue. No link limits what is held or copied. */
+  void onDispatched(Batch sealed, boolean held) {
+    OpenBatch batch = inFlight.get(sealed.seqnoOf(0));
+    if (batch != null && batch.writer != null) {
+      batch.writer.onDispatched(batch, !held && batch.copies == null);
+    }
+  }
+
   /** Returns a future that completes when no event and no copy is in progress. */
   CompletionStage<Void> whenIdle() {
     return window.whenIdle().thenCompose(idle -> copies.whenIdle());
@@ -218,11 +237,10 @@ public final class BatchPublisher {
 
     private final String topic;
     private final StreamWriter stream;
+    private final SealScheduler.Slot<Runnable> slot = new SealScheduler.Slot<>(this::flush);
     private volatile long sealedNanos = System.nanoTime();
     private @Nullable OpenBatch open;
     private SignaturePolicy policy = SignaturePolicy.STRICT_SIGN;
-
-    private boolean lingering;
     private boolean retired;
 
     Writer(String topic) {
@@ -245,13 +263,8 @@ public final class BatchPublisher {
       stream.add(event);
       batch.bytes += event.size();
       batch.traceRequested |= trace;
-      if (++batch.events == 1) {
-        if (stream.lingerNanos(System.nanoTime()) == 0) {
-          flush();
-        } else if (!lingering) {
-          lingering = true;
-          pubSub.executor.execute(this::linger);
-        }
+      if (++batch.events == 1 && sealer.onOpened(slot)) {
+        flush();
       }
       return batch.result;
     }
@@ -272,24 +285,6 @@ public final class BatchPublisher {
       return batch;
     }
 
-    /**
-     * Waits until the open batch is due, and sends it. A busy stream needs only one such thread.
-     */
-    private void linger() {
-      for (long waitNanos = flushIfDue(); waitNanos > 0; waitNanos = flushIfDue()) {
-        LockSupport.parkNanos(waitNanos);
-      }
-    }
-
-    private synchronized long flushIfDue() {
-      long waitNanos = open == null ? 0 : stream.lingerNanos(System.nanoTime());
-      if (waitNanos == 0) {
-        lingering = false;
-        flush();
-      }
-      return waitNanos;
-    }
-
     synchronized void flush() {
       OpenBatch batch = open;
       if (batch == null) {
@@ -301,11 +296,12 @@ public final class BatchPublisher {
           stream.seal(
               policy, pubSub.shouldTrace(topic, batch.traceRequested), tools.clock().nowMs());
       batch.sealed = message.validBatch();
+      batch.writer = this;
+      sealer.onSealed(slot);
       long key = batch.sealed.seqnoOf(0);
       inFlight.put(key, batch);
       CompletionStage<PublishResult> sent = pubSub.publishQueue.publish(message, -1);
       sealedNanos = System.nanoTime();
-      stream.onSent(sealedNanos);
       var unused =
           sent.thenCompose(result -> CopyPublisher.combine(result, batch.copies))
               .whenComplete(
@@ -320,13 +316,25 @@ public final class BatchPublisher {
                   });
     }
 
+    /** It does not take the writer's lock, so the router never waits for a signature. */
+    void onDispatched(OpenBatch batch, boolean sent) {
+      synchronized (batch) {
+        if (!batch.dispatched) {
+          batch.dispatched = true;
+          sealer.onDispatched(slot);
+        }
+        if (sent && !batch.sent) {
+          batch.sent = true;
+          window.onSent(topic, batch.events, batch.bytes);
+        }
+      }
+    }
+
     private void finish(
         long key, OpenBatch batch, PublishResult result, @Nullable Throwable failure) {
       inFlight.remove(key);
-      stream.onFinished();
-      if (stream.isIdle()) {
-        flush();
-      }
+      onDispatched(batch, true);
+      sealer.onFinished(slot);
       window.release(batch.events, batch.bytes);
       if (failure == null) {
         batch.result.complete(result);
@@ -336,7 +344,7 @@ public final class BatchPublisher {
     }
 
     synchronized void retireIfIdle() {
-      if (open == null && stream.isIdle()) {
+      if (open == null && sealer.isIdle(slot)) {
         retired = true;
         writers.remove(topic);
       }

@@ -186,6 +186,8 @@ final class GossipsubActorAdapter
           pipeline.deliver(delivered, delivered.from().equals(context.localPeer()));
       case GossipsubEvent.Ordering(OrderingEvent output) -> emitted(output);
       case GossipsubEvent.Missed(String topic, int count) -> pipeline.missed(topic, count);
+      case GossipsubEvent.Dispatched(var batch, boolean held) ->
+          pubSub.batches.onDispatched(batch, held);
       case GossipsubEvent.Published result -> pubSub.completePublish(result);
       case GossipsubEvent.PublishRejected result -> pubSub.completePublish(result);
       case GossipsubEvent.PublishLost result -> pubSub.completePublish(result);

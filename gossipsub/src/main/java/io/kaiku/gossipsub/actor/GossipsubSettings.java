@@ -27,6 +27,8 @@ import java.util.Locale;
  * @param maxRpcBytes the initial size limit for received RPCs
  * @param rpcCeilingBytes how far topics with larger payloads may raise that limit
  * @param maxWaiting the most publishes that may be in progress
+ * @param adaptiveWindow whether ordered events have an {@linkplain PublishWindow#adaptive adaptive}
+ *     limit instead
  * @param maxWaitingBytes the limit for the sum of their payloads
  * @param verifiers how many signatures are verified in parallel
  * @param maxConcurrentValidations how many calls of one topic's validator may run at a time
@@ -39,6 +41,7 @@ public record GossipsubSettings(
     int maxRpcBytes,
     int rpcCeilingBytes,
     int maxWaiting,
+    boolean adaptiveWindow,
     long maxWaitingBytes,
     int verifiers,
     int maxConcurrentValidations,
@@ -51,6 +54,7 @@ public record GossipsubSettings(
   /** The default RPC size limit, here and in other implementations. */
   private static final int STANDARD_RPC_BYTES = 1 << 20;
 
+  private static final int AUTO_MAX_WAITING = 10_000;
   private static final int MAX_RPC_BYTES = 64 << 20;
   private static final long MIN_HEAP_SHARE_BYTES = 4L << 20;
 
@@ -170,6 +174,7 @@ public record GossipsubSettings(
         rpcGrows
             ? Math.max(STANDARD_RPC_BYTES, defaults.maxDataBytes() + ENVELOPE_BYTES)
             : configuredRpcBytes;
+    boolean adaptiveWindow = config.getString("publish.max-waiting").equals("auto");
     return new GossipsubSettings(
         new GossipsubConfig(
             mesh,
@@ -193,7 +198,8 @@ public record GossipsubSettings(
         rpcGrows
             ? Math.clamp(limits.maxPendingBytes(), STANDARD_RPC_BYTES, MAX_RPC_BYTES)
             : maxRpcBytes,
-        config.getInt("publish.max-waiting"),
+        adaptiveWindow ? AUTO_MAX_WAITING : config.getInt("publish.max-waiting"),
+        adaptiveWindow,
         capToHeap(config.getBytes("publish.max-waiting-bytes")),
         config.getString("validation.verifiers").equals("auto")
             ? Math.clamp(Runtime.getRuntime().availableProcessors(), 1, 8)

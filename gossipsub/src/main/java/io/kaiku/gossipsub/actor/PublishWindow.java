@@ -1,7 +1,10 @@
 package io.kaiku.gossipsub.actor;
 
+import io.kaiku.gossipsub.core.rpc.Batch;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -15,6 +18,14 @@ import org.jspecify.annotations.Nullable;
  * callers beyond that limit. Thread-safe.
  */
 public final class PublishWindow {
+  /** A topic is quiet while fewer of its events are waiting. */
+  private static final int QUIET_EVENTS = 64;
+
+  /** How many times the limit the waiting events may reach through quiet topics. */
+  private static final int QUIET_FACTOR = 10;
+
+  /** The memory of an event beyond its bytes, which bounds the number of tiny ones. */
+  private static final int EVENT_OVERHEAD_BYTES = 64;
 
   private final int maxEvents;
   private final long maxBytes;
@@ -25,9 +36,18 @@ public final class PublishWindow {
   private final Condition released = lock.newCondition();
   private final List<CompletableFuture<Void>> idleListeners = new ArrayList<>();
 
+  /** The events of each topic that are not on their way; null unless the window is adaptive. */
+  private final @Nullable Map<String, Backlog> backlogs;
+
+  private int waitingEvents;
   private int events;
   private long bytes;
   private boolean closed;
+
+  private static final class Backlog {
+    int events;
+    long bytes;
+  }
 
   /**
    * Creates an empty window.
@@ -36,9 +56,24 @@ public final class PublishWindow {
    * @param executor completes the futures of {@link #whenIdle}
    */
   public PublishWindow(int maxEvents, long maxBytes, Executor executor) {
+    this(maxEvents, maxBytes, executor, null);
+  }
+
+  private PublishWindow(
+      int maxEvents, long maxBytes, Executor executor, @Nullable Map<String, Backlog> backlogs) {
+    this.backlogs = backlogs;
     this.maxEvents = maxEvents;
     this.maxBytes = maxBytes;
     this.executor = executor;
+  }
+
+  /**
+   * Returns a window in whose number an event counts only until {@link #onSent}. From there on, the
+   * windows of the links, which follow their paths, limit it. Busy topics leave room for quiet
+   * ones.
+   */
+  static PublishWindow adaptive(int maxEvents, long maxBytes, Executor executor) {
+    return new PublishWindow(maxEvents, maxBytes, executor, new HashMap<>());
   }
 
   /**
@@ -51,10 +86,7 @@ public final class PublishWindow {
     lock.lock();
     try {
       long remainingNanos = TimeUnit.MILLISECONDS.toNanos(maxBlockMs);
-      while (maxBlockMs >= 0
-          && !closed
-          && events > 0
-          && (events >= maxEvents || bytes + size > maxBytes)) {
+      while (maxBlockMs >= 0 && !closed && events > 0 && !fits(topic, size)) {
         if (remainingNanos <= 0) {
           return new PublishException.QueueFull(maxEvents, maxBytes, maxBlockMs);
         }
@@ -65,6 +97,7 @@ public final class PublishWindow {
       }
       events++;
       bytes += size;
+      addWaiting(topic, 1, size);
       return null;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -72,6 +105,37 @@ public final class PublishWindow {
     } finally {
       lock.unlock();
     }
+  }
+
+  private boolean fits(String topic, int size) {
+    if (backlogs == null) {
+      return events < maxEvents && bytes + size <= maxBytes;
+    }
+    long memory = bytes + size + (long) EVENT_OVERHEAD_BYTES * events;
+    if (waitingEvents < maxEvents && memory <= maxBytes / 8 * 7) {
+      return true;
+    }
+    Backlog backlog = backlogs.get(topic);
+    boolean isQuiet =
+        backlog == null || (backlog.events < QUIET_EVENTS && backlog.bytes < Batch.MAX_BYTES);
+    return isQuiet && waitingEvents < QUIET_FACTOR * maxEvents && memory <= maxBytes;
+  }
+
+  private void addWaiting(String topic, int count, long size) {
+    if (backlogs != null) {
+      Backlog backlog = backlogs.computeIfAbsent(topic, same -> new Backlog());
+      backlog.events += count;
+      backlog.bytes += size;
+      waitingEvents += count;
+      if (backlog.events == 0) {
+        backlogs.remove(topic);
+      }
+    }
+  }
+
+  /** Records that events have stopped waiting. In an adaptive window, it precedes their release. */
+  void onSent(String topic, int count, long size) {
+    update(() -> addWaiting(topic, -count, -size));
   }
 
   public void release(int count, long size) {

@@ -2,6 +2,7 @@ package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.SendOutcome;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
@@ -58,6 +59,13 @@ public sealed interface GossipsubEvent {
 
   /** A message was dropped from every send queue; {@code cause} is that of the last drop. */
   record PublishLost(long token, SendOutcome cause) implements GossipsubEvent {}
+
+  /**
+   * A local batch no longer waits for room in the send queues. It is repeated for a resend.
+   *
+   * @param held whether it waits for the first subscriber of its topic, instead of being sent
+   */
+  record Dispatched(Batch batch, boolean held) implements GossipsubEvent {}
 
   /** The peer may leave its topics; answers {@link GossipsubCommand.AwaitFlush}. */
   record Flushed() implements GossipsubEvent {}

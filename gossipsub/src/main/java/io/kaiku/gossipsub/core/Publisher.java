@@ -276,6 +276,10 @@ final class Publisher {
       return;
     }
     List<Neighbour> targets = topic.held.isEmpty() ? forwarder.firstHop(topic) : List.of();
+    if (entry.message.isBatch()) {
+      context.out.emit(
+          new GossipsubEvent.Dispatched(entry.message.validBatch(), targets.isEmpty()));
+    }
     if (targets.isEmpty()) {
       hold(topic, new HeldMessage(publication, entry, context.nowMs));
     } else {

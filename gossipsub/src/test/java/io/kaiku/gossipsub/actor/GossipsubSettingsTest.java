@@ -92,6 +92,7 @@ class GossipsubSettingsTest {
                 settings.maxRpcBytes(),
                 settings.rpcCeilingBytes(),
                 7,
+                false,
                 65_537,
                 3,
                 9,

@@ -9,17 +9,13 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.random.RandomGenerator;
 
 /**
  * The publisher's end of one stream: collects events, and seals them into numbered batches. Events
- * are numbered when they are sealed. Only {@link #onFinished} and {@link #isIdle} are thread-safe,
- * so that a result need not wait while a batch is signed.
+ * are numbered when they are sealed. Not thread-safe.
  */
 public final class StreamWriter {
-  private static final long LINGER_NANOS = 1_000_000;
-
   private final String topic;
   private final MessageAuthor author;
   private final Bytes epoch;
@@ -30,8 +26,6 @@ public final class StreamWriter {
   private long startTimeMs;
   private long previousTimeMs;
   private Bytes previousLink = Bytes.EMPTY;
-  private final AtomicInteger unfinished = new AtomicInteger();
-  private long sentNanos;
 
   /** Starts a stream with a new epoch. */
   public StreamWriter(String topic, MessageAuthor author, RandomGenerator random) {
@@ -67,33 +61,6 @@ public final class StreamWriter {
   public void add(Batch.Entry entry) {
     entries.add(entry);
     bytes += entry.encodedSize();
-  }
-
-  /**
-   * Returns how long the open batch should wait for further events; 0 if it is due.
-   *
-   * <p>It waits only while an earlier batch has no result, and for at most a millisecond after the
-   * last one was sent. An idle topic therefore adds no delay, and a busy one needs few signatures
-   * however long the round trips are.
-   */
-  public long lingerNanos(long nowNanos) {
-    return isIdle() ? 0 : Math.max(0, sentNanos + LINGER_NANOS - nowNanos);
-  }
-
-  /** Records that a sealed batch has been passed to the router. */
-  public void onSent(long nowNanos) {
-    unfinished.incrementAndGet();
-    sentNanos = nowNanos;
-  }
-
-  /** Records the result of a batch. */
-  public void onFinished() {
-    unfinished.decrementAndGet();
-  }
-
-  /** Returns whether every sent batch has its result. */
-  public boolean isIdle() {
-    return unfinished.get() == 0;
   }
 
   /** Numbers and signs the open batch, which must not be empty, and opens the next. */

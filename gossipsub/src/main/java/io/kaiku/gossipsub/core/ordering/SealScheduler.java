@@ -1,0 +1,142 @@
+package io.kaiku.gossipsub.core.ordering;
+
+import java.util.Comparator;
+import java.util.NavigableSet;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides when the open batches of a publisher's streams are sealed. Not thread-safe.
+ *
+ * <p>Each batch costs a signature and a step of every router on its way, so a batch stays open
+ * while there is back-pressure of one of these kinds:
+ *
+ * <ul>
+ *   <li>The router has not dispatched an earlier batch of the stream, as when a link is full.
+ *   <li>An earlier batch has no result, and the latest was sealed less than a millisecond ago.
+ *   <li>All streams together have used up their rate of batches, and take turns. The rate is
+ *       restored whenever every batch has its result, so it does not limit callers that wait.
+ * </ul>
+ *
+ * <p>The caller seals a full batch without asking.
+ *
+ * @param <T> what the caller needs in order to seal a batch
+ */
+public final class SealScheduler<T> {
+  /** The result of {@link #waitNanos} if only a further input can make a batch due. */
+  public static final long NEVER = Long.MAX_VALUE;
+
+  private static final long LINGER_NANOS = 1_000_000;
+
+  /** The shared rate, as the time that each batch takes of it. */
+  private static final long INTERVAL_NANOS = 200_000;
+
+  /** How far a burst may run ahead of the rate. */
+  private static final long BURST_NANOS = 64 * INTERVAL_NANOS;
+
+  /** The streams whose open batch waits only for its time and its turn. */
+  private final NavigableSet<Slot<T>> waiting =
+      new TreeSet<>(
+          Comparator.<Slot<T>>comparingLong(slot -> slot.dueNanos)
+              .thenComparingLong(slot -> slot.turn));
+
+  private long lastTurn;
+  private long unfinished;
+
+  /** The time up to which the shared rate has been used. */
+  private long usedUntilNanos = Long.MIN_VALUE;
+
+  /** The state of one stream. The scheduler refers to it only while a batch is open. */
+  public static final class Slot<T> {
+    private final T owner;
+    private boolean open;
+    private int undispatched;
+    private int unfinished;
+    private long openedNanos;
+    private long sealedNanos;
+    private long dueNanos;
+    private long turn;
+
+    public Slot(T owner) {
+      this.owner = owner;
+    }
+
+    /** Returns whether every sealed batch has its result. */
+    public boolean isIdle() {
+      return unfinished == 0;
+    }
+  }
+
+  /** Records the first event of a batch, and returns whether the caller must seal it now. */
+  public boolean onOpened(Slot<T> slot, long nowNanos) {
+    waiting.remove(slot);
+    slot.open = true;
+    slot.openedNanos = nowNanos;
+    slot.turn = ++lastTurn;
+    schedule(slot);
+    return !waiting.isEmpty() && waiting.first().equals(slot) && poll(nowNanos) != null;
+  }
+
+  /** Records that a batch has been sealed, whether it was due or not. */
+  public void onSealed(Slot<T> slot, long nowNanos) {
+    waiting.remove(slot);
+    slot.open = false;
+    slot.sealedNanos = nowNanos;
+    slot.undispatched++;
+    slot.unfinished++;
+    unfinished++;
+  }
+
+  /** Records that a batch has left the router's queue. It precedes each {@link #onFinished}. */
+  public void onDispatched(Slot<T> slot) {
+    slot.undispatched--;
+    schedule(slot);
+  }
+
+  /** Records the result of a batch, and returns whether it can shorten {@link #waitNanos}. */
+  public boolean onFinished(Slot<T> slot) {
+    slot.unfinished--;
+    if (--unfinished == 0) {
+      usedUntilNanos = Long.MIN_VALUE;
+    }
+    long dueBefore = slot.dueNanos;
+    schedule(slot);
+    return unfinished == 0 || (slot.dueNanos < dueBefore && waiting.first().equals(slot));
+  }
+
+  /** Returns the owner of a batch that the caller must seal now, or null. */
+  public @Nullable T poll(long nowNanos) {
+    if (waitNanos(nowNanos) > 0) {
+      return null;
+    }
+    usedUntilNanos = Math.max(usedUntilNanos, nowNanos) + INTERVAL_NANOS;
+    Slot<T> slot = waiting.removeFirst();
+    slot.open = false;
+    return slot.owner;
+  }
+
+  /**
+   * Returns the time after which {@link #poll} has a batch: at most a millisecond, or {@link
+   * #NEVER}.
+   */
+  public long waitNanos(long nowNanos) {
+    if (waiting.isEmpty()) {
+      return NEVER;
+    }
+    // Batches that are sealed together share their thread hops, writes and acknowledgements.
+    return usedUntilNanos > nowNanos + BURST_NANOS
+        ? LINGER_NANOS
+        : Math.max(0, waiting.first().dueNanos - nowNanos);
+  }
+
+  private void schedule(Slot<T> slot) {
+    if (slot.open && slot.undispatched == 0) {
+      waiting.remove(slot);
+      slot.dueNanos =
+          slot.isIdle()
+              ? slot.openedNanos
+              : Math.max(slot.openedNanos, slot.sealedNanos + LINGER_NANOS);
+      waiting.add(slot);
+    }
+  }
+}
