@@ -43,6 +43,12 @@ final class RpcStreamCodec implements LinkCodec<Rpc> {
   }
 
   @Override
+  public @Nullable Object flowOf(Rpc rpc) {
+    GossipMessage single = rpc.singleMessage();
+    return single == null ? null : single.topic();
+  }
+
+  @Override
   public Frame encode(Rpc rpc, String protocol) {
     Priority priority = rpc.priority();
     return new Frame(

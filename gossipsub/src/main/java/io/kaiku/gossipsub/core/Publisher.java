@@ -37,6 +37,9 @@ final class Publisher {
 
   private static final int MAX_BATCH_BYTES = 512 << 10;
 
+  /** The size after the queues were full. Small steps give each topic its turn soon. */
+  private static final int MAX_REFILL_BYTES = 128 << 10;
+
   /** How often full queues are polled, because no event reports that a peer has stalled. */
   private static final long RETRY_MS = 100;
 
@@ -63,6 +66,10 @@ final class Publisher {
   private boolean hasConnections;
   private boolean paused;
   private boolean blocked;
+
+  /** Whether messages have been queued ever since the send queues were last full. */
+  private boolean backlogged;
+
   private boolean flushScheduled;
   private boolean retryScheduled;
   private boolean flushAwaited;
@@ -216,6 +223,7 @@ final class Publisher {
    * queues.
    */
   private void flush() {
+    int maxBytes = backlogged ? MAX_REFILL_BYTES : MAX_BATCH_BYTES;
     blocked = false;
     if (paused || !tracker.hasQueued()) {
       return;
@@ -227,7 +235,7 @@ final class Publisher {
     long bytes = 0;
     for (Publication next = tracker.peek(hasRoom); next != null; next = tracker.peek(hasRoom)) {
       bytes += next.message.data().size();
-      if (!unlimited && count > 0 && (count == MAX_BATCH_MESSAGES || bytes > MAX_BATCH_BYTES)) {
+      if (!unlimited && count > 0 && (count == MAX_BATCH_MESSAGES || bytes > maxBytes)) {
         scheduleFlush();
         return;
       }
@@ -236,6 +244,7 @@ final class Publisher {
       send(next);
     }
     blocked = tracker.hasQueued();
+    backlogged = blocked;
     if (blocked && !retryScheduled) {
       retryScheduled = true;
       context.out.after(RETRY_MS, GossipsubTimer.FLUSH_RETRY);

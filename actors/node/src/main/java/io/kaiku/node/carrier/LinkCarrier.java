@@ -198,7 +198,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
       onDropped(to, encode(message, config.protocols().getFirst()), Cause.DISCONNECTED);
       return;
     }
-    link.queue.offer(encode(message, link.protocol), nowMs());
+    link.queue.offer(encode(message, link.protocol), codec.flowOf(message), nowMs());
     Executor eventLoop = link.eventLoop();
     if (eventLoop != null && !link.wakePending) {
       link.wakePending = true;

@@ -33,6 +33,15 @@ public interface LinkCodec<M> {
   Frame encode(M message, String protocol);
 
   /**
+   * Returns the flow of a message, such as its topic. The messages of one flow and priority keep
+   * their order, and those of a quiet flow may overtake a backlog of other messages. Flows are
+   * compared with {@code equals}. The default is null, with which a message overtakes nothing.
+   */
+  default @Nullable Object flowOf(M message) {
+    return null;
+  }
+
+  /**
    * Returns the bytes with which each outbound substream of a protocol starts, including their
    * length prefix. The default is empty.
    */

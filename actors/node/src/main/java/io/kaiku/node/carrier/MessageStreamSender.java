@@ -397,8 +397,8 @@ final class MessageStreamSender {
     }
     List<CarrierEvent> events = new ArrayList<>(keys.size());
     keys.forEach(key -> events.add(new CarrierEvent.Received(key)));
+    wake(); // first, so that the protocol finds room in the queue
     carrier.report(peer, events);
-    wake();
   }
 
   // Methods that report whether the remote peer keeps up with the messages sent to it.

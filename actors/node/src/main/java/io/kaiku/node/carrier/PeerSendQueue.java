@@ -1,10 +1,9 @@
 package io.kaiku.node.carrier;
 
 import io.kaiku.node.carrier.LinkCodec.Frame;
+import io.kaiku.node.carrier.core.FairQueue;
 import io.kaiku.node.protocol.CarrierEvent.Cause;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -16,8 +15,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The send queue of one peer: a priority queue that is bounded in bytes and in frames, with expiry
- * and with cancellation by key. Frames of one priority keep their order. Thread-safe: the actor
- * fills it, and the connection's event loop drains it.
+ * and with cancellation by key. Thread-safe: the actor fills it, and the connection's event loop
+ * drains it.
+ *
+ * <p>Within a priority, the {@linkplain LinkCodec#flowOf flows} take turns.
  */
 final class PeerSendQueue {
 
@@ -36,13 +37,9 @@ final class PeerSendQueue {
     STUCK
   }
 
+  /** Entries are compared by identity, because one frame can be queued twice. */
   private static final class Entry {
-    /**
-     * The queued frame, or null once it was dropped, so that the entry does not keep its bytes in
-     * memory.
-     */
-    @Nullable Frame frame;
-
+    final Frame frame;
     final long queuedAtMs;
 
     Entry(Frame frame, long queuedAtMs) {
@@ -53,18 +50,19 @@ final class PeerSendQueue {
 
   private final int maxFrames;
   private final BiConsumer<Frame, Cause> onDropped;
-  private final List<Deque<Entry>> byPriority = new ArrayList<>();
-  private final Map<Object, List<Entry>> byKey = new HashMap<>();
   private final LongConsumer onRepaid;
+  private final List<FairQueue<Entry>> byPriority = new ArrayList<>();
+  private final Map<Object, List<Entry>> byKey = new HashMap<>();
 
-  /** The room beyond the limits that retransmitted frames have brought along from their window. */
+  // The room beyond the limits for the frames that have returned from a window, and how much of
+  // it that window had borrowed.
+  private long extraBytes;
+  private int extraFrames;
   private long borrowedBytes;
 
-  private int borrowedFrames;
   private int maxBytes;
   private long bytes;
   private int frames;
-  private int tombstones;
   private long lastProgressMs;
   private OptionalLong lastOverflowMs = OptionalLong.empty();
 
@@ -81,7 +79,7 @@ final class PeerSendQueue {
     this.maxFrames = maxFrames;
     this.onDropped = onDropped;
     for (int i = 0; i < LinkCarrier.PRIORITIES; i++) {
-      byPriority.add(new ArrayDeque<>());
+      byPriority.add(new FairQueue<>());
     }
   }
 
@@ -94,13 +92,13 @@ final class PeerSendQueue {
    * Queues a frame. If the queue is full, it evicts the oldest frames of the lowest priority, or
    * drops the new frame if all queued ones have a higher priority.
    */
-  synchronized void offer(Frame frame, long nowMs) {
+  synchronized void offer(Frame frame, @Nullable Object flow, long nowMs) {
     int size = frame.framed().size();
     if (size > maxBytes) {
       onDropped.accept(frame, Cause.OVERFLOW);
       return;
     }
-    while (bytes + size > maxBytes + borrowedBytes || frames >= maxFrames + borrowedFrames) {
+    while (bytes + size > maxBytes + extraBytes || frames >= maxFrames + extraFrames) {
       lastOverflowMs = OptionalLong.of(nowMs);
       Entry victim = findVictim(frame.priority());
       if (victim == null) {
@@ -113,7 +111,7 @@ final class PeerSendQueue {
       lastProgressMs = nowMs;
     }
     Entry entry = new Entry(frame, nowMs);
-    byPriority.get(frame.priority()).add(entry);
+    byPriority.get(frame.priority()).add(entry, flow, size);
     if (frame.key() != null) {
       byKey.computeIfAbsent(frame.key(), key -> new ArrayList<>(1)).add(entry);
     }
@@ -123,46 +121,44 @@ final class PeerSendQueue {
 
   /** Removes and returns the next frame to write, or null. Drops the expired frames ahead of it. */
   synchronized @Nullable Frame poll(long nowMs) {
-    for (Deque<Entry> entries : byPriority) {
+    for (FairQueue<Entry> entries : byPriority) {
       for (Entry next = entries.poll(); next != null; next = entries.poll()) {
-        Frame frame = next.frame;
-        if (frame == null) {
-          tombstones--;
-          continue;
-        }
-        unindex(next, frame);
-        repay(Math.max(frame.framed().size(), borrowedBytes - bytes));
-        if (nowMs - next.queuedAtMs <= frame.ttlMs()) {
+        unindex(next);
+        shrinkExtraRoom(next.frame.framed().size(), 1);
+        if (nowMs - next.queuedAtMs <= next.frame.ttlMs()) {
           lastProgressMs = nowMs;
-          return frame;
+          return next.frame;
         }
-        onDropped.accept(frame, Cause.EXPIRED);
+        onDropped.accept(next.frame, Cause.EXPIRED);
       }
     }
     return null;
   }
 
   /**
-   * Queues frames for retransmission, ahead of the queued frames of the same priority, and restarts
-   * the time to live of all queued frames.
+   * Queues frames for retransmission, beyond the limits and ahead of the queued frames of the same
+   * priority, and restarts the time to live of all queued frames. No later frame overtakes them, as
+   * it may share their flow.
    *
-   * @param borrowed the memory that their window had borrowed, by which they may exceed the limit
+   * @param borrowed the memory that their window had borrowed
    */
   synchronized void requeue(List<Frame> unacknowledged, long borrowed, long nowMs) {
+    extraBytes += unacknowledged.stream().mapToLong(frame -> frame.framed().size()).sum();
+    extraFrames += unacknowledged.size();
     borrowedBytes += borrowed;
-    borrowedFrames += borrowed > 0 ? unacknowledged.size() : 0;
     List<Frame> all = new ArrayList<>(unacknowledged);
     removeAll(all::add);
-    all.forEach(frame -> offer(frame, nowMs));
-    repay(borrowedBytes - bytes);
+    all.forEach(frame -> offer(frame, null, nowMs));
+    shrinkExtraRoom(0, 0);
   }
 
-  private void repay(long most) {
-    long repaid = Math.min(borrowedBytes, most);
-    if (repaid > 0) {
-      borrowedBytes -= repaid;
-      borrowedFrames = borrowedBytes == 0 ? 0 : Math.min(borrowedFrames, frames);
-      onRepaid.accept(repaid);
+  /** Takes back the room of the frames that have been written, and all that is unused. */
+  private void shrinkExtraRoom(long writtenBytes, int writtenFrames) {
+    extraBytes = Math.clamp(extraBytes - writtenBytes, 0, bytes);
+    extraFrames = Math.clamp(extraFrames - (long) writtenFrames, 0, frames);
+    if (borrowedBytes > extraBytes) {
+      onRepaid.accept(borrowedBytes - extraBytes);
+      borrowedBytes = extraBytes;
     }
   }
 
@@ -173,29 +169,25 @@ final class PeerSendQueue {
       for (Entry entry : List.copyOf(entries)) {
         drop(entry, Cause.CANCELLED);
       }
-      repay(borrowedBytes - bytes);
+      shrinkExtraRoom(0, 0);
     }
   }
 
   /** Drops all frames. */
   synchronized void clear(Cause cause) {
     removeAll(frame -> onDropped.accept(frame, cause));
-    repay(borrowedBytes);
+    shrinkExtraRoom(0, 0);
   }
 
   private void removeAll(Consumer<Frame> action) {
-    for (Deque<Entry> entries : byPriority) {
-      for (Entry entry : entries) {
-        if (entry.frame != null) {
-          action.accept(entry.frame);
-        }
+    for (FairQueue<Entry> entries : byPriority) {
+      for (Entry next = entries.poll(); next != null; next = entries.poll()) {
+        action.accept(next.frame);
       }
-      entries.clear();
     }
     byKey.clear();
     bytes = 0;
     frames = 0;
-    tombstones = 0;
   }
 
   /** Returns whether a full queue has caused a drop within the last second. */
@@ -217,10 +209,13 @@ final class PeerSendQueue {
     return headAgeMs(nowMs) > SLOW_MS ? Pace.SLOW : Pace.BUSY;
   }
 
-  /** Returns how long the frame at the head of the queue has waited, or 0 if the queue is empty. */
+  /**
+   * Returns how long the oldest frame of the highest priority has waited, or 0 if the queue is
+   * empty.
+   */
   synchronized long headAgeMs(long nowMs) {
-    for (Deque<Entry> entries : byPriority) {
-      Entry oldest = oldest(entries);
+    for (FairQueue<Entry> entries : byPriority) {
+      Entry oldest = entries.oldest();
       if (oldest != null) {
         return nowMs - oldest.queuedAtMs;
       }
@@ -238,11 +233,7 @@ final class PeerSendQueue {
    */
   synchronized long bytes(Object key) {
     return byKey.getOrDefault(key, List.of()).stream()
-        .mapToLong(
-            entry ->
-                entry.frame == null
-                    ? 0
-                    : Math.max(LinkCarrier.MIN_FRAME_COST, entry.frame.framed().size()))
+        .mapToLong(entry -> Math.max(LinkCarrier.MIN_FRAME_COST, entry.frame.framed().size()))
         .sum();
   }
 
@@ -256,7 +247,7 @@ final class PeerSendQueue {
    */
   private @Nullable Entry findVictim(int priority) {
     for (int i = byPriority.size() - 1; i >= priority; i--) {
-      Entry oldest = oldest(byPriority.get(i));
+      Entry oldest = byPriority.get(i).oldest();
       if (oldest != null) {
         return oldest;
       }
@@ -264,36 +255,16 @@ final class PeerSendQueue {
     return null;
   }
 
-  private @Nullable Entry oldest(Deque<Entry> entries) {
-    for (Entry oldest = entries.peek(); oldest != null; oldest = entries.peek()) {
-      if (oldest.frame != null) {
-        return oldest;
-      }
-      entries.poll();
-      tombstones--;
-    }
-    return null;
-  }
-
-  /** Drops a frame and leaves its entry as a tombstone, because removal would need a search. */
   private void drop(Entry entry, Cause cause) {
-    Frame frame = entry.frame;
-    if (frame == null) {
-      return;
-    }
-    unindex(entry, frame);
-    entry.frame = null;
-    if (++tombstones > maxFrames) {
-      byPriority.forEach(entries -> entries.removeIf(each -> each.frame == null));
-      tombstones = 0;
-    }
-    onDropped.accept(frame, cause);
+    byPriority.get(entry.frame.priority()).remove(entry);
+    unindex(entry);
+    onDropped.accept(entry.frame, cause);
   }
 
-  private void unindex(Entry entry, Frame frame) {
-    bytes -= frame.framed().size();
+  private void unindex(Entry entry) {
+    bytes -= entry.frame.framed().size();
     frames--;
-    Object key = frame.key();
+    Object key = entry.frame.key();
     if (key != null) {
       List<Entry> sameKey = byKey.get(key);
       if (sameKey != null && sameKey.remove(entry) && sameKey.isEmpty()) {

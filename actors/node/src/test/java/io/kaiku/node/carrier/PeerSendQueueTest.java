@@ -90,11 +90,11 @@ class PeerSendQueueTest {
 
   @Test
   void expiredFrameIsDropped() {
-    queue.offer(new Frame(Bytes.utf8("old"), 0, 10, null, false), 0);
-    queue.offer(new Frame(Bytes.utf8("fresh"), 0, 1_000, null, false), 0);
+    queue.offer(new Frame(Bytes.utf8("old"), 0, 10, null, false), null, 0);
+    queue.offer(new Frame(Bytes.utf8("fresh"), 0, 1_000, null, false), null, 0);
 
     assertThat(queue.poll(10).framed().utf8()).isEqualTo("old");
-    queue.offer(new Frame(Bytes.utf8("other"), 0, 10, null, false), 0);
+    queue.offer(new Frame(Bytes.utf8("other"), 0, 10, null, false), null, 0);
     assertThat(queue.poll(11).framed().utf8()).isEqualTo("fresh");
     assertThat(queue.poll(11)).isNull();
     assertThat(lost).containsExactly("other EXPIRED");
@@ -102,15 +102,16 @@ class PeerSendQueueTest {
 
   @Test
   void unlimitedTimeToLiveDoesNotOverflow() {
-    queue.offer(new Frame(Bytes.utf8("kept"), 0, Long.MAX_VALUE, null, false), 1_700_000_000_000L);
+    queue.offer(
+        new Frame(Bytes.utf8("kept"), 0, Long.MAX_VALUE, null, false), null, 1_700_000_000_000L);
 
     assertThat(queue.poll(1_700_000_100_000L)).isNotNull();
   }
 
   @Test
   void cancelsByKey() {
-    queue.offer(new Frame(Bytes.utf8("a"), 1, TTL_MS, "id", true), 0);
-    queue.offer(new Frame(Bytes.utf8("b"), 2, TTL_MS, "id", false), 0);
+    queue.offer(new Frame(Bytes.utf8("a"), 1, TTL_MS, "id", true), null, 0);
+    queue.offer(new Frame(Bytes.utf8("b"), 2, TTL_MS, "id", false), null, 0);
     offer("c", 1);
 
     queue.cancel("id");
@@ -123,7 +124,7 @@ class PeerSendQueueTest {
 
   @Test
   void polledFrameCannotBeCancelled() {
-    queue.offer(new Frame(Bytes.utf8("a"), 1, TTL_MS, "id", true), 0);
+    queue.offer(new Frame(Bytes.utf8("a"), 1, TTL_MS, "id", true), null, 0);
     drain();
 
     queue.cancel("id");
@@ -134,7 +135,7 @@ class PeerSendQueueTest {
   @Test
   void clearReportsEachFrameOnce() {
     offer("a", 0);
-    queue.offer(new Frame(Bytes.utf8("b"), 1, TTL_MS, "id", true), 0);
+    queue.offer(new Frame(Bytes.utf8("b"), 1, TTL_MS, "id", true), null, 0);
     queue.cancel("id");
 
     queue.clear(Cause.DISCONNECTED);
@@ -157,7 +158,8 @@ class PeerSendQueueTest {
           case 0, 1, 2, 3 -> {
             Object key = random.nextBoolean() ? random.nextInt(10) : null;
             Bytes bytes = Bytes.wrap(new byte[1 + random.nextInt(80)]);
-            any.offer(new Frame(bytes, random.nextInt(4), random.nextInt(50), key, false), step);
+            any.offer(
+                new Frame(bytes, random.nextInt(4), random.nextInt(50), key, false), null, step);
             offered++;
           }
           case 4 -> any.cancel(random.nextInt(10));
@@ -176,7 +178,7 @@ class PeerSendQueueTest {
   }
 
   private void offer(String text, int priority) {
-    queue.offer(new Frame(Bytes.utf8(text), priority, TTL_MS, null, false), 0);
+    queue.offer(new Frame(Bytes.utf8(text), priority, TTL_MS, null, false), null, 0);
   }
 
   private List<String> drain() {
