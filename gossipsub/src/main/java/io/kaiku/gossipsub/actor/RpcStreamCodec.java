@@ -5,6 +5,7 @@ import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
 import io.kaiku.gossipsub.core.rpc.RpcCodec;
+import io.kaiku.gossipsub.core.rpc.StreamControl;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -45,7 +46,13 @@ final class RpcStreamCodec implements LinkCodec<Rpc> {
   @Override
   public @Nullable Object flowOf(Rpc rpc) {
     GossipMessage single = rpc.singleMessage();
-    return single == null ? null : single.topic();
+    return switch (rpc.priority()) {
+      case URGENT -> Priority.URGENT;
+      // A repair names the head of its stream, so it must not overtake the batches of its topic.
+      case REPAIR ->
+          rpc.extensions().getFirst() instanceof StreamControl repair ? repair.topic() : null;
+      default -> single == null ? null : single.topic();
+    };
   }
 
   @Override

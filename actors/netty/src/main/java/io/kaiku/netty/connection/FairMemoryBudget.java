@@ -7,7 +7,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * Divides a memory budget among connections with the dynamic threshold algorithm: a connection may
  * reserve at most as much as remains free. A single connection can therefore use half of the
  * budget, a hundred greedy ones about a hundredth each, and some memory always remains for a new
- * connection. Receive windows may grow only within half of the budget. Thread-safe.
+ * connection. Windows may grow only within half of the budget. Thread-safe.
  */
 public final class FairMemoryBudget implements ReceiveBudget {
   private final long maxBytes;

@@ -15,7 +15,7 @@ public interface ReceiveBudget {
   boolean reserve(long bytes, long held);
 
   /**
-   * Reserves bytes to enlarge a receive window. Such reservations are long-lived, so the
+   * Reserves bytes to enlarge a send or receive window. Such reservations are long-lived, so the
    * implementation keeps part of the budget for {@link #reserve}.
    */
   boolean reserveGrowth(long bytes, long held);

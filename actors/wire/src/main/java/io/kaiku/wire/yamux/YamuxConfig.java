@@ -62,7 +62,7 @@ public record YamuxConfig(Sending sending, Windows windows, Limits limits) {
    *     in bytes
    */
   public record Windows(int maxStreamWindow, long connectionBudget) {
-    /** Returns 16 MiB per substream and 64 MiB per connection. */
+    /** Returns 32 MiB per substream and 64 MiB per connection. */
     public static Windows defaults() {
       return new Windows(32 * MIB, 64L * MIB);
     }

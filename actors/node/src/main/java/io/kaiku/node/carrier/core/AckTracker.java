@@ -124,9 +124,7 @@ public final class AckTracker<F> {
         retained.remove();
       }
       long sampleMs = nowMs - request.sentAtMs();
-      if (requests.isEmpty() || roundTripMs < 0 || sampleMs < roundTripMs) {
-        sampleRoundTrip(sampleMs);
-      }
+      sampleRoundTrip(sampleMs);
       window.onAcknowledged(request.bytes(), retainedBytes, sampleMs, roundTripMs, nowMs);
     }
     silentSinceMs = nowMs;
@@ -175,9 +173,10 @@ public final class AckTracker<F> {
    * gradually, so that queueing delay does not inflate the estimate.
    */
   private void sampleRoundTrip(long sampleMs) {
-    roundTripMs =
-        roundTripMs < 0 || sampleMs < roundTripMs
-            ? sampleMs
-            : roundTripMs + (sampleMs - roundTripMs) / 16;
+    if (roundTripMs < 0 || sampleMs < roundTripMs || window.hasDrained()) {
+      roundTripMs = sampleMs;
+    } else if (requests.isEmpty()) {
+      roundTripMs += (sampleMs - roundTripMs) / 16;
+    }
   }
 }

@@ -25,6 +25,12 @@ public final class LinkWindow {
 
   private static final int BORROW_STEP_BYTES = 256 << 10;
 
+  /** The least time between two measurements of the round trip for which the link is drained. */
+  private static final long DRAIN_INTERVAL_MS = 10_000;
+
+  /** A link that takes longer to drain could be taken for stalled. */
+  private static final long MAX_DRAIN_MS = 500;
+
   private final int minBytes;
   private @Nullable ReceiveBudget budget;
   private long targetBytes;
@@ -32,6 +38,9 @@ public final class LinkWindow {
   private long roundStartMs;
   private long roundBytes;
   private long leastDelayMs = Long.MAX_VALUE;
+  private long nextDrainMs;
+  private boolean draining;
+  private boolean drained;
 
   /**
    * Creates a window of the minimum size.
@@ -46,7 +55,7 @@ public final class LinkWindow {
 
   /** Returns whether one more frame may be sent, and borrows what is needed for that. */
   boolean makeRoom(long unacknowledgedBytes) {
-    if (unacknowledgedBytes >= targetBytes) {
+    if (draining || unacknowledgedBytes >= targetBytes) {
       return false;
     }
     long lacking = unacknowledgedBytes - minBytes - borrowedBytes;
@@ -76,15 +85,33 @@ public final class LinkWindow {
     roundBytes += bytes;
     leastDelayMs = Math.min(leastDelayMs, delayMs);
     long elapsedMs = nowMs - roundStartMs;
-    if (elapsedMs >= Math.max(HEADROOM_MS, roundTripMs)) {
+    if (elapsedMs >= Math.max(HEADROOM_MS, leastDelayMs)) {
       double gain = leastDelayMs < roundTripMs + HEADROOM_MS / 2 ? PROBING_GAIN : GAIN;
       long wanted = (long) (roundBytes * (gain * roundTripMs + HEADROOM_MS) / elapsedMs);
       // It shrinks slowly, so that it outlasts a pause.
       targetBytes = Math.clamp(wanted, Math.max(minBytes, targetBytes * 7 / 8), 2 * targetBytes);
+      // A full window of the minimum size is either queued on a slow path, or too small for a path
+      // that has become longer. Only an empty link shows which.
+      if (targetBytes == minBytes
+          && budget != null
+          && unacknowledgedBytes + bytes >= minBytes
+          && leastDelayMs > GAIN * roundTripMs + HEADROOM_MS
+          && leastDelayMs < MAX_DRAIN_MS
+          && nowMs >= nextDrainMs) {
+        draining = true;
+        nextDrainMs = nowMs + DRAIN_INTERVAL_MS;
+      }
       roundStartMs = nowMs;
       roundBytes = 0;
       leastDelayMs = Long.MAX_VALUE;
     }
+    drained = draining && unacknowledgedBytes == 0;
+    draining &= !drained;
+  }
+
+  /** Returns whether the delay of the next acknowledgement replaces the known round trip. */
+  boolean hasDrained() {
+    return drained;
   }
 
   /** Stops borrowing, and returns the borrowed bytes, which the caller must release. */

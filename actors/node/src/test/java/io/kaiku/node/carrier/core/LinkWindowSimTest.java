@@ -24,7 +24,7 @@ class LinkWindowSimTest {
   private final class Link {
     final AckTracker<Long> tracker = new AckTracker<>(new LinkWindow(MIN_BYTES, budget));
     final Deque<Long> responsesMs = new ArrayDeque<>();
-    final int roundTripMs;
+    int roundTripMs;
     double bytesPerMs;
     double busyUntilMs;
     long acknowledgedBytes;
@@ -99,6 +99,28 @@ class LinkWindowSimTest {
           run(List.of(link), 1_000);
           assertThat(budget.used()).as("borrowed by an idle link").isZero();
         });
+  }
+
+  @Test
+  void fillsAPathThatHasBecomeLonger() {
+    var link = new Link(1_000, 20);
+    run(List.of(link), 2_000);
+
+    link.roundTripMs = 80;
+    run(List.of(link), 5_000);
+
+    assertThat(utilisationOf(link)).isGreaterThan(0.95);
+  }
+
+  @Test
+  void aSlowPathStaysFullWithTheMinimum() {
+    var link = new Link(30, 80);
+    run(List.of(link), 2_000);
+
+    for (int period = 0; period < 20; period++) {
+      assertThat(utilisationOf(link)).isGreaterThan(0.9);
+      assertThat(link.tracker.retained().size()).isLessThanOrEqualTo(MIN_BYTES / FRAME_BYTES + 1);
+    }
   }
 
   @Test
