@@ -239,7 +239,7 @@ public abstract sealed class KaikuException extends RuntimeException {
       super(
           "kaiku.gossipsub.publish",
           "an event of topic " + topic + " was not queued: " + reason,
-          "publish more slowly, or raise max-waiting or max-waiting-bytes");
+          "publish more slowly, or raise max-waiting-bytes, and max-waiting if it is not auto");
     }
 
     /** Reports an event that was dropped from the send queue of every peer. */

@@ -318,15 +318,19 @@ public final class BatchPublisher {
 
     /** It does not take the writer's lock, so the router never waits for a signature. */
     void onDispatched(OpenBatch batch, boolean sent) {
+      boolean wasSent;
       synchronized (batch) {
         if (!batch.dispatched) {
           batch.dispatched = true;
           sealer.onDispatched(slot);
         }
-        if (sent && !batch.sent) {
-          batch.sent = true;
-          window.onSent(topic, batch.events, batch.bytes);
-        }
+        wasSent = batch.sent;
+        batch.sent |= sent;
+      }
+      // A virtual thread that waits for the window inside a monitor would pin its carrier on JDK
+      // 21.
+      if (sent && !wasSent) {
+        window.onSent(topic, batch.events, batch.bytes);
       }
     }
 

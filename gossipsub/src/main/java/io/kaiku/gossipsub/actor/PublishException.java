@@ -30,7 +30,7 @@ public abstract sealed class PublishException extends Exception {
   public static final class QueueFull extends PublishException {
     QueueFull(int maxWaiting, long maxWaitingBytes, long blockedMs) {
       super(
-          "the publish queue ("
+          "the publish queue (about "
               + maxWaiting
               + " messages or "
               + maxWaitingBytes

@@ -133,7 +133,7 @@ public final class PublishWindow {
     }
   }
 
-  /** Records that events have stopped waiting. In an adaptive window, it precedes their release. */
+  /** Records that events have stopped waiting. An adaptive window needs this once for each. */
   void onSent(String topic, int count, long size) {
     update(() -> addWaiting(topic, -count, -size));
   }

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>The router has not dispatched an earlier batch of the stream, as when a link is full.
  *   <li>An earlier batch has no result, and the latest was sealed less than a millisecond ago.
  *   <li>All streams together have used up their rate of batches, and take turns. The rate is
- *       restored whenever every batch has its result, so it does not limit callers that wait.
+ *       restored whenever every batch has its result, so it does not limit a peer whose callers all
+ *       wait.
  * </ul>
  *
  * <p>The caller seals a full batch without asking.
@@ -41,6 +42,8 @@ public final class SealScheduler<T> {
               .thenComparingLong(slot -> slot.turn));
 
   private long lastTurn;
+
+  /** The batches that are being sealed or have no result. */
   private long unfinished;
 
   /** The time up to which the shared rate has been used. */
@@ -50,6 +53,8 @@ public final class SealScheduler<T> {
   public static final class Slot<T> {
     private final T owner;
     private boolean open;
+    private boolean sealing;
+    private boolean sealsAtOnce;
     private int undispatched;
     private int unfinished;
     private long openedNanos;
@@ -74,7 +79,8 @@ public final class SealScheduler<T> {
     slot.openedNanos = nowNanos;
     slot.turn = ++lastTurn;
     schedule(slot);
-    return !waiting.isEmpty() && waiting.first().equals(slot) && poll(nowNanos) != null;
+    slot.sealsAtOnce = !waiting.isEmpty() && waiting.first().equals(slot) && poll(nowNanos) != null;
+    return slot.sealsAtOnce;
   }
 
   /** Records that a batch has been sealed, whether it was due or not. */
@@ -84,7 +90,13 @@ public final class SealScheduler<T> {
     slot.sealedNanos = nowNanos;
     slot.undispatched++;
     slot.unfinished++;
-    unfinished++;
+    unfinished += slot.sealing ? 0 : 1;
+    slot.sealing = false;
+    if (slot.sealsAtOnce) {
+      // Otherwise a caller that signs more slowly than the rate would never begin to batch.
+      usedUntilNanos +=
+          Math.clamp(2 * (nowNanos - slot.openedNanos) - INTERVAL_NANOS, 0, BURST_NANOS / 4);
+    }
   }
 
   /** Records that a batch has left the router's queue. It precedes each {@link #onFinished}. */
@@ -112,6 +124,8 @@ public final class SealScheduler<T> {
     usedUntilNanos = Math.max(usedUntilNanos, nowNanos) + INTERVAL_NANOS;
     Slot<T> slot = waiting.removeFirst();
     slot.open = false;
+    slot.sealing = true;
+    unfinished++;
     return slot.owner;
   }
 

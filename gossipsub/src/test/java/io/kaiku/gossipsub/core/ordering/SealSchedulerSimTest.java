@@ -27,6 +27,7 @@ class SealSchedulerSimTest {
   /** The origin of {@code System.nanoTime} is arbitrary. */
   private long nowNanos = -500 * MILLIS;
 
+  private long signingNanos;
   private long longestWaitNanos;
   private int batches;
   private int sealedEvents;
@@ -52,6 +53,7 @@ class SealSchedulerSimTest {
       batches++;
       sealedEvents += open;
       open = 0;
+      nowNanos += signingNanos;
       scheduler.onSealed(slot, nowNanos);
       after(dispatchNanos.getAsLong(), this::onDispatched);
     }
@@ -82,7 +84,7 @@ class SealSchedulerSimTest {
       } else if (agenda.isEmpty() || waitNanos < agenda.firstKey() - nowNanos) {
         nowNanos += waitNanos;
       } else {
-        nowNanos = agenda.firstKey();
+        nowNanos = Math.max(nowNanos, agenda.firstKey());
         agenda.pollFirstEntry().getValue().forEach(Runnable::run);
       }
     }
@@ -131,6 +133,17 @@ class SealSchedulerSimTest {
 
     assertThat(batches).isLessThan(5_100 + count);
     assertThat(longestWaitNanos).isLessThan(count * 200 * MICROS + 2 * MILLIS);
+  }
+
+  @Test
+  void aCallerThatSignsSlowlyBeginsToBatch() {
+    signingNanos = 300 * MICROS;
+
+    topics(200).forEach(Topic::publish);
+
+    assertThat(batches).isLessThan(64);
+    runToTheEnd();
+    assertThat(sealedEvents).isEqualTo(200);
   }
 
   @Test
