@@ -115,6 +115,13 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
         !against.contains("pekko")
             || (options.traffic().roundTripMs() == 0 && options.traffic().awaiting() == 0),
         "Pekko cannot be measured with --round-trip-ms or --awaiting");
+    OptionChecks.require(
+        spec,
+        against.isEmpty()
+            || options.traffic().roundTripMs() == 0
+            || options.traffic().awaiting() == 0,
+        "--awaiting with --round-trip-ms has no rival, because a broker acknowledges before the"
+            + " delay");
     return Stream.of(BusSystem.values()).filter(rival -> against.contains(rival.label())).toList();
   }
 

@@ -38,16 +38,16 @@ class BusBenchmarkTest {
   @Test
   void eventsOfManyTopicsAndThreadsPassTheProxy(@TempDir Path directory) throws IOException {
     String command =
-        "bench bus --against nats --bytes 512 --subscribers 1 --seconds 3 --warm-up 1 --topics 20"
+        "bench bus --bytes 512 --subscribers 1 --seconds 3 --warm-up 1 --topics 20"
             + " --awaiting 8 --round-trip-ms 80 --rate 200 --incompressible --json";
 
     try (var bench = new LabProcess(directory, command.split(" "))) {
       JsonNode workloads = new JsonMapper().readTree(bench.output()).path("workloads");
 
-      assertThat(workloads.findValuesAsText("missed")).hasSize(4).containsOnly("0");
+      assertThat(workloads.findValuesAsText("missed")).hasSize(2).containsOnly("0");
       // Load can only lengthen the delay that the proxy adds.
       assertThat(workloads.findValues("p50Micros"))
-          .hasSize(2)
+          .hasSize(1)
           .allMatch(micros -> micros.asDouble() >= 40_000);
     }
   }
