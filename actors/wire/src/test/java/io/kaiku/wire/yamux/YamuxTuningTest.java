@@ -59,17 +59,17 @@ class YamuxTuningTest {
         new Bulk(YamuxConfig.defaults(), new SessionPair.Link(HALF_OF_63_MS, 4_000L * MIB), true);
     bulk.pair.runFor(SessionPair.SECOND);
 
-    long possible = 16L * MIB * 1_000 / 63;
+    long possible = 32L * MIB * 1_000 / 63;
     assertThat(bulk.bytesPerSecond(4 * SessionPair.SECOND)).isGreaterThan(possible * 95 / 100);
-    assertThat(bulk.reader.window.size()).isEqualTo(16 * MIB);
+    assertThat(bulk.reader.window.size()).isEqualTo(32 * MIB);
   }
 
   @Test
-  void aFastPathReachesTheLargestWindowWithinFourRoundTrips() {
+  void aFastPathReachesSixteenMebibytesWithinFourRoundTrips() {
     Bulk bulk =
         new Bulk(YamuxConfig.defaults(), new SessionPair.Link(HALF_OF_63_MS, 4_000L * MIB), true);
     bulk.pair.runUntil(
-        () -> bulk.reader != null && bulk.reader.window.size() == 16 * MIB,
+        () -> bulk.reader != null && bulk.reader.window.size() >= 16 * MIB,
         4 * 63 * SessionPair.MILLISECOND);
   }
 

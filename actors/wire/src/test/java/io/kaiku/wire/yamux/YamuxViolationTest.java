@@ -42,7 +42,7 @@ class YamuxViolationTest {
         Arguments.of("window of substream 5", ReferenceFrame.dataHeader(SYN, 5, WINDOW + 1)),
         Arguments.of("window of substream 5", ReferenceFrame.dataHeader(SYN | RST, 5, MAX_U32)),
         Arguments.of("window of substream 5", ReferenceFrame.dataHeader(0, 5, MAX_U32)),
-        Arguments.of("window of substream 5", ReferenceFrame.dataHeader(RST, 5, (16 << 20) + 1)),
+        Arguments.of("window of substream 5", ReferenceFrame.dataHeader(RST, 5, (32 << 20) + 1)),
         Arguments.of("2^32-1", ReferenceFrame.window(SYN, 5, MAX_U32)),
         Arguments.of("ping", new ReferenceFrame(0, 2, SYN, 1, 0, Bytes.EMPTY)),
         Arguments.of("neither request nor response", ReferenceFrame.ping(0, 0)),

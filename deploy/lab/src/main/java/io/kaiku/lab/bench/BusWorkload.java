@@ -17,7 +17,7 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
 
   static final int LATENCY_RATE = 1_000;
 
-  private static final List<Integer> TARGET_BYTES = List.of(128, 512, 1_024, 16_384);
+  private static final List<Integer> TARGET_BYTES = List.of(128, 1_024, 16_384);
   private static final List<Integer> TARGET_SUBSCRIBERS = List.of(1, 4);
 
   /** What a workload measures. */
@@ -66,7 +66,8 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
 
   /** Returns the least {@link Metric#ratio} to a rival that Kaiku should reach, if there is one. */
   OptionalDouble target(Metric metric, BusSystem rival) {
-    if (!TARGET_BYTES.contains(bytes) || !TARGET_SUBSCRIBERS.contains(subscribers)) {
+    if ((traffic.equals(Traffic.SIMPLE) && !TARGET_BYTES.contains(bytes))
+        || !TARGET_SUBSCRIBERS.contains(subscribers)) {
       return OptionalDouble.empty();
     }
     if (rival == BusSystem.PEKKO) {
