@@ -55,7 +55,6 @@ public final class WebShop {
         EventBus.builder()
             .listen("/ip4/127.0.0.1/udp/0/quic-v1/webtransport", "/ip4/127.0.0.1/tcp/0/ws")
             .config("kaiku.streams.overlay = off") // Otherwise every page could watch the network.
-            .config("kaiku.gossipsub.gossip.factor = 1") // Forwarded events reach all pages.
             .startBlocking();
 
     bus.requests("prices", Codec.json(Query.class), Codec.json(Price.class))
