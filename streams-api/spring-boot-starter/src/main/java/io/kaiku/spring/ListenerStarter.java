@@ -15,8 +15,8 @@ import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.internal.TimeParser;
-import io.kaiku.streams.internal.TypeFilter;
 import io.kaiku.streams.internal.json.SealedTypes;
 import io.kaiku.streams.rpc.Request;
 import io.kaiku.streams.rpc.ServiceDefinition;
@@ -194,8 +194,8 @@ final class ListenerStarter {
   }
 
   /** A handler that declares its subtype to the other members of its queue group. */
-  private record FilteringHandler(MessageHandler<Object> delegate, String acceptedType)
-      implements MessageHandler<Object>, TypeFilter {
+  private record FilteringHandler(MessageHandler<Object> delegate, String role)
+      implements MessageHandler<Object>, HandlerRole {
     @Override
     public void on(Message<Object> message) throws Exception {
       delegate.on(message);

@@ -12,8 +12,8 @@ import io.kaiku.services.Services;
 import io.kaiku.services.core.Backlog;
 import io.kaiku.services.core.GroupFilter;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.internal.OrderedEvent;
-import io.kaiku.streams.internal.TypeFilter;
 import io.kaiku.streams.internal.peer.PeerAccess;
 import io.kaiku.streams.topic.Received;
 import java.util.List;
@@ -70,8 +70,7 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
           "add it to the list, and give it a key file so that it keeps its ID");
     }
     this.pubSub = PeerAccess.durableOf(topic.peer()).pubSub();
-    var filter =
-        GroupFilter.of(patterns, handler instanceof TypeFilter typed ? typed.acceptedType() : "");
+    var filter = GroupFilter.of(patterns, handler instanceof HandlerRole typed ? typed.role() : "");
     this.group =
         new QueueGroup<>(
             services,

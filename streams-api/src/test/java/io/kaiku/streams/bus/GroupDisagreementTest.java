@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.TypeFilter;
+import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
@@ -28,7 +28,7 @@ class GroupDisagreementTest {
 
   private final Queue<Integer> handled = new ConcurrentLinkedQueue<>();
 
-  private record Typed(String acceptedType) implements MessageHandler<Integer>, TypeFilter {
+  private record Typed(String role) implements MessageHandler<Integer>, HandlerRole {
     @Override
     public void on(Message<Integer> message) {}
   }
