@@ -2,7 +2,9 @@ package io.kaiku.kafka;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableConsumer;
+import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.MessageHandler;
+import io.kaiku.streams.internal.HandlerRole;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
@@ -49,10 +51,19 @@ final class ToKafka implements KafkaBridge {
               .giveUpOn(ToKafka::isRefusalOfRecord)
               .timeout(HANDLER_TIMEOUT)
               .onMissed(route.onMissed())
-              .start(sender(route, producer)));
+              .start(new Target(sender(route, producer), "the Kafka topic " + route.kafkaTopic())));
     } catch (RuntimeException e) {
       producer.close(Duration.ZERO);
       throw e;
+    }
+  }
+
+  /** Declares the target to the other bridges of the same name. */
+  private record Target(MessageHandler<Bytes> sender, String role)
+      implements MessageHandler<Bytes>, HandlerRole {
+    @Override
+    public void on(Message<Bytes> event) throws Exception {
+      sender.on(event);
     }
   }
 

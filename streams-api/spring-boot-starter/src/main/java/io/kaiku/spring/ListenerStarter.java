@@ -10,6 +10,7 @@ import io.kaiku.streams.bus.DurableConsumerBuilder;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.bus.JdbcHandler;
 import io.kaiku.streams.bus.JdbcPositions;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.MessageHandler;
@@ -23,6 +24,7 @@ import io.kaiku.streams.rpc.ServiceDefinition;
 import io.kaiku.streams.topic.Subscription;
 import io.micrometer.observation.transport.Kind;
 import java.lang.reflect.Type;
+import java.sql.Connection;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -69,10 +71,13 @@ final class ListenerStarter {
     ConsumerBuilder<Object> consumer = topic.consumer().concurrency(options.concurrency());
     attributes.all("subjects", options.subjects()).forEach(consumer::subject);
     String group = attributes.one("group", options.group());
-    Class<?> wanted = ResolvableType.forType(listener.payloadType(Message.class)).toClass();
-    String subtype = SealedTypes.rootOf(wanted) == wanted ? "" : wanted.getSimpleName();
     return (group.isEmpty() ? consumer : consumer.group(group))
-        .start(new FilteringHandler(handlerOf(listener, name), subtype));
+        .start(new FilteringHandler(handlerOf(listener, name), subtypeOf(listener)));
+  }
+
+  private static String subtypeOf(Annotated<?> listener) {
+    Class<?> wanted = ResolvableType.forType(listener.payloadType(Message.class)).toClass();
+    return SealedTypes.rootOf(wanted) == wanted ? "" : wanted.getSimpleName();
   }
 
   void startDurable(Annotated<KaikuDurableListener> listener) {
@@ -95,14 +100,12 @@ final class ListenerStarter {
                 attributes.one("backoff", options.backoff(), ListenerStarter::parseDuration))
             .timeout(attributes.one("timeout", options.timeout(), ListenerStarter::parseDuration));
     attributes.all("subjects", options.subjects()).forEach(consumer::subject);
-    MessageHandler<Object> handler = handlerOf(listener, topic.name());
+    var handler = new FilteringHandler(handlerOf(listener, topic.name()), subtypeOf(listener));
     consumers.start(
         topic,
         subscription,
         () ->
-            options.exactlyOnce()
-                ? consumer.start(positions(), (message, connection) -> handler.on(message))
-                : consumer.start(handler));
+            options.exactlyOnce() ? consumer.start(positions(), handler) : consumer.start(handler));
   }
 
   void startDeadLetters(Annotated<KaikuDeadLetterListener> listener) {
@@ -193,9 +196,14 @@ final class ListenerStarter {
     return TimeParser.duration(text, ChronoUnit.MILLIS);
   }
 
-  /** A handler that declares its subtype to the other members of its queue group. */
+  /** A handler that declares its subtype to the other members of its group or subscription. */
   private record FilteringHandler(MessageHandler<Object> delegate, String role)
-      implements MessageHandler<Object>, HandlerRole {
+      implements MessageHandler<Object>, JdbcHandler<Object>, HandlerRole {
+    @Override
+    public void on(Message<Object> message, Connection connection) throws Exception {
+      delegate.on(message);
+    }
+
     @Override
     public void on(Message<Object> message) throws Exception {
       delegate.on(message);

@@ -7,6 +7,7 @@ import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.internal.jdbc.EffectLog;
 import io.kaiku.streams.internal.jdbc.EventIdentity;
 import io.kaiku.streams.internal.peer.DurableRuntime;
@@ -148,7 +149,8 @@ public final class DurableConsumerBuilder<T> {
    */
   public DurableConsumer start(MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
-    return join((message, call, expiredMs) -> handler.on(message), task -> true);
+    return join(
+        HandlerRole.of(handler), (message, call, expiredMs) -> handler.on(message), task -> true);
   }
 
   /**
@@ -161,6 +163,7 @@ public final class DurableConsumerBuilder<T> {
         new EffectLog(
             positions.dataSource, log.name(), name, timeoutMs, log.runtime.tools().counters());
     return join(
+        HandlerRole.of(handler),
         (message, call, expiredMs) ->
             effects.apply(
                 EventIdentity.of(call.batch(), call.index()),
@@ -169,7 +172,8 @@ public final class DurableConsumerBuilder<T> {
         task -> effects.giveUp(EventIdentity.of(task.batch(), task.index())));
   }
 
-  private DurableConsumer join(Target<T> target, Predicate<MemberEvent.DeadLetter> giveUp) {
+  private DurableConsumer join(
+      String role, Target<T> target, Predicate<MemberEvent.DeadLetter> giveUp) {
     List<String> stored = EventLog.checkSubjects(subjects);
     List<SubjectPattern> patterns = stored.stream().map(SubjectPattern::of).toList();
     boolean hasDeadLetters = log instanceof DurableTopic;
@@ -181,7 +185,8 @@ public final class DurableConsumerBuilder<T> {
             start.timeMs,
             concurrency,
             hasDeadLetters ? attempts : Integer.MAX_VALUE,
-            backoffMs);
+            backoffMs,
+            role);
     DurableRuntime runtime = log.runtime;
     var runner =
         new HandlerRunner(

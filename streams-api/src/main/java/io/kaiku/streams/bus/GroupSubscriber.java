@@ -70,7 +70,7 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
           "add it to the list, and give it a key file so that it keeps its ID");
     }
     this.pubSub = PeerAccess.durableOf(topic.peer()).pubSub();
-    var filter = GroupFilter.of(patterns, handler instanceof HandlerRole typed ? typed.role() : "");
+    var filter = GroupFilter.of(patterns, HandlerRole.of(handler));
     this.group =
         new QueueGroup<>(
             services,

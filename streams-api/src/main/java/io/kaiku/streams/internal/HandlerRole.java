@@ -1,10 +1,15 @@
 package io.kaiku.streams.internal;
 
 /**
- * Implemented by a message handler that skips the events of its topic that are not of one subtype.
- * The members of a queue group compare that subtype, and report a difference.
+ * Implemented by a handler that is interchangeable only with handlers of the same role, such as one
+ * that skips all but one subtype. The members of a queue group or a subscription compare their
+ * roles, and report a difference.
  */
 public interface HandlerRole {
-  /** Returns the simple name of the subtype, or an empty string if the handler takes all events. */
+  /** Returns the role, such as the name of a subtype. That of an ordinary handler is empty. */
   String role();
+
+  static String of(Object handler) {
+    return handler instanceof HandlerRole declared ? declared.role() : "";
+  }
 }

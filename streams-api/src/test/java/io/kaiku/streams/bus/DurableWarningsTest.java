@@ -4,13 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Verdict;
+import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Uses of durable topics that do not have the expected effect are logged. */
@@ -33,6 +36,23 @@ class DurableWarningsTest {
       var unused = BUS.topic("checked", Codec.utf8(), rules).durable();
 
       log.awaitLine("the validator of topic checked");
+    }
+  }
+
+  private record InRole(String role) implements MessageHandler<Integer>, HandlerRole {
+    @Override
+    public void on(Message<Integer> message) {}
+  }
+
+  @Test
+  void consumersThatShareASubscriptionInDifferentRoles(@TempDir Path directory) {
+    try (var log = new CapturedLog();
+        EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
+        EventBus service = BUSES.start("eu", "", keeper)) {
+      Orders.of(service).consumer("billing").start(new InRole("Paid"));
+      Orders.of(service).consumer("billing").start(message -> {});
+
+      log.awaitLine("subscription billing", "for Paid", "for all events");
     }
   }
 

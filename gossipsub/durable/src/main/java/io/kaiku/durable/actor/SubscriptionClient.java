@@ -9,6 +9,7 @@ import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.text.Printable;
 import io.kaiku.node.metrics.LogThrottle;
 import java.util.Map;
 import java.util.Objects;
@@ -37,6 +38,7 @@ public final class SubscriptionClient
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final LogThrottle waitingLog = new LogThrottle();
   private final LogThrottle deadLetterLog = new LogThrottle();
+  private final LogThrottle roleLog = new LogThrottle();
   private final LogThrottle blockedLog = new LogThrottle();
   private volatile boolean stopping;
 
@@ -124,6 +126,14 @@ public final class SubscriptionClient
       case MemberEvent.Ready() -> ready.complete(null);
       case MemberEvent.Waiting(String cause) ->
           warn(waitingLog, "waits for a majority of its keepers: " + cause);
+      case MemberEvent.RolesDiffer(String own, String other) ->
+          warn(
+              roleLog,
+              "has a consumer for "
+                  + describeRole(own)
+                  + " and one for "
+                  + describeRole(other)
+                  + ", so each gets only a part of its events; give them different subscriptions");
       case MemberEvent.Stopped() -> end(null);
       case MemberEvent.Failed(String cause, boolean isDenied) -> {
         LOG.error("{} has ended: {}", runner.description(), cause);
@@ -190,6 +200,10 @@ public final class SubscriptionClient
     String key = Bytes.utf8(decoded).size() <= EventAttributes.MAX_KEY_BYTES ? decoded : "";
     return new Batch.Entry(
         new EventAttributes(key, options.name(), Map.of()).encode(), letter.encode());
+  }
+
+  private static String describeRole(String role) {
+    return role.isEmpty() ? "all events" : Printable.replaceControls(role, '?');
   }
 
   private void warn(LogThrottle throttle, String problem) {

@@ -88,6 +88,7 @@ final class SimMember
         finish(task, 1, null);
       }
       case MemberEvent.Ready() -> ready = true;
+      case MemberEvent.RolesDiffer roles -> throw new AssertionError(roles);
       case MemberEvent.Stopped() -> stopped = true;
       case MemberEvent.Failed failed -> failure = failed.cause();
     }

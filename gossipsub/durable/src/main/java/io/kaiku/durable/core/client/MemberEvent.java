@@ -49,6 +49,9 @@ public sealed interface MemberEvent {
   /** Too few keepers respond, or store the progress of the member. It is repeated. */
   record Waiting(String cause) implements MemberEvent {}
 
+  /** Another member does something else with its share of the events. It is repeated. */
+  record RolesDiffer(String own, String other) implements MemberEvent {}
+
   /** The member has ended, because it cannot work. */
   record Failed(String cause, boolean isDenied) implements MemberEvent {
     Failed(String cause) {

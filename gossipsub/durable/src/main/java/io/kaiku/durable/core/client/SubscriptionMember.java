@@ -102,6 +102,7 @@ public final class SubscriptionMember
    *     SubscriptionChange.Request}
    * @param maxAttempts the failed calls after which an event becomes a dead letter
    * @param backoffMs the delay after the first failed call; it doubles up to a minute
+   * @param role see {@link Heartbeat}; a long one is cut
    */
   public record Options(
       String name,
@@ -110,7 +111,24 @@ public final class SubscriptionMember
       long startMs,
       int concurrency,
       int maxAttempts,
-      long backoffMs) {}
+      long backoffMs,
+      String role) {
+    public Options {
+      role = role.substring(0, Math.min(role.length(), Heartbeat.MAX_ROLE_CHARS));
+    }
+
+    /** Creates the options of an ordinary handler. */
+    public Options(
+        String name,
+        List<String> subjects,
+        Predicate<String> filter,
+        long startMs,
+        int concurrency,
+        int maxAttempts,
+        long backoffMs) {
+      this(name, subjects, filter, startMs, concurrency, maxAttempts, backoffMs, "");
+    }
+  }
 
   /** An input from the application. */
   public sealed interface Command {}
@@ -334,6 +352,9 @@ public final class SubscriptionMember
     if (definition == null || manifest == null || requestMs == null) {
       return;
     }
+    if (grant.otherRole() != null) {
+      out.emit(new MemberEvent.RolesDiffer(options.role, grant.otherRole()));
+    }
     Definition newer = grant.definition();
     if (newer != null && newer.generation().replaces(definition.generation())) {
       adopt(newer, out);
@@ -491,7 +512,8 @@ public final class SubscriptionMember
             isAvailable(nowMs),
             hasCaughtUp || (leases.owned() != 0 && reader.takeHasRead()),
             leases.claims(),
-            offsets);
+            offsets,
+            options.role);
     view.keepers().forEach(keeper -> out.send(keeper, heartbeat));
   }
 

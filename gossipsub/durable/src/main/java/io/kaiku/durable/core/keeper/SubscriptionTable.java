@@ -84,6 +84,7 @@ final class SubscriptionTable {
 
   private static final class Entry {
     final LeaseTable leases = new LeaseTable();
+    final RoleComparison roles = new RoleComparison();
     final NavigableMap<StreamId, BucketOffsets> offsets = new TreeMap<>();
 
     /**
@@ -358,6 +359,7 @@ final class SubscriptionTable {
           null,
           new Progress(heartbeat.name(), Generation.NONE, 0, Collections.emptyMap()),
           new Leases(0, 0, 0, List.of()),
+          null,
           null);
     }
     if (!entry.leases.hasRoomFor(heartbeat, context.nowMs)) {
@@ -397,7 +399,8 @@ final class SubscriptionTable {
         generation.replaces(heartbeat.generation()) ? entry.definition : null,
         entry.progressWith(isNewOwner ? offsetsForGrant(entry) : Collections.emptyMap()),
         leases,
-        commitRefusal);
+        commitRefusal,
+        entry.roles.onHeartbeat(heartbeat, context.nowMs));
   }
 
   /** Stores the progress of a member. Returns why some of it is not stored, or null. */
@@ -435,7 +438,8 @@ final class SubscriptionTable {
       @Nullable Definition definition,
       Progress progress,
       Leases leases,
-      @Nullable Refusal commitRefusal) {
+      @Nullable Refusal commitRefusal,
+      @Nullable String otherRole) {
     return new Grant(
         heartbeat.client(),
         heartbeat.request(),
@@ -444,7 +448,8 @@ final class SubscriptionTable {
         definition,
         progress,
         leases,
-        commitRefusal);
+        commitRefusal,
+        otherRole);
   }
 
   private static Map<StreamId, BucketOffsets> offsetsForGrant(Entry entry) {

@@ -209,6 +209,7 @@ public sealed interface DurableMessage {
    *
    * @param available whether the member wants a share of the buckets
    * @param reading whether it has read since its last heartbeat
+   * @param role what its handler does, which all members must agree on; null if it does not say
    */
   record Heartbeat(
       long client,
@@ -218,8 +219,25 @@ public sealed interface DurableMessage {
       boolean available,
       boolean reading,
       List<Claim> claims,
-      Map<StreamId, BucketOffsets> offsets)
-      implements DurableMessage {}
+      Map<StreamId, BucketOffsets> offsets,
+      @Nullable String role)
+      implements DurableMessage {
+    /** The longest role. A character takes up to three bytes. */
+    public static final int MAX_ROLE_CHARS = 300;
+
+    /** Creates a heartbeat without a role. */
+    public Heartbeat(
+        long client,
+        long request,
+        String name,
+        Generation generation,
+        boolean available,
+        boolean reading,
+        List<Claim> claims,
+        Map<StreamId, BucketOffsets> offsets) {
+      this(client, request, name, generation, available, reading, claims, offsets, null);
+    }
+  }
 
   /**
    * The result of the claims of a {@link Heartbeat}.
@@ -243,6 +261,7 @@ public sealed interface DurableMessage {
    * @param progress has offsets only if a new lease was granted
    * @param commitRefusal why some offsets of the heartbeat were not stored. The leases are valid
    *     nevertheless.
+   * @param otherRole the role of another member, if it differs from that of the heartbeat
    */
   record Grant(
       long client,
@@ -252,7 +271,8 @@ public sealed interface DurableMessage {
       @Nullable Definition definition,
       Progress progress,
       Leases leases,
-      @Nullable Refusal commitRefusal)
+      @Nullable Refusal commitRefusal,
+      @Nullable String otherRole)
       implements Response {
     /** Creates the response to a heartbeat whose offsets were not refused. */
     public Grant(
@@ -263,7 +283,7 @@ public sealed interface DurableMessage {
         @Nullable Definition definition,
         Progress progress,
         Leases leases) {
-      this(client, request, version, horizonMs, definition, progress, leases, null);
+      this(client, request, version, horizonMs, definition, progress, leases, null, null);
     }
   }
 

@@ -271,6 +271,9 @@ public record Envelope(String topic, DurableMessage message) {
                         .setBuckets(claim.buckets())
                         .setToken(claim.token())
                         .setRenewal(claim.renewal())));
+    if (request.role() != null) {
+      body.setRole(request.role());
+    }
     return wire.setClient(request.client()).setRequest(request.request()).setHeartbeat(body);
   }
 
@@ -285,6 +288,9 @@ public record Envelope(String topic, DurableMessage message) {
             .setHighestToken(leases.highestToken())
             .addAllMembers(leases.members())
             .setCommitRefusal(Refusal.codeOf(response.commitRefusal()));
+    if (response.otherRole() != null) {
+      body.setOtherRole(response.otherRole());
+    }
     if (response.definition() != null) {
       body.setDefinition(ValueEncoder.definition(response.definition()));
     }
@@ -389,7 +395,8 @@ public record Envelope(String topic, DurableMessage message) {
                 body.getAvailable(),
                 body.getReading(),
                 claims,
-                progress.offsets());
+                progress.offsets(),
+                body.hasRole() ? body.getRole() : null);
           }
           case GRANT -> {
             Wire.Grant body = wire.getGrant();
@@ -407,7 +414,8 @@ public record Envelope(String topic, DurableMessage message) {
                 body.hasDefinition() ? values.definition(body.getDefinition()) : null,
                 values.progress(body.getProgress()),
                 leases,
-                Refusal.fromCode(body.getCommitRefusal()));
+                Refusal.fromCode(body.getCommitRefusal()),
+                body.hasOtherRole() ? body.getOtherRole() : null);
           }
           case REFUSED ->
               new Refused(

@@ -13,6 +13,7 @@ import io.kaiku.kernel.proto.ProtoLimits;
 /** The limits of the messages in {@code durable.proto}, which are checked before one is parsed. */
 final class EnvelopeLimits {
 
+  private static final int ROLE_BYTES = 3 * DurableMessage.Heartbeat.MAX_ROLE_CHARS;
   private static final int PEER_BYTES = 64;
   private static final int STREAM_BYTES = StreamId.EPOCH_BYTES + PEER_BYTES;
   private static final int VARINT_BYTES = 10;
@@ -114,12 +115,14 @@ final class EnvelopeLimits {
           .nested(
               20,
               message("Heartbeat", 2, 4)
+                  .bytes(5, ROLE_BYTES)
                   .nested(1, PROGRESS)
                   .repeated(3, BucketOffsets.BUCKETS, message("Claim", 1, 2, 3).build())
                   .build())
           .nested(
               21,
               message("Grant", 1, 4, 5, 6, 8)
+                  .bytes(9, ROLE_BYTES)
                   .nested(2, DEFINITION)
                   .nested(3, PROGRESS)
                   .bytes(7, Leases.MAX_MEMBERS * Long.BYTES)
