@@ -5,6 +5,7 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +20,7 @@ final class ManifestGuard {
   private final Set<PeerId> confirmed = new LinkedHashSet<>();
 
   private final Manifest configured;
+  private final long settingsVersion;
 
   /** The version in the settings if the stored manifest applies instead, and otherwise 0. */
   final long ignoredVersion;
@@ -32,19 +34,31 @@ final class ManifestGuard {
   ManifestGuard(KeeperContext context, SavedState saved, Keeper.Succession succession) {
     this.context = context;
     Manifest previous = saved.manifest;
-    if (succession == Keeper.Succession.IMPLICIT && previous != null) {
+    long version = context.manifest.version();
+    boolean isImplicit = succession == Keeper.Succession.IMPLICIT;
+    if (isImplicit && previous != null) {
       context.manifest = implicitSuccessor(previous);
     }
-    if (previous != null && isRollbackFrom(previous)) {
-      ignoredVersion = context.manifest.version();
+    if (previous != null
+        && version
+            < (isImplicit || saved.settingsVersion != 0
+                ? saved.settingsVersion
+                : previous.version())
+        && mayYieldTo(previous, isImplicit || saved.settingsVersion == 0)) {
+      ignoredVersion = version;
+      settingsVersion = saved.settingsVersion;
       context.manifest = previous;
     } else {
       ignoredVersion = 0;
+      settingsVersion = version;
     }
     this.configured = context.manifest;
     confirmed.add(context.self);
     if (configured.equals(previous)) {
       confirmed.addAll(saved.confirmed);
+      if (settingsVersion != saved.settingsVersion) {
+        save();
+      }
       return;
     }
     if (previous != null) {
@@ -54,18 +68,27 @@ final class ManifestGuard {
   }
 
   /**
-   * A lone keeper numbers its own versions, so the first list of keepers can have a lower one
-   * although it is newer. Settings that add a keeper or an access list therefore do not count.
+   * Returns whether settings with a lower version may be ignored. Those of a lone keeper can be
+   * newer nevertheless, because it needs no version, so they are not if they add a keeper or an
+   * access list.
+   *
+   * @param isDoubtful whether the same holds if they remove a peer from a list
    */
-  private boolean isRollbackFrom(Manifest previous) {
+  private boolean mayYieldTo(Manifest previous, boolean isDoubtful) {
     Predicate<PeerId> isListed =
         peer -> previous.isKeeper(peer) || previous.retired().contains(peer);
     boolean addsKeeper = !context.manifest.keepers().keySet().stream().allMatch(isListed);
-    boolean addsList =
-        !previous.access().orElse(context.manifest.access()).equals(previous.access());
-    return context.manifest.version() < previous.version()
-        && isListed.test(context.self)
-        && (previous.keepers().size() > 1 || !(addsKeeper || addsList));
+    BiPredicate<@Nullable List<PeerId>, @Nullable List<PeerId>> restricts =
+        (before, now) ->
+            now != null && (before == null || (isDoubtful && !now.containsAll(before)));
+    Manifest.Access stored = previous.access();
+    Manifest.Access access = context.manifest.access();
+    return isListed.test(context.self)
+        && (previous.keepers().size() > 1
+            || !(addsKeeper
+                || restricts.test(stored.publishers(), access.publishers())
+                || restricts.test(stored.readers(), access.readers())
+                || restricts.test(stored.managers(), access.managers())));
   }
 
   private Manifest implicitSuccessor(Manifest previous) {
@@ -145,6 +168,6 @@ final class ManifestGuard {
   }
 
   private void save() {
-    SavedState.putManifest(context.store, configured, List.copyOf(confirmed));
+    SavedState.putManifest(context.store, configured, settingsVersion, List.copyOf(confirmed));
   }
 }

@@ -48,6 +48,10 @@ final class SavedState {
   final Map<String, Bytes> leases = new HashMap<>();
   final List<PeerId> confirmed = new ArrayList<>();
   @Nullable Manifest manifest;
+
+  /** The version that the settings had when they gave the manifest, or 0 if it is unknown. */
+  long settingsVersion;
+
   KeeperAccess.@Nullable Saved access;
   long horizonMs;
   RetentionClock.@Nullable Saved clock;
@@ -72,6 +76,7 @@ final class SavedState {
       case MANIFEST -> {
         Wire.SavedManifest saved = Wire.SavedManifest.parseFrom(encoded);
         manifest = ValueDecoder.manifest(saved.getManifest());
+        settingsVersion = saved.getSettingsVersion();
         confirmed.addAll(ValueDecoder.peers(saved.getConfirmedList()));
       }
       case ACCESS -> access = KeeperAccess.Saved.fromWire(Wire.SavedAccess.parseFrom(encoded));
@@ -88,12 +93,14 @@ final class SavedState {
     }
   }
 
-  static void putManifest(TopicStore store, Manifest manifest, List<PeerId> confirmed) {
+  static void putManifest(
+      TopicStore store, Manifest manifest, long settingsVersion, List<PeerId> confirmed) {
     store.put(
         key(MANIFEST),
         ProtoBytes.encode(
             Wire.SavedManifest.newBuilder()
                 .setManifest(ValueEncoder.manifest(manifest))
+                .setSettingsVersion(settingsVersion)
                 .addAllConfirmed(ValueEncoder.peers(confirmed))
                 .build()));
   }

@@ -11,6 +11,7 @@ import io.kaiku.simkit.SimPeer;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Starts a keeper with settings that are older than its store. */
@@ -64,6 +65,51 @@ class RollbackTest {
       assertThatThrownBy(() -> keeper.start("orders", restricted))
           .hasMessageContaining("give it a higher version");
     }
+  }
+
+  private void startWithoutKeepers(Manifest manifest) {
+    keeper.start(
+        new Keeper.Config(
+            "orders",
+            HostFixture.SELF,
+            manifest,
+            Keeper.Succession.IMPLICIT,
+            0,
+            message -> true,
+            ms -> ms));
+  }
+
+  private static Manifest readBy(long version, int... readers) {
+    Manifest open = manifest(version, 1);
+    var access =
+        new Manifest.Access(null, IntStream.of(readers).mapToObj(SimPeer::numbered).toList(), null);
+    return new Manifest(version, open.keepers(), List.of(), 1, 1, open.retention(), access);
+  }
+
+  @Test
+  void anOlderFileWithoutKeepersDeletesNothing() {
+    startWithoutKeepers(manifest(2, 30));
+    keeper.publish(HostFixture.SELF, 3);
+
+    for (int start = 0; start < 2; start++) {
+      startWithoutKeepers(manifest(1, 1));
+      keeper.advance(2 * DAY_MS);
+    }
+
+    assertThat(keeper.status().held()).isEqualTo(3);
+    assertThat(keeper.warnings.getFirst()).contains("version 1", "stored version 2");
+    startWithoutKeepers(manifest(2, 1));
+    keeper.advance(DAY_MS);
+    assertThat(keeper.status().held()).isZero();
+  }
+
+  @Test
+  void aShorterListIsNotTakenForARollbackFromAVersionThatTheKeeperHasNumbered() {
+    startWithoutKeepers(manifest(1, 1));
+    startWithoutKeepers(readBy(1, 0, 1));
+
+    assertThatThrownBy(() -> keeper.start("orders", readBy(1, 0)))
+        .hasMessageContaining("give it a higher version");
   }
 
   @Test
