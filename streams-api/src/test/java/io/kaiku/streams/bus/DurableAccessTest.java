@@ -229,6 +229,21 @@ class DurableAccessTest {
   }
 
   @Test
+  void aKeeperWithOtherReadersAndOneThatMayNotForwardAreReported() {
+    EventBus shop = BUSES.start("eu", "");
+    EventBus outsider = BUSES.start("eu", "");
+    try (var log = new CapturedLog()) {
+      EventBus keeper =
+          keeper(FORWARDING + list("streams.topics.orders.subscribers", shop, outsider), shop);
+      Poll.done(open(shop, only(shop, keeper)).publish(1));
+      var unused = shop.peer().topic("orders").join();
+
+      log.awaitLine(keeper.id(), "another list of readers for topic orders");
+      log.awaitLine(keeper.id(), "forward-live has no effect");
+    }
+  }
+
+  @Test
   void aListedKeeperWithoutTheListWarnsInsteadOfForwarding() {
     EventBus keeper = keeper("");
     try (var log = new CapturedLog();

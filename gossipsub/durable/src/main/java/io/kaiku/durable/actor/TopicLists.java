@@ -144,9 +144,28 @@ public final class TopicLists {
     if (isRestricted(topic)) {
       Map<PeerId, Enforcement> known =
           reports.computeIfAbsent(topic, same -> new ConcurrentHashMap<>());
-      if (known.put(keeper, enforcement) == null && known.size() > 2 * Manifest.MAX_KEEPERS) {
+      Enforcement before = known.put(keeper, enforcement);
+      if (before == null || before.readersDigest() != enforcement.readersDigest()) {
+        compareReaders(topic, keeper, enforcement);
+      }
+      if (before == null && known.size() > 2 * Manifest.MAX_KEEPERS) {
         known.keySet().retainAll(Set.of(keeper)); // The current keepers report again in a second.
       }
+    }
+  }
+
+  /** Lists differ for a while when they are changed, so a difference stops nothing. */
+  private void compareReaders(String topic, PeerId keeper, Enforcement enforcement) {
+    Collection<PeerId> readers = readersOf(topic);
+    if (readers != null
+        && enforcement.restrictsReaders()
+        && !DeadLetterRecord.isDeadLetters(topic)
+        && enforcement.readersDigest() != Enforcement.digestOf(readers)) {
+      LOG.warn(
+          "the keeper {} has another list of readers for topic {} than this peer, and its list"
+              + " applies to the stored events; give both the same subscribers or readers",
+          keeper,
+          topic);
     }
   }
 

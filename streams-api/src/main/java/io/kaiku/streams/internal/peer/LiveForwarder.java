@@ -54,6 +54,9 @@ final class LiveForwarder {
       return;
     }
     boolean isNeeded = module.lists().mayForward(topic, self.id()) && !subscribers().isEmpty();
+    if (!isNeeded) {
+      scheduleCheck();
+    }
     if (isNeeded && joined == null) {
       join();
     } else if (!isNeeded && joined != null) {
@@ -79,10 +82,21 @@ final class LiveForwarder {
     }
   }
 
-  /** Looks for a subscriber without an address, which may depend on this keeper. */
+  /** Warns if subscribers may depend on forwarding that does not happen. */
   private synchronized void checkSubscribers() {
     isCheckPending = false;
     if (pubSub.state(topic).joined()) {
+      return;
+    }
+    if (module.forwardsLive(topic)) {
+      if (!module.lists().mayForward(topic, self.id()) && !warned.getAndSet(true)) {
+        LOG.warn(
+            "forward-live has no effect on the restricted topic {}, because this keeper is not"
+                + " among its subscribers; add {} to {} at all its peers",
+            topic,
+            self.id(),
+            ConfigUtil.joinPath("kaiku", "streams", "topics", topic, "subscribers"));
+      }
       return;
     }
     List<PeerId> subscribers = subscribers();

@@ -26,6 +26,7 @@ final class KeeperAccess {
   private final DeclaredAccess declaration;
   private Manifest.Access configured;
   private Saved state;
+  private long readersDigest;
   private boolean unsaved;
 
   /**
@@ -89,6 +90,7 @@ final class KeeperAccess {
 
   private void apply(Manifest.Access declared) {
     context.access = configured.orElse(declared);
+    readersDigest = Enforcement.digestOf(context.access.readers());
     List<PeerId> publishers = context.access.publishers();
     Set<PeerId> authors = new HashSet<>(authorsOf(streams));
     List<PeerId> former =
@@ -125,6 +127,7 @@ final class KeeperAccess {
   Enforcement enforcementFor(PeerId client) {
     return new Enforcement(
         context.access.readers() != null,
+        readersDigest,
         state.publishers != null && context.access.mayRead(client) ? state.former : List.of());
   }
 }

@@ -35,7 +35,7 @@ final class EnvelopeLimits {
           .build();
 
   private static final ProtoLimits ENFORCEMENT =
-      message("Enforcement", 1)
+      message("Enforcement", 1, 3)
           .repeatedBytes(2, Enforcement.MAX_FORMER_PUBLISHERS, PEER_BYTES)
           .build();
   private static final ProtoLimits GENERATION = message("Generation", 1, 2, 3).build();
