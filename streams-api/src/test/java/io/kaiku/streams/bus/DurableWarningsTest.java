@@ -2,11 +2,13 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.typesafe.config.ConfigUtil;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Verdict;
 import java.nio.file.Path;
@@ -62,6 +64,26 @@ class DurableWarningsTest {
       BUS.postbox("drafts", Codec.utf8()).receive(message -> {}).close();
 
       log.awaitLine("drafts.postbox", "a new PeerId at each start");
+    }
+  }
+
+  @Test
+  void aRelayThatRestartsWhileTheKeepersAreDown(@TempDir Path data, @TempDir Path store) {
+    String settings =
+        "uplink.serve.enabled = on, node.data-folder = " + ConfigUtil.quoteString(data.toString());
+    try (EventBus keeper = BUSES.start("eu", Orders.keptIn(store));
+        EventBus relay = BUSES.start("eu", settings, keeper)) {
+      Poll.done(Orders.of(relay).status());
+    }
+
+    try (EventBus relay = BUSES.start("eu", settings);
+        EventBus device =
+            BUSES.start(
+                "eu", "uplink.relays = [\"" + relay.peer().addresses().getFirst() + "\"]")) {
+      relay.topic("orders", Codec.utf8()).subscribe(event -> {});
+
+      assertThat(Orders.failureOf(device.topic("orders", Codec.utf8()).publish("1")))
+          .hasMessageContaining("kept until recently");
     }
   }
 

@@ -1,5 +1,6 @@
 package io.kaiku.uplink.actor;
 
+import io.kaiku.node.protocol.Notes;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
@@ -8,6 +9,8 @@ import org.jspecify.annotations.Nullable;
  * the relay would acknowledge it. Its methods are called on any thread, and must not block.
  */
 public interface DeliveryCheck {
+  /** Provides the relay's datastore, before the first message. */
+  void storeIn(Notes notes);
 
   /** Returns the reason for declining the messages of a topic, with the remedy, or null. */
   @Nullable String refusalOf(String topic);

@@ -87,6 +87,7 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
 
   @Override
   public Behavior<Command> behavior(ProtocolContext context) {
+    check.storeIn(context.tools().notes());
     return Incarnation.behavior(Command.class, context, ActorAdapter::new);
   }
 

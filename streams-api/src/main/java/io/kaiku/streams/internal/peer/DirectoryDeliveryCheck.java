@@ -7,6 +7,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
+import io.kaiku.node.protocol.Notes;
 import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.services.core.Offer;
 import io.kaiku.uplink.actor.DeliveryCheck;
@@ -56,6 +57,11 @@ public final class DirectoryDeliveryCheck implements DeliveryCheck {
         (topic, interest) ->
             directory.hint(peer, hintOf(topic), interest == PlainInterest.IGNORED));
     running.complete(new Running(peer, pubSub));
+  }
+
+  @Override
+  public void storeIn(Notes notes) {
+    keepers.storeIn(notes);
   }
 
   @Override

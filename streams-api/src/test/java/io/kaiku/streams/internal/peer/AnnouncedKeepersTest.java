@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class AnnouncedKeepersTest {
   @Test
-  void aKeeperIsForgottenAnHourIntoItsLatestAbsence() throws MalformedException {
+  void aKeeperIsForgottenAWeekIntoItsLatestAbsence() throws MalformedException {
     PeerId keeper = PeerId.parse("QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N");
     var keepers = new AnnouncedKeepers(1);
     keepers.onAnnounced("orders", keeper);
