@@ -117,15 +117,16 @@ public final class ReloadableSettings {
     sources.add(ConfigFactory.defaultOverrides(loader));
     Config merged = overrides.stream().reduce(ConfigFactory.empty(), Config::withFallback);
     Config all = merged.withFallback(load()).resolve();
-    MisplacedSettings.report(
-        all, ConfigFactory.defaultReference(loader).getObject("kaiku"), LOG::warn);
+    Config reference = ConfigFactory.defaultReference(loader);
+    MisplacedSettings.report(all, reference.getObject("kaiku"), LOG::warn);
     for (var entry : DeprecatedSettings.table()) {
       if (entry.isAlias() && DeprecatedSettings.isSet(all, entry.key())) {
         aliasesInUse.put(entry.successors().getFirst(), entry.key());
       }
     }
+    Config current = DeprecatedSettings.translate(all, sources, LOG::warn);
     return ProxySettings.apply(
-        SettingsProfile.apply(DeprecatedSettings.translate(all, sources, LOG::warn)));
+        SettingsProfile.apply(DurationSettings.normalize(current, reference)));
   }
 
   /** Restores the first key of a properties file, to which the parser adds a byte order mark. */
