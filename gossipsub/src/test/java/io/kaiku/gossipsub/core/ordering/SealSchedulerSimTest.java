@@ -98,7 +98,7 @@ class SealSchedulerSimTest {
   private void publish(List<Topic> topics, int events) {
     var random = new SplittableRandom(1);
     for (int i = 0; i < events; i++) {
-      after(i * 1_000 * MILLIS / events, topics.get(random.nextInt(topics.size()))::publish);
+      after(i * 1_000L * MILLIS / events, topics.get(random.nextInt(topics.size()))::publish);
     }
     runToTheEnd();
     assertThat(sealedEvents).isEqualTo(events);
@@ -132,7 +132,7 @@ class SealSchedulerSimTest {
     publish(topics(count), 50_000);
 
     assertThat(batches).isLessThan(5_100 + count);
-    assertThat(longestWaitNanos).isLessThan(count * 200 * MICROS + 2 * MILLIS);
+    assertThat(longestWaitNanos).isLessThan(count * 200L * MICROS + 2 * MILLIS);
   }
 
   @Test
