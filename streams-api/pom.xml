@@ -153,6 +153,19 @@
         </dependency>
       </dependencies>
     </profile>
+    <!-- These tests start processes, which need the cores too. -->
+    <profile>
+      <id>system</id>
+      <properties>
+        <test.threads>4</test.threads>
+      </properties>
+    </profile>
+    <profile>
+      <id>long</id>
+      <properties>
+        <test.threads>4</test.threads>
+      </properties>
+    </profile>
   </profiles>
 
   <build>
