@@ -14,7 +14,10 @@ public final class NatsConnections {
 
   private NatsConnections() {}
 
-  /** Connects over TLS, without subject validation and without a limit on the outgoing queue. */
+  /**
+   * Connects over TLS, without subject validation and without a limit on the outgoing queue or on
+   * concurrent flushes.
+   */
   public static Connection open(String url, TlsCredentials credentials)
       throws IOException, GeneralSecurityException, InterruptedException {
     return Nats.connect(
@@ -24,6 +27,7 @@ public final class NatsConnections {
             .connectionTimeout(TIMEOUT)
             .noReconnect()
             .subjectValidationType(Options.SubjectValidationType.None)
+            .maxPingsOut(UNLIMITED)
             .maxMessagesInOutgoingQueue(UNLIMITED)
             .build());
   }
