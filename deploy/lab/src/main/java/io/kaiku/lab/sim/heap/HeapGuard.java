@@ -12,6 +12,8 @@ import java.util.Comparator;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.OptionalLong;
+import java.util.concurrent.ForkJoinWorkerThread;
+import org.slf4j.LoggerFactory;
 
 /**
  * Ends a simulation that does not fit into the heap. Its peers live for the whole run, so they must
@@ -33,7 +35,18 @@ public final class HeapGuard {
                   .thenComparingLong(pool -> pool.getUsage().getMax()))
           .orElseThrow();
 
+  static {
+    Thread.setDefaultUncaughtExceptionHandler(HeapGuard::onUncaught);
+  }
+
   private HeapGuard() {}
+
+  /** A full heap can also end a worker between its tasks. The run reports that with its remedy. */
+  private static void onUncaught(Thread thread, Throwable failure) {
+    if (!(failure instanceof OutOfMemoryError && thread instanceof ForkJoinWorkerThread)) {
+      LoggerFactory.getLogger(HeapGuard.class).error("{} has failed", thread.getName(), failure);
+    }
+  }
 
   /**
    * Checks before a run that its peers fit.
