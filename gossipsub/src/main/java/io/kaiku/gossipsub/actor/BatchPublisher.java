@@ -138,7 +138,7 @@ public final class BatchPublisher {
     inFlight.put(key, batch);
     return pubSub
         .publishQueue
-        .publish(sealed.message(), -1)
+        .publishBatch(sealed.message())
         .thenCompose(result -> CopyPublisher.combine(result, batch.copies))
         .whenComplete((result, failure) -> inFlight.remove(key));
   }
@@ -150,9 +150,10 @@ public final class BatchPublisher {
   public SingleEvent publishAlone(String topic, Batch.Entry event, boolean trace) {
     TopicConfig config = pubSub.publishConfig(topic);
     if (!config.publishesBatches() || violationOf(config, event) != null) {
-      return new SingleEvent(null, publish(topic, event, Bytes.EMPTY, -1, trace));
+      return new SingleEvent(
+          null, publish(topic, event, Bytes.EMPTY, PublishWindow.ALWAYS_ADMIT, trace));
     }
-    PublishException refusal = window.acquire(topic, event.size(), -1);
+    PublishException refusal = window.acquire(topic, event.size(), PublishWindow.ALWAYS_ADMIT);
     if (refusal != null) {
       return new SingleEvent(null, CompletableFuture.failedFuture(refusal));
     }
@@ -300,7 +301,7 @@ public final class BatchPublisher {
       sealer.onSealed(slot);
       long key = batch.sealed.seqnoOf(0);
       inFlight.put(key, batch);
-      CompletionStage<PublishResult> sent = pubSub.publishQueue.publish(message, -1);
+      CompletionStage<PublishResult> sent = pubSub.publishQueue.publishBatch(message);
       sealedNanos = System.nanoTime();
       var unused =
           sent.thenCompose(result -> CopyPublisher.combine(result, batch.copies))

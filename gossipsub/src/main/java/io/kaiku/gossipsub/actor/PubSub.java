@@ -185,7 +185,9 @@ public final class PubSub {
     this.watchers = new TopicWatchers(executor);
     this.publishQueue =
         new PublishQueue(
-            settings.maxWaiting(), settings.maxWaitingBytes(), executor, this::wakeRouter);
+            new PublishWindow(settings.maxWaiting(), settings.maxWaitingBytes(), executor),
+            executor,
+            this::wakeRouter);
     this.rebroadcasts = new Rebroadcasts(settings.maxWaiting());
     this.batches = new BatchPublisher(this, identity.peerId(), author, tools);
     this.events = new EventDispatcher(this, tools);
@@ -306,7 +308,7 @@ public final class PubSub {
 
   /** Publishes a message without blocking, and asks the {@link Tracer} to trace it. */
   public CompletionStage<PublishResult> publishTraced(String topic, Bytes data) {
-    return publishQueue.publish(createMessage(topic, data, true), -1);
+    return publishQueue.publish(createMessage(topic, data, true), PublishWindow.ALWAYS_ADMIT);
   }
 
   /**

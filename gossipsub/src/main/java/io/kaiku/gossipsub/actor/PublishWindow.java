@@ -14,10 +14,15 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits the number and size of the ordered events whose publish has no result yet, and blocks
- * callers beyond that limit. Thread-safe.
+ * Limits the number and size of the events whose publish has no result yet, and blocks callers
+ * beyond that limit. Ordered events, plain messages and each durable topic have one. Thread-safe.
  */
 public final class PublishWindow {
+  /**
+   * In place of a time to wait: the event is admitted at once, and the caller bounds their number.
+   */
+  public static final long ALWAYS_ADMIT = -1;
+
   /** A topic is quiet while fewer of its events are waiting. */
   private static final int QUIET_EVENTS = 64;
 
@@ -72,14 +77,14 @@ public final class PublishWindow {
    * windows of the links, which follow their paths, limit it. Busy topics leave room for quiet
    * ones.
    */
-  static PublishWindow adaptive(int maxEvents, long maxBytes, Executor executor) {
+  public static PublishWindow adaptive(int maxEvents, long maxBytes, Executor executor) {
     return new PublishWindow(maxEvents, maxBytes, executor, new HashMap<>());
   }
 
   /**
    * Admits an event.
    *
-   * @param maxBlockMs how long to wait for room; if negative, the event is admitted regardless
+   * @param maxBlockMs how long to wait for room, or {@link #ALWAYS_ADMIT}
    * @return null, or the reason why the event was not admitted
    */
   public @Nullable PublishException acquire(String topic, int size, long maxBlockMs) {
@@ -134,7 +139,7 @@ public final class PublishWindow {
   }
 
   /** Records that events have stopped waiting. An adaptive window needs this once for each. */
-  void onSent(String topic, int count, long size) {
+  public void onSent(String topic, int count, long size) {
     update(() -> addWaiting(topic, -count, -size));
   }
 

@@ -17,7 +17,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 class CopyPublisherTest {
   private final Deque<Runnable> tasks = new ArrayDeque<>();
   private final PublishQueue queue =
-      new PublishQueue(Integer.MAX_VALUE, Long.MAX_VALUE, tasks::add, () -> {});
+      new PublishQueue(
+          new PublishWindow(Integer.MAX_VALUE, Long.MAX_VALUE, tasks::add), tasks::add, () -> {});
   private final CopyPublisher copies =
       new CopyPublisher(
           new MessageAuthor(Bytes.EMPTY, Bytes.EMPTY, signed -> signed, 1), queue, tasks::add);

@@ -14,11 +14,11 @@ import org.junit.jupiter.api.Test;
 class PublishQueueTest {
   private static final PublishResult RESULT =
       new PublishResult("t", Bytes.EMPTY, List.of(), List.of(), List.of());
-  private static final long NO_BLOCKING = -1;
 
   private final AtomicInteger wakes = new AtomicInteger();
   private final PublishQueue queue =
-      new PublishQueue(3, 65_536, Runnable::run, wakes::incrementAndGet);
+      new PublishQueue(
+          new PublishWindow(3, 65_536, Runnable::run), Runnable::run, wakes::incrementAndGet);
 
   private static GossipMessage message(String text) {
     return GossipMessage.unsigned("t", Bytes.utf8(text));
@@ -52,19 +52,18 @@ class PublishQueueTest {
   }
 
   @Test
-  void admitsNonBlockingPublishesInOrderAsRoomAppears() {
+  void aPublishThatMustNotBlockPassesTheLimitAndCountsAgainstIt() {
     fill();
-    var fourth = publish("d", NO_BLOCKING);
-    var fifth = publish("e", NO_BLOCKING);
-    assertThat(queue.poll()).isNull();
     wakes.set(0);
-
-    queue.complete(2, RESULT, events -> {});
+    var fourth = publish("d", PublishWindow.ALWAYS_ADMIT);
     assertThat(wakes).hasValue(1);
     assertThat(queue.poll()).isEqualTo(new Publish(4, message("d")));
+
+    queue.complete(1, RESULT, events -> {});
+    assertFailed(publish("e", 0), PublishException.QueueFull.class);
     queue.complete(4, RESULT, events -> {});
-    queue.complete(5, RESULT, events -> {});
-    assertThat(List.of(fourth.join(), fifth.join())).containsOnly(RESULT);
+    assertThat(fourth).isCompletedWithValue(RESULT);
+    assertThat(publish("e", 0)).isNotDone();
   }
 
   @Test
@@ -76,7 +75,9 @@ class PublishQueueTest {
       Thread.onSpinWait();
     }
     queue.complete(1, RESULT, events -> {});
-    queue.complete(4, RESULT, events -> {});
+    while (!queue.complete(4, RESULT, events -> {})) {
+      Thread.onSpinWait();
+    }
     assertThat(result.join()).isEqualTo(RESULT);
     caller.join();
   }
@@ -125,10 +126,12 @@ class PublishQueueTest {
   @Test
   void closeFailsBlockedPublishesAndAbortFailsTheRest() {
     var admitted = publish("a", 0);
-    var blocked = publish("x".repeat(70_000), NO_BLOCKING);
+    var blocked =
+        CompletableFuture.supplyAsync(
+            () -> publish("x".repeat(70_000), 600_000).exceptionNow(), Thread::startVirtualThread);
 
     queue.close();
-    assertFailed(blocked, PublishException.Stopping.class);
+    assertThat(blocked.join()).isInstanceOf(PublishException.Stopping.class);
     assertFailed(publish("c", 0), PublishException.Stopping.class);
     assertThat(admitted).isNotDone();
 

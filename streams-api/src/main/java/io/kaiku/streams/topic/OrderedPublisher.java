@@ -1,5 +1,6 @@
 package io.kaiku.streams.topic;
 
+import io.kaiku.gossipsub.actor.PublishWindow;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.bytes.Bytes;
@@ -62,7 +63,12 @@ public final class OrderedPublisher<R> {
           manager
               .pubSub()
               .batches()
-              .publish(topic.name(), event, optional, blocking ? manager.maxBlockMs() : -1, traced);
+              .publish(
+                  topic.name(),
+                  event,
+                  optional,
+                  blocking ? manager.maxBlockMs() : PublishWindow.ALWAYS_ADMIT,
+                  traced);
       if (completion != null && completion.batch.equals(batch)) {
         return completion.newFuture();
       }
