@@ -11,6 +11,7 @@ import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.file.FileSnapshot;
+import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishWindow;
@@ -67,6 +68,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   volatile @Nullable KeeperActor keeper;
   volatile @Nullable RoutingActor root;
+  volatile @Nullable GossipsubModule gossipsub;
 
   private final DurableSettings settings;
   private final PeerId self;
@@ -113,6 +115,14 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     this.kept = settings.keptBy(self);
     this.lists = new TopicLists(settings, kept);
     this.finder = new KeeperFinder(settings, announcements, kept, lists, self);
+  }
+
+  /**
+   * Applies the compression settings of live topics to their durable forms. Call it before the
+   * start.
+   */
+  public void compressLike(GossipsubModule gossipsub) {
+    this.gossipsub = gossipsub;
   }
 
   /** Returns the service that the keepers of a topic announce. */
