@@ -90,6 +90,10 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
   public DurableResults measure() throws IOException, GeneralSecurityException {
     options.validate(spec);
     checkChoices("--against", against, List.of("nats", "kafka"));
+    OptionChecks.require(
+        spec,
+        against.isEmpty() || options.roundTripMs == 0,
+        "--round-trip-ms measures only Kaiku; leave out --against");
     checkChoices("--rival-sync", rivalSync, List.of("always", "default"));
     checkChoices("--copies", copies, List.of(1, 3));
     checkChoices(
@@ -169,6 +173,7 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
             .put("seconds", options.seconds)
             .put("warmUpSeconds", options.warmUpS)
             .put("windowMiB", options.windowMiB)
+            .put("roundTripMs", options.roundTripMs)
             .put("backlogMiB", options.backlogMiB)
             .put("storeMiB", options.storeMiB)
             .put("fileSystem", fileSystem)
@@ -181,13 +186,14 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
         String.format(
             Locale.ROOT,
             "%d s after a warm-up of %d s; window %d MiB; backlog %d MiB; store %d MiB; file system"
-                + " %s",
+                + " %s%s",
             options.seconds,
             options.warmUpS,
             options.windowMiB,
             options.backlogMiB,
             options.storeMiB,
-            fileSystem));
+            fileSystem,
+            options.roundTripMs == 0 ? "" : "; round trip " + options.roundTripMs + " ms"));
     outputOptions.output().event(json, () -> String.join(System.lineSeparator(), lines));
   }
 }

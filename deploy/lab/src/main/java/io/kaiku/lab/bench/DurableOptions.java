@@ -30,8 +30,16 @@ final class DurableOptions {
       names = "--window-mib",
       paramLabel = "N",
       defaultValue = "8",
-      description = "Unacknowledged events of the publisher, 1 to 16 (default: ${DEFAULT-VALUE}).")
+      description = "Unacknowledged events of the publisher, 1 to 64 (default: ${DEFAULT-VALUE}).")
   int windowMiB;
+
+  @Option(
+      names = "--round-trip-ms",
+      paramLabel = "N",
+      description =
+          "Connect the clients to the keepers through proxies with this round trip, up to 1000. It"
+              + " does not apply to restart. Raise --window-mib to fill a long path.")
+  int roundTripMs;
 
   @Option(
       names = "--backlog-mib",
@@ -68,7 +76,8 @@ final class DurableOptions {
   void validate(CommandSpec spec) {
     OptionChecks.check(spec, "--seconds", seconds, 1, 600);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, 600);
-    OptionChecks.check(spec, "--window-mib", windowMiB, 1, 16);
+    OptionChecks.check(spec, "--window-mib", windowMiB, 1, 64);
+    OptionChecks.check(spec, "--round-trip-ms", roundTripMs, 0, 1_000);
     OptionChecks.check(spec, "--backlog-mib", backlogMiB, 1, 16_384);
     OptionChecks.check(spec, "--store-mib", storeMiB, 10, 32_768);
     OptionChecks.require(

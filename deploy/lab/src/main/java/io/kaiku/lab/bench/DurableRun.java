@@ -52,6 +52,10 @@ final class DurableRun implements AutoCloseable {
   private final RivalCluster rivals = new RivalCluster();
   private final List<WorkerProcess> keepers = new ArrayList<>();
   private final List<String> addresses = new ArrayList<>();
+
+  /** The addresses that clients use instead, if the path to the keepers is delayed. */
+  private final List<String> proxies = new ArrayList<>();
+
   private final Map<Metric, Double> figures = new LinkedHashMap<>();
   private @Nullable WorkerProcess publisher;
   private long published;
@@ -78,7 +82,7 @@ final class DurableRun implements AutoCloseable {
       TlsCredentials credentials)
       throws IOException {
     try (var run = new DurableRun(setup, options, credentials)) {
-      run.start();
+      run.start(workloads.contains(DurableWorkload.RESTART) ? 0 : options.roundTripMs);
       for (DurableWorkload workload : workloads) {
         switch (workload) {
           case CATCH_UP -> run.catchUp();
@@ -93,11 +97,12 @@ final class DurableRun implements AutoCloseable {
           run.read(subscriber, run.published);
         }
       }
+      run.requireProxied(run.publisher());
       return run.figures;
     }
   }
 
-  private void start() throws IOException {
+  private void start(int roundTripMs) throws IOException {
     if (setup.system() == DurableSystem.KAIKU) {
       for (int index = 0; index < setup.copies(); index++) {
         Path key = DurableWorker.keyOf(Files.createDirectory(directoryOf(index)));
@@ -114,9 +119,22 @@ final class DurableRun implements AutoCloseable {
       rivals.start(setup, credentials, directory, WorkerProcess.plainJava());
       addresses.addAll(rivals.addresses());
     }
+    if (roundTripMs > 0) {
+      for (String address : addresses) {
+        proxies.add(DelayProxy.start(address, TimeUnit.MILLISECONDS.toNanos(roundTripMs) / 2));
+      }
+    }
     publisher = startWorker("publisher", List.of());
     publisher.execute("create " + options.windowMiB * EVENTS_PER_MIB);
     publishUpTo(1);
+  }
+
+  /** A client can learn a keeper's own address, and a direct connection would have no delay. */
+  private void requireProxied(WorkerProcess client) {
+    if (!proxies.isEmpty() && client.execute("bypasses").path("count").asLong() > 0) {
+      throw new CommandException(
+          ExitCode.FAILED, "a client has connected to a keeper without the delaying proxy");
+    }
   }
 
   private Path directoryOf(int keeper) {
@@ -145,7 +163,7 @@ final class DurableRun implements AutoCloseable {
             DurableWorker.class.getName(),
             setup.system().name(),
             Boolean.toString(setup.syncs()),
-            String.join(",", addresses),
+            String.join(",", proxies.isEmpty() ? addresses : proxies),
             credentials.directory().toString()));
     return WorkerProcess.start(command, List.of(arguments));
   }
@@ -167,6 +185,7 @@ final class DurableRun implements AutoCloseable {
       figures.put(DurableWorkload.CATCH_UP_CPU, cpu * 1e6 / (double) backlog);
       figures.put(DurableWorkload.CATCH_UP_P99, stopPacing().percentile(99));
       read(subscriber, published);
+      requireProxied(subscriber);
     }
   }
 

@@ -134,6 +134,9 @@ public final class DurableWorker {
       case "stored" -> {
         return JsonFields.event("stored").put("events", client.storedByAll(load().published()));
       }
+      case "bypasses" -> {
+        return JsonFields.event("bypasses").put("count", ((KaikuLog) client).bypasses());
+      }
       case "heap" -> {
         var memory = ManagementFactory.getMemoryMXBean();
         memory.gc();

@@ -3,6 +3,7 @@ package io.kaiku.lab.bench.durable;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.codec.Codec;
@@ -14,6 +15,8 @@ import org.eclipse.jetty.server.Handler;
 /** An event bus with default settings and a durable topic, which it may also keep. */
 final class KaikuLog implements LogClient {
   private final DurableTopic<Bytes> topic;
+  private final EventBus bus;
+  private final List<String> keepers;
 
   /** Starts a bus that connects to the keepers at these addresses. */
   KaikuLog(EventBusBuilder builder, List<String> keepers) {
@@ -21,7 +24,19 @@ final class KaikuLog implements LogClient {
         keepers.stream()
             .map(ConfigUtil::quoteString)
             .collect(Collectors.joining(", ", "kaiku.durable.topic.keepers = [", "]"));
-    topic = builder.config(manifest).startBlocking().topic(TOPIC, Codec.bytes()).durable();
+    this.keepers = keepers;
+    bus = builder.config(manifest).startBlocking();
+    topic = bus.topic(TOPIC, Codec.bytes()).durable();
+  }
+
+  /** Returns the number of connections to the keepers that do not use the given addresses. */
+  long bypasses() {
+    return bus.peer().peers().toCompletableFuture().join().stream()
+        .filter(peer -> keepers.stream().anyMatch(keeper -> keeper.endsWith("/" + peer.id())))
+        .flatMap(
+            peer -> peer.connections().stream().map(link -> link.address().withPeerId(peer.id())))
+        .filter(address -> !keepers.contains(address.toString()))
+        .count();
   }
 
   @Override
