@@ -2,6 +2,7 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.MailboxCipher;
+import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
@@ -20,12 +21,14 @@ abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
   /** The start of its actor's name. */
   final String role;
 
+  private final MemoryShare memory;
   private long id;
 
   Client(DurableModule module, String topic, String role) {
     this.module = module;
     this.topic = topic;
     this.role = role;
+    this.memory = module.budget.newShare();
   }
 
   /** Creates the machine of a new incarnation. */
@@ -54,7 +57,8 @@ abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
                 Mailbox.isPostbox(topic)
                     ? new MailboxCipher(context.self().identity(), topic).signedKey()
                     : Bytes.EMPTY,
-            module.finder.trustFor(topic));
+            module.finder.trustFor(topic),
+            memory);
     Machine<C, DurableMessage, T, E> machine = createMachine(config, random);
     module.routes.put(id, this);
     return machine;
@@ -63,6 +67,7 @@ abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
   @Override
   final void onStop() {
     module.routes.remove(id);
+    memory.resize(0);
     onInterrupted();
   }
 

@@ -59,6 +59,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   final String dataCentre;
   final KeeperFinder finder;
   final SuspendedStreams suspended = new SuspendedStreams();
+  final WindowBudget budget = new WindowBudget(Runtime.getRuntime().maxMemory());
   final PublisherMetrics publisherMetrics;
   final Set<Client<?, ?, ?>> clients = ConcurrentHashMap.newKeySet();
   final Map<Destination, TopicPublisher> publishers = new ConcurrentHashMap<>();
@@ -227,7 +228,11 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     PublishWindow window =
         windows.computeIfAbsent(
             destination.topic,
-            same -> new PublishWindow(limits.maxWaiting(), limits.maxWaitingBytes(), CALLBACKS));
+            same ->
+                limits.adaptiveWindow()
+                    ? PublishWindow.adaptive(
+                        limits.maxWaiting(), limits.maxWaitingBytes(), CALLBACKS)
+                    : new PublishWindow(limits.maxWaiting(), limits.maxWaitingBytes(), CALLBACKS));
     return publishers.computeIfAbsent(
         destination, same -> start(new TopicPublisher(this, destination, window, pubSub)));
   }

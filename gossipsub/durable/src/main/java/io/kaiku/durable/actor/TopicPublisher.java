@@ -24,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TopicPublisher
     extends Client<DurablePublisher.Command, DurablePublisher.Timer, DurablePublisher.Event> {
+  /** An estimate of a pending event's memory beyond its bytes, with its futures and map entries. */
+  private static final int EVENT_OVERHEAD_BYTES = 512;
+
   private final PubSub pubSub;
 
   private final PublishWindow window;
@@ -54,7 +57,18 @@ public final class TopicPublisher
     void onFailed(DurableFailure failure);
   }
 
-  private record Pending(Batch.Entry entry, Outcome outcome) {}
+  private static final class Pending {
+    final Batch.Entry entry;
+    final Outcome outcome;
+
+    /** Whether it counts against the {@link WindowBudget} instead of the window's number. */
+    boolean inTransit;
+
+    Pending(Batch.Entry entry, Outcome outcome) {
+      this.entry = entry;
+      this.outcome = outcome;
+    }
+  }
 
   TopicPublisher(
       DurableModule module,
@@ -136,7 +150,7 @@ public final class TopicPublisher
             : Batch.MAX_BYTES;
     command(
         new DurablePublisher.Publish(
-            firstToken, events.stream().map(Pending::entry).toList(), maxBatchBytes));
+            firstToken, events.stream().map(event -> event.entry).toList(), maxBatchBytes));
   }
 
   @Override
@@ -162,8 +176,24 @@ public final class TopicPublisher
           fail(take(tokens), new DurableFailure(DurableFailure.Kind.NOT_STORED, cause, isDenied));
       case DurablePublisher.OutcomeUnknown(List<Long> tokens, String cause) ->
           fail(take(tokens), DurableFailure.Kind.OUTCOME_UNKNOWN, cause);
+      case DurablePublisher.InTransit(List<Long> tokens) -> onInTransit(tokens);
       case DurablePublisher.Idle idle -> onIdle(idle.stream());
     }
+  }
+
+  private void onInTransit(List<Long> tokens) {
+    List<Pending> events =
+        tokens.stream().map(submitted::get).map(Objects::requireNonNull).toList();
+    long bytes = events.stream().mapToLong(event -> event.entry.size()).sum();
+    if (pubSub.settings().adaptiveWindow()
+        && module.budget.reserve(memoryOf(events.size(), bytes))) {
+      events.forEach(event -> event.inTransit = true);
+      window.onSent(topic, events.size(), bytes);
+    }
+  }
+
+  private static int memoryOf(int events, long bytes) {
+    return Math.toIntExact(bytes + (long) EVENT_OVERHEAD_BYTES * events);
   }
 
   private List<Pending> take(List<Long> tokens) {
@@ -204,7 +234,19 @@ public final class TopicPublisher
   }
 
   private void release(List<Pending> events) {
-    window.release(events.size(), events.stream().mapToLong(event -> event.entry.size()).sum());
+    long bytes = 0;
+    long bytesInTransit = 0;
+    int inTransit = 0;
+    for (Pending event : events) {
+      bytes += event.entry.size();
+      if (event.inTransit) {
+        inTransit++;
+        bytesInTransit += event.entry.size();
+      }
+    }
+    module.budget.release(memoryOf(inTransit, bytesInTransit));
+    window.onSent(topic, events.size() - inTransit, bytes - bytesInTransit);
+    window.release(events.size(), bytes);
   }
 
   @Override

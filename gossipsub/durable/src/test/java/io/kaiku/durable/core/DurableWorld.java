@@ -44,6 +44,9 @@ final class DurableWorld {
   final List<SimPublisher> publishers = new ArrayList<>();
   final List<SimMember> members = new ArrayList<>();
 
+  /** The memory that each client can borrow. */
+  int maxBorrowedBytes = 16 << 20;
+
   /**
    * Starts keepers in different data centres. Several of them need two copies in two data centres.
    */

@@ -30,6 +30,7 @@ abstract class SimProcess<C, T, E> {
   final PeerId id;
   final String dataCentre;
   long clockErrorMs;
+  int borrowedBytes;
   Predicate<PeerId> mutedTo = peer -> false;
 
   /** How long a message takes to transmit. */
@@ -88,7 +89,12 @@ abstract class SimProcess<C, T, E> {
         world::seeds,
         DurableWorld::isSigned,
         this::clockMs,
-        id::bytes);
+        id::bytes,
+        ClientConfig.KeeperTrust.ALL,
+        bytes -> {
+          borrowedBytes = bytes <= world.maxBorrowedBytes ? bytes : borrowedBytes;
+          return borrowedBytes == bytes;
+        });
   }
 
   /** Delivers a message at once, without the network. */

@@ -87,6 +87,8 @@ final class SimPublisher
   @Override
   void onEvent(DurablePublisher.Event result) {
     switch (result) {
+      case DurablePublisher.InTransit(List<Long> tokens) ->
+          assertThat(tokens).allMatch(open::contains);
       case DurablePublisher.Idle report -> idle = report.stream();
       case DurablePublisher.Stored(Batch batch, List<Long> tokens) -> {
         stored += batch.count();

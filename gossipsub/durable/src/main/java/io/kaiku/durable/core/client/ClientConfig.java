@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param seeds returns some keepers of the topic, from which the client learns the others
  * @param clock converts the monotonic time of a step into the time of day
  * @param mailboxKey returns the {@link Definition#key} of a subscription that the client creates
+ * @param memory what the client borrows to fill a long path; the caller releases it at the end
  */
 public record ClientConfig(
     String topic,
@@ -29,8 +30,9 @@ public record ClientConfig(
     Predicate<GossipMessage> isSigned,
     LongUnaryOperator clock,
     Supplier<Bytes> mailboxKey,
-    KeeperTrust trust) {
-  /** Creates the configuration of a client that has no access lists. */
+    KeeperTrust trust,
+    MemoryShare memory) {
+  /** Creates the configuration of a client that has no access lists and borrows no memory. */
   public ClientConfig(
       String topic,
       long id,
@@ -39,7 +41,16 @@ public record ClientConfig(
       Predicate<GossipMessage> isSigned,
       LongUnaryOperator clock,
       Supplier<Bytes> mailboxKey) {
-    this(topic, id, dataCentre, seeds, isSigned, clock, mailboxKey, KeeperTrust.ALL);
+    this(
+        topic,
+        id,
+        dataCentre,
+        seeds,
+        isSigned,
+        clock,
+        mailboxKey,
+        KeeperTrust.ALL,
+        MemoryShare.NONE);
   }
 
   /** Checks the name of the topic. */

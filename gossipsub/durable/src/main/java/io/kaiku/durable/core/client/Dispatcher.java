@@ -218,6 +218,11 @@ final class Dispatcher implements StreamReader.Destination {
   }
 
   @Override
+  public boolean isInactive() {
+    return active == 0;
+  }
+
+  @Override
   public void onBatch(Batch batch) {
     BucketOffsets before = queuedOf(batch.stream());
     for (int index = 0; index < batch.count(); index++) {

@@ -53,6 +53,7 @@ public final class DurablePublisher
    */
   private static final int MAX_PARTIAL_BATCHES = 4;
 
+  /** The limit on sealed batches, without those that are {@link InTransit}. */
   private static final long MAX_UNACKNOWLEDGED_BYTES = 8 << 20;
 
   private final ClientConfig config;
@@ -104,6 +105,9 @@ public final class DurablePublisher
    * @param tokens its events, or none if their outcome has been reported as unknown
    */
   public record Stored(Batch batch, List<Long> tokens) implements Event {}
+
+  /** The events fill a long path, so the caller may admit as many more. Their result follows. */
+  public record InTransit(List<Long> tokens) implements Event {}
 
   /** The events were not sent, and will never be delivered. */
   public record NotStored(List<Long> tokens, String cause, boolean isDenied) implements Event {}
@@ -164,6 +168,7 @@ public final class DurablePublisher
       default -> {}
     }
     if (sender != null && sender.isAbandoned()) {
+      config.memory().resize(0);
       sender = null;
       stream = null;
     }
@@ -248,7 +253,7 @@ public final class DurablePublisher
     return !queue.isEmpty()
         && (sender == null
             || sender.batches() < MAX_PARTIAL_BATCHES
-            || (sender.bytes() < MAX_UNACKNOWLEDGED_BYTES
+            || (sender.waitingBytes() < MAX_UNACKNOWLEDGED_BYTES
                 && (queuedBytes >= maxBatchBytes || queue.size() >= Batch.MAX_EVENTS)));
   }
 
@@ -305,6 +310,9 @@ public final class DurablePublisher
               ? new StreamSender(view, batch.stream().epoch(), batch.first() - 1)
               : sender;
       sender.add(batch, tokens, deadlineMs);
+      if (sender.batches() > MAX_PARTIAL_BATCHES) {
+        sender.borrowForLatest(out);
+      }
     }
   }
 }

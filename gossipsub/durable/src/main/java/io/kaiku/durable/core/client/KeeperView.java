@@ -53,6 +53,7 @@ final class KeeperView {
   private record Contact(
       long heardMs,
       long roundTripMs,
+      long leastRoundTripMs,
       long clockOffsetMs,
       Bytes store,
       @Nullable Manifest manifest,
@@ -147,11 +148,14 @@ final class KeeperView {
     if (response.client() != client || !isTrusted(from)) {
       return;
     }
+    long roundTripMs = nowMs - response.sentMs();
+    Contact earlier = contacts.get(from);
     contacts.put(
         from,
         new Contact(
             nowMs,
-            nowMs - response.sentMs(),
+            roundTripMs,
+            earlier == null ? roundTripMs : Math.min(roundTripMs, earlier.leastRoundTripMs),
             response.clockMs() - nowMs,
             response.store(),
             response.manifest(),
@@ -256,6 +260,11 @@ final class KeeperView {
 
   long roundTripMs(PeerId keeper) {
     return contacts.containsKey(keeper) ? contactOf(keeper).roundTripMs : 0;
+  }
+
+  /** Returns the round trip without queueing, which is the least since the keeper has connected. */
+  long leastRoundTripMs(PeerId keeper) {
+    return contacts.containsKey(keeper) ? contactOf(keeper).leastRoundTripMs : 0;
   }
 
   /** Returns a keeper to read from: one in this data centre if possible, and then the fastest. */

@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.PageMeter;
 import io.kaiku.durable.core.rpc.SignedBatches;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -58,7 +59,7 @@ final class StreamReader {
   /** While this much waits to be merged, only keepers that can end the wait get requests. */
   private static final long MERGE_PAUSE_BYTES = 2 << 20;
 
-  /** The most that waits to be merged. It leaves room for the largest page. */
+  /** The most that waits to be merged, beyond what is borrowed. It leaves room for a full page. */
   private static final long MAX_MERGE_BYTES = 8 << 20;
 
   /**
@@ -93,6 +94,11 @@ final class StreamReader {
 
     boolean hasRoom();
 
+    /** Returns whether it neither holds nor takes events. */
+    default boolean isInactive() {
+      return false;
+    }
+
     /** Takes a batch that contains the next event. */
     void onBatch(Batch batch);
 
@@ -108,6 +114,11 @@ final class StreamReader {
 
     /** What the open request wants, without the streams of which a batch has been discarded. */
     final Map<StreamId, Want> wants = new HashMap<>();
+
+    final PageMeter meter = new PageMeter();
+
+    /** The memory that is borrowed for its latest page. */
+    int extraBytes;
 
     Cursor cursor = Cursor.START;
     boolean complete;
@@ -195,6 +206,7 @@ final class StreamReader {
       primary = nearest;
     }
     merge(null, nowMs);
+    releaseUnusedMemory(nowMs);
     // A keeper that has been away for long takes a live stream for an old one.
     if (view.isMajority(completeKeepers())) {
       sources.values().stream()
@@ -211,6 +223,23 @@ final class StreamReader {
                 onForgotten.accept(stream);
               });
     }
+  }
+
+  /** Returns the memory of processed pages that no further request follows. */
+  private void releaseUnusedMemory(long nowMs) {
+    if (destination.hasRoom() || destination.isInactive()) {
+      sources.forEach(
+          (keeper, source) -> {
+            if (destination.isInactive() || !view.isReachable(keeper, nowMs)) {
+              source.extraBytes = 0;
+            }
+          });
+      config.memory().resize(borrowedBytes());
+    }
+  }
+
+  private int borrowedBytes() {
+    return sources.values().stream().mapToInt(source -> source.extraBytes).sum();
   }
 
   private boolean isForgottenByAll(StreamId stream) {
@@ -331,8 +360,20 @@ final class StreamReader {
     }
     List<Want> wants =
         streams.stream().map(id -> new Want(id, merger.next(id), Batch.MAX_NUMBER)).toList();
+    int extraBytes = source.meter.next(nowMs - source.sentMs, view.leastRoundTripMs(keeper));
+    if (config.memory().resize(borrowedBytes() - source.extraBytes + extraBytes)) {
+      source.extraBytes = extraBytes;
+    }
     var full =
-        new Read(view.client, ++lastRequest, 0, false, source.cursor, wants, waits ? WAIT_MS : 0);
+        new Read(
+            view.client,
+            ++lastRequest,
+            0,
+            false,
+            source.cursor,
+            wants,
+            waits ? WAIT_MS : 0,
+            source.extraBytes);
     Read read = pacer == null ? full : pacer.apply(full);
     hasRead |= source.complete;
     source.request = read.request();
@@ -414,7 +455,8 @@ final class StreamReader {
     }
     // Without a limit, a keeper could send parts although the destination has no room.
     source.partBytes += part.batches().stream().mapToLong(Bytes::size).sum();
-    if (source.partBytes <= Envelope.MAX_BYTES && receive(source, part.batches(), nowMs)) {
+    if (source.partBytes <= Envelope.MAX_BYTES + source.extraBytes
+        && receive(source, part.batches(), nowMs)) {
       source.progressed = true;
       source.failing = false;
       source.dueMs = Math.max(source.dueMs, nowMs + source.timeoutMs);
@@ -473,6 +515,7 @@ final class StreamReader {
       Want want = source.wants.get(batch.stream());
       if (want != null && merger.add(batch, nowMs)) {
         progressed = true;
+        source.meter.add(batch.message().encodedSize(), batch.count());
         active.addLast(batch.stream());
         if (active.size() > MAX_ACTIVE_STREAMS) {
           active.removeFirst();
@@ -516,7 +559,9 @@ final class StreamReader {
     merger.release(
         outstanding, batch -> working.stream().anyMatch(source -> source.hasAnnounced(batch)));
     if (pacer == null) {
-      merger.trim(MAX_MERGE_BYTES, id -> sources.values().forEach(one -> one.wants.remove(id)));
+      merger.trim(
+          MAX_MERGE_BYTES + borrowedBytes(),
+          id -> sources.values().forEach(one -> one.wants.remove(id)));
     } else {
       merger.flush(MAX_PACED_MERGE_BYTES, nowMs - MAX_PACED_MERGE_MS);
     }

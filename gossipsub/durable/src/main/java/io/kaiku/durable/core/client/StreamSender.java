@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.client.DurablePublisher.Event;
+import io.kaiku.durable.core.client.DurablePublisher.InTransit;
 import io.kaiku.durable.core.client.DurablePublisher.OutcomeUnknown;
 import io.kaiku.durable.core.client.DurablePublisher.Stored;
 import io.kaiku.durable.core.client.DurablePublisher.Timer;
@@ -35,6 +36,10 @@ final class StreamSender {
   private final Deque<Pending> pending = new ArrayDeque<>();
   private final Map<PeerId, SendWindow> windows = new LinkedHashMap<>();
   private long bytes;
+
+  /** The part of the bytes that fills the path, and for which memory is borrowed. */
+  private int borrowedBytes;
+
   private long stable;
   private boolean abandoned;
 
@@ -46,6 +51,8 @@ final class StreamSender {
 
     /** Empty once the outcome has been reported. */
     List<Long> tokens;
+
+    int borrowedBytes;
 
     Pending(Batch batch, List<Long> tokens, long deadlineMs) {
       this.batch = batch;
@@ -70,8 +77,9 @@ final class StreamSender {
     return stable > 0;
   }
 
-  long bytes() {
-    return bytes;
+  /** Returns the unacknowledged bytes, without those that fill the path. */
+  long waitingBytes() {
+    return bytes - borrowedBytes;
   }
 
   /**
@@ -84,6 +92,19 @@ final class StreamSender {
   void add(Batch batch, List<Long> tokens, long deadlineMs) {
     pending.add(new Pending(batch, tokens, deadlineMs));
     bytes += batch.message().encodedSize();
+  }
+
+  /** Exempts the latest batch from the publisher's limits, if the path and the memory allow it. */
+  void borrowForLatest(Outbox<DurableMessage, Timer, Event> out) {
+    Pending latest = pending.getLast();
+    int size = latest.batch.message().encodedSize();
+    int total = borrowedBytes + size;
+    if (windows.values().stream().anyMatch(window -> window.pathBytes() >= total)
+        && view.config.memory().resize(total)) {
+      latest.borrowedBytes = size;
+      borrowedBytes = total;
+      out.emit(new InTransit(latest.tokens));
+    }
   }
 
   void onDisconnected(PeerId peer) {
@@ -140,7 +161,7 @@ final class StreamSender {
     }
     SendWindow window = windows.get(from);
     if (window != null && refusal == null) {
-      window.onAcknowledged(ack.events(), nowMs);
+      window.onAcknowledged(ack.events(), view.leastRoundTripMs(from), nowMs);
     } else if (window != null) {
       window.onRefused();
     }
@@ -152,6 +173,8 @@ final class StreamSender {
       Pending done = pending.remove();
       stable = done.batch.last();
       bytes -= done.batch.message().encodedSize();
+      borrowedBytes -= done.borrowedBytes;
+      view.config.memory().resize(borrowedBytes);
       out.emit(new Stored(done.batch, done.tokens));
     }
     Map<PeerId, Refusal> refusals =

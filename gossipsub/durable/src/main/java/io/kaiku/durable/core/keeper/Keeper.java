@@ -158,6 +158,16 @@ public final class Keeper
    * @throws StoreException if the store fails
    */
   public Keeper(Config config, EventStore store, RandomGenerator random, long nowMs) {
+    this(config, store, new PageSizer<>(), random, nowMs);
+  }
+
+  /** Opens one of several topics, which record their recent pages in {@code pages}. */
+  Keeper(
+      Config config,
+      EventStore store,
+      PageSizer<ReadServer.Client> pages,
+      RandomGenerator random,
+      long nowMs) {
     context = new KeeperContext(config.topic, config.self, config.manifest, store, config.isSigned);
     clock = config.clock;
     context.nowMs = nowMs;
@@ -175,7 +185,8 @@ public final class Keeper
     expiry = new Expiry(context, retentionClock, streams, subscriptions);
     warnings = new WarningLog(context, this::health);
     reads =
-        new ReadServer(context, streams, subscriptions, expiry, random.nextLong(1, Long.MAX_VALUE));
+        new ReadServer(
+            context, streams, subscriptions, expiry, pages, random.nextLong(1, Long.MAX_VALUE));
     expiryDueMs = nowMs;
     forgetDueMs = nowMs;
   }

@@ -48,7 +48,9 @@ public final class KeeperHost
   public KeeperHost(
       List<Keeper.Config> topics, EventStore store, RandomGenerator random, long nowMs) {
     this.storeId = store.id();
-    topics.forEach(config -> keepers.put(config.topic(), new Keeper(config, store, random, nowMs)));
+    var pages = new PageSizer<ReadServer.Client>();
+    topics.forEach(
+        config -> keepers.put(config.topic(), new Keeper(config, store, pages, random, nowMs)));
     this.abandoned =
         store.topics().stream()
             .filter(topic -> !keepers.containsKey(topic))

@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.rpc.PageMeter;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 
@@ -11,7 +12,7 @@ import java.util.SequencedMap;
  */
 final class PageSizer<R> {
   static final int MIN_BYTES = 256 << 10;
-  static final int MAX_BYTES = 4 << 20;
+  static final int MAX_BYTES = PageMeter.FULL_BYTES;
 
   /** How soon after a page the next one must be due. */
   static final long FAST_MS = 500;
@@ -28,9 +29,7 @@ final class PageSizer<R> {
 
   /** Returns the size of a reader's next page. */
   int next(R reader, long nowMs) {
-    while (!recent.isEmpty() && nowMs - recent.firstEntry().getValue().sentMs > FAST_MS) {
-      remove(recent.firstEntry().getKey());
-    }
+    expire(nowMs);
     int previous = remove(reader);
     return (int)
         Math.min(
@@ -38,10 +37,23 @@ final class PageSizer<R> {
             MIN_BYTES + SHARED_BYTES - sharedBytes);
   }
 
+  /** Forgets a reader's last page, and returns the shared bytes that the others leave unused. */
+  int spare(R reader, long nowMs) {
+    expire(nowMs);
+    remove(reader);
+    return (int) Math.max(0, SHARED_BYTES - sharedBytes);
+  }
+
   /** Records that the page of that size has left more to read. */
   void onTruncated(R reader, int bytes, long nowMs) {
     recent.put(reader, new Sent(bytes, nowMs));
     sharedBytes += bytes - MIN_BYTES;
+  }
+
+  private void expire(long nowMs) {
+    while (!recent.isEmpty() && nowMs - recent.firstEntry().getValue().sentMs > FAST_MS) {
+      remove(recent.firstEntry().getKey());
+    }
   }
 
   private int remove(R reader) {

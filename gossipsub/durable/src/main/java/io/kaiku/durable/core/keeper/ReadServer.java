@@ -10,6 +10,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.core.rpc.Limit;
+import io.kaiku.durable.core.rpc.PageMeter;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -36,9 +37,6 @@ final class ReadServer {
   /** The most bytes of changes in a page. */
   private static final int CHANGES_BYTES = 512 << 10;
 
-  /** A page is full at this many events, because a reader needs memory for each. */
-  private static final int PAGE_EVENTS = 8_192;
-
   /** The most bytes of batches that one step sends. */
   private static final int STEP_BYTES = 8 << 20;
 
@@ -64,7 +62,13 @@ final class ReadServer {
 
   private final PageSizer<Client> sizer = new PageSizer<>();
 
-  private record Client(PeerId peer, long id) {}
+  /**
+   * The recent pages of all topics. They share the heap and the send queues, so a page gets extra
+   * bytes only while the others are small.
+   */
+  private final PageSizer<Client> allTopics;
+
+  record Client(String topic, PeerId peer, long id) {}
 
   private record Waiting(Read request, Predicate<StreamId> visible, long untilMs) {
     /** A request with many wants counts as several, which bounds the memory of a peer. */
@@ -81,7 +85,9 @@ final class ReadServer {
       StreamIndex streams,
       SubscriptionTable subscriptions,
       Expiry expiry,
+      PageSizer<Client> allTopics,
       long incarnation) {
+    this.allTopics = allTopics;
     this.context = context;
     this.streams = streams;
     this.subscriptions = subscriptions;
@@ -91,7 +97,7 @@ final class ReadServer {
 
   /** Queues a request. It is answered after the next sync at the earliest. */
   void onRead(PeerId from, Read request) {
-    var client = new Client(from, request.replica() ? -1 : request.client());
+    var client = new Client(context.topic, from, request.replica() ? -1 : request.client());
     remove(client);
     long waitMs =
         request.wants().size() > MAX_WAITING_WANTS ? 0 : Math.min(request.waitMs(), MAX_WAIT_MS);
@@ -161,11 +167,7 @@ final class ReadServer {
       var entry = entries.next();
       Waiting read = entry.getValue();
       if (waiting.size() > MAX_WAITING || context.nowMs >= read.untilMs || hasNews(read)) {
-        int maxBytes = sizer.next(entry.getKey(), context.nowMs);
-        Page page = pageFor(read, maxBytes);
-        if (page.truncated()) {
-          sizer.onTruncated(entry.getKey(), maxBytes, context.nowMs);
-        }
+        Page page = nextPage(entry.getKey(), read);
         bytes +=
             page.batches().stream().mapToLong(Bytes::size).sum()
                 + 128L * page.changes().streams().size();
@@ -194,6 +196,19 @@ final class ReadServer {
         read.request.replica() ? want.last() : Math.min(want.last(), stream.stable));
   }
 
+  private Page nextPage(Client client, Waiting read) {
+    int maxBytes = sizer.next(client, context.nowMs);
+    int spareBytes = allTopics.spare(client, context.nowMs);
+    int extraBytes =
+        maxBytes < PageSizer.MAX_BYTES ? 0 : Math.min(read.request.extraBytes(), spareBytes);
+    Page page = pageFor(read, maxBytes + extraBytes);
+    if (page.truncated()) {
+      sizer.onTruncated(client, maxBytes, context.nowMs);
+      allTopics.onTruncated(client, maxBytes + extraBytes, context.nowMs);
+    }
+    return page;
+  }
+
   /** Merges the wanted streams by timestamp. */
   private Page pageFor(Waiting read, int maxBytes) {
     Read request = read.request;
@@ -207,17 +222,16 @@ final class ReadServer {
         .forEach(want -> addHead(heads, want.stream(), want.first(), lastAvailable(read, want)));
     List<Bytes> batches = new ArrayList<>();
     long bytes = 0;
-    long events = 0;
+    var meter = new PageMeter();
     while (!heads.isEmpty()
         && bytes < maxBytes
-        && events < PAGE_EVENTS
-        && batches.size() < DurableMessage.MAX_BATCHES) {
+        && meter.size() < Math.max(maxBytes, PageMeter.FULL_BYTES)) {
       Head head = heads.remove();
       StoredBatch batch = context.store.read(head.stream, head.number);
       if (batch != null) {
         batches.add(batch.body());
         bytes += batch.body().size();
-        events += batch.count();
+        meter.add(batch.body().size(), batch.count());
         addHead(heads, head.stream, batch.last() + 1, head.last);
       }
     }

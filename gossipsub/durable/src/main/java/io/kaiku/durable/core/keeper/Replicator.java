@@ -7,6 +7,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.core.rpc.PageMeter;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SignedBatches;
 import io.kaiku.durable.core.rpc.StreamState;
@@ -52,6 +53,12 @@ final class Replicator {
     /** The streams that the open request wants. */
     final Set<StreamId> fetching = new HashSet<>();
 
+    /** Larger pages need no memory here, because each part is stored on arrival. */
+    final PageMeter meter = new PageMeter();
+
+    /** The least time that a poll has taken on the current connection. */
+    long roundTripMs = MAX_TIMEOUT_MS;
+
     Cursor cursor = Cursor.START;
 
     /** The open request, or 0. */
@@ -96,6 +103,7 @@ final class Replicator {
   void onConnected(PeerId peer) {
     Replica replica = replicas.get(peer);
     if (replica != null) {
+      replica.roundTripMs = MAX_TIMEOUT_MS;
       poll(replica);
     }
   }
@@ -147,6 +155,7 @@ final class Replicator {
     List<Want> wants =
         responds && context.manifest.isKeeper(context.self) ? wantsFrom(replica) : List.of();
     wants.forEach(want -> replica.fetching.add(want.stream()));
+    int extraBytes = replica.meter.next(context.nowMs - replica.sentMs, replica.roundTripMs);
     replica.request = ++lastRequest;
     replica.sentMs = context.nowMs;
     replica.dueMs = context.nowMs + (wants.isEmpty() ? TIMEOUT_MS : replica.timeoutMs);
@@ -155,7 +164,15 @@ final class Replicator {
     }
     context.out.send(
         replica.id,
-        new Read(0, replica.request, context.manifest.version(), true, replica.cursor, wants, 0));
+        new Read(
+            0,
+            replica.request,
+            context.manifest.version(),
+            true,
+            replica.cursor,
+            wants,
+            0,
+            extraBytes));
   }
 
   private List<Want> wantsFrom(Replica replica) {
@@ -204,6 +221,7 @@ final class Replicator {
       streams.onRestarted(from, extra.store());
     }
     replica.request = 0;
+    replica.roundTripMs = Math.min(replica.roundTripMs, context.nowMs - replica.sentMs);
     replica.cursor = changes.cursor();
     if (changes.complete()) {
       replica.completeAsOfMs = replica.sentMs;
@@ -246,6 +264,7 @@ final class Replicator {
       if (stream == null || !replica.fetching.contains(stream.id)) {
         return false;
       }
+      replica.meter.add(batch.message().encodedSize(), batch.count());
       Ranges events = Ranges.of(batch.first(), batch.last());
       if (batch.header().timeMs() < context.horizonMs) {
         progressed |= !stream.gone.contains(batch.last());

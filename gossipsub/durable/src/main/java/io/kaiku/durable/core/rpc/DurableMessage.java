@@ -113,6 +113,7 @@ public sealed interface DurableMessage {
    * @param replica whether a keeper asks, which also gets subscriptions and events that are not
    *     stable
    * @param waitMs how long the keeper may wait until there is something to send
+   * @param extraBytes how much larger than usual the page may be; see {@link PageMeter}
    */
   record Read(
       long client,
@@ -121,8 +122,26 @@ public sealed interface DurableMessage {
       boolean replica,
       Cursor cursor,
       List<Want> wants,
-      long waitMs)
-      implements DurableMessage {}
+      long waitMs,
+      int extraBytes)
+      implements DurableMessage {
+    /** Limits the extra bytes. */
+    public Read {
+      extraBytes = Math.clamp(extraBytes, 0, PageMeter.MAX_EXTRA_BYTES);
+    }
+
+    /** Creates a request for a page of the usual size. */
+    public Read(
+        long client,
+        long request,
+        long version,
+        boolean replica,
+        Cursor cursor,
+        List<Want> wants,
+        long waitMs) {
+      this(client, request, version, replica, cursor, wants, waitMs, 0);
+    }
+  }
 
   /**
    * The response to {@link Read}.

@@ -100,7 +100,7 @@ final class EnvelopeLimits {
           .nested(13, message("Ack").bytes(1, StreamId.EPOCH_BYTES).bytes(2, RANGES_BYTES).build())
           .nested(
               14,
-              message("Read", 1, 2, 3, 5)
+              message("Read", 1, 2, 3, 5, 6)
                   .repeated(4, Want.MAX_COUNT, message("Want", 2, 3).bytes(1, STREAM_BYTES).build())
                   .build())
           .nested(15, PAGE)

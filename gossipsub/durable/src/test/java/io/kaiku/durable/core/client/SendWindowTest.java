@@ -11,6 +11,7 @@ class SendWindowTest {
 
   private final SendWindow window = new SendWindow();
   private long nowMs;
+  private long leastRoundTripMs;
 
   /** Sends batches of one event until the window is full, and returns their bytes. */
   private long fill() {
@@ -24,7 +25,7 @@ class SendWindowTest {
   private long roundTrip(long durationMs) {
     long bytes = fill();
     nowMs += durationMs;
-    window.onAcknowledged(Ranges.of(1, window.sentUpTo), nowMs);
+    window.onAcknowledged(Ranges.of(1, window.sentUpTo), leastRoundTripMs, nowMs);
     return bytes;
   }
 
@@ -45,12 +46,23 @@ class SendWindowTest {
   }
 
   @Test
+  void growsFurtherOnlyWhileTheDelayIsThatOfThePath() {
+    leastRoundTripMs = 80;
+    assertThat(
+            LongStream.of(80, 80, 80, 80, 80, 80, 80, 400, 400, 80).map(ms -> roundTrip(ms) >> 20))
+        .containsExactly(0L, 0L, 1L, 2L, 4L, 8L, 12L, 15L, 6L, 4L);
+
+    window.rewindIfOverdue(80, nowMs + 1_000);
+    assertThat(fill()).as("after a pause").isEqualTo(SendWindow.MAX_BYTES);
+  }
+
+  @Test
   void sendsNothingAgainWhileASlowLinkMakesProgress() {
     fill();
     for (long event = 1; event <= 4; event++) {
       nowMs += 1_900;
       window.rewindIfOverdue(0, nowMs);
-      window.onAcknowledged(Ranges.of(event, event), nowMs);
+      window.onAcknowledged(Ranges.of(event, event), leastRoundTripMs, nowMs);
     }
 
     assertThat(window.sentUpTo).isEqualTo(4);

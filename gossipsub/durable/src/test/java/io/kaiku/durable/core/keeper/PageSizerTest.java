@@ -39,6 +39,16 @@ class PageSizerTest {
   }
 
   @Test
+  void onlyWhatTheOtherReadersLeaveIsSpare() {
+    sizer.onTruncated(1, PageSizer.MIN_BYTES + (3 << 20), 0);
+    sizer.onTruncated(2, 12 << 20, 0);
+
+    assertThat(sizer.spare(3, 0)).isZero();
+    assertThat(sizer.spare(2, 0)).isEqualTo(5 << 20);
+    assertThat(sizer.spare(2, PageSizer.FAST_MS + 1)).isEqualTo(8 << 20);
+  }
+
+  @Test
   void aReaderThatStopsGivesItsShareBack() {
     IntStream.range(0, 30).forEach(page -> send(page % 3, 0));
 
