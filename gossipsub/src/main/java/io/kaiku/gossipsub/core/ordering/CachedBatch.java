@@ -9,15 +9,11 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A batch in the cache. It keeps only the encoding, because small batches would otherwise take
- * several times their size. A reference to it does not retain the batch beyond its eviction, so a
- * slow subscriber can hold any number of them. Its public methods are thread-safe.
+ * A batch in the cache. One that waits behind a gap has its own encoding. A delivered one is only a
+ * reference into a {@link BatchLog}, which does not retain the batch beyond its eviction, so a slow
+ * subscriber can hold any number of them. Its public methods are thread-safe.
  */
-public final class CachedBatch {
-
-  /** The memory of this object, of the array and slice objects, and of the entry in its stream. */
-  private static final int OVERHEAD_BYTES = 176;
-
+public abstract class CachedBatch {
   final long first;
   final int count;
   final int size;
@@ -25,35 +21,51 @@ public final class CachedBatch {
   /** When the batch was sealed, by the publisher's clock. */
   final long timeMs;
 
-  /** When the batch was received, and later when it was delivered, by the local clock. */
-  long storedMs;
+  CachedBatch(long first, int count, int size, long timeMs) {
+    this.first = first;
+    this.count = count;
+    this.size = size;
+    this.timeMs = timeMs;
+  }
 
-  final PeerId from;
-  // The encoding of a small batch, and that of a large one. Both are null after the eviction.
-  private @Nullable Bytes encoded;
-  private byte @Nullable [][] pages;
+  /** A batch that waits behind a gap. */
+  static final class Pending extends CachedBatch {
+    /**
+     * The memory of this object, of the array and slice objects, and of the entry in its stream.
+     */
+    private static final int OVERHEAD_BYTES = 176;
 
-  CachedBatch(Batch batch, PeerId from, long nowMs, PagePool pool) {
-    Bytes bytes = batch.message().encoded();
-    this.first = batch.first();
-    this.count = batch.count();
-    this.size = bytes.size();
-    this.timeMs = batch.header().timeMs();
-    this.storedMs = nowMs;
-    this.from = from;
-    if (isPaged()) {
-      this.pages = pool.write(bytes);
-    } else {
-      this.encoded = bytes;
+    final PeerId from;
+    private final Bytes encoded;
+
+    Pending(Batch batch, PeerId from) {
+      super(batch.first(), batch.count(), batch.message().encodedSize(), batch.header().timeMs());
+      this.from = from;
+      this.encoded = batch.message().encoded();
+    }
+
+    long cost() {
+      return size + OVERHEAD_BYTES;
+    }
+
+    @Override
+    public boolean isEvicted() {
+      return false;
+    }
+
+    @Override
+    Bytes load() {
+      return encoded;
     }
   }
 
-  public synchronized boolean isEvicted() {
-    return encoded == null && pages == null;
-  }
+  public abstract boolean isEvicted();
+
+  /** Returns the encoding, or null if the batch has been evicted. */
+  abstract @Nullable Bytes load();
 
   /** Decodes the batch. Returns null if it has been evicted. */
-  public @Nullable Batch read() {
+  public final @Nullable Batch read() {
     Bytes bytes = load();
     try {
       return bytes == null ? null : GossipMessage.decodeBatch(bytes).batch();
@@ -63,35 +75,15 @@ public final class CachedBatch {
   }
 
   /** Decodes a batch that is still in its stream. */
-  Batch batch() {
+  final Batch batch() {
     return Objects.requireNonNull(read());
   }
 
-  Bytes encoded() {
+  final Bytes encoded() {
     return Objects.requireNonNull(load());
   }
 
-  long last() {
+  final long last() {
     return first + count - 1;
-  }
-
-  long cost() {
-    return (isPaged() ? PagePool.capacityFor(size) : size) + OVERHEAD_BYTES;
-  }
-
-  synchronized void evict(PagePool pool) {
-    if (pages != null) {
-      pool.recycle(pages);
-    }
-    encoded = null;
-    pages = null;
-  }
-
-  private boolean isPaged() {
-    return size >= PagePool.MIN_PAGED_BYTES;
-  }
-
-  private synchronized @Nullable Bytes load() {
-    return pages == null ? encoded : PagePool.read(pages, size);
   }
 }

@@ -141,8 +141,9 @@ final class CopyDemand {
   private void copyRecent(OrderedStream stream, Demand demand) {
     List<CachedBatch> recent = new ArrayList<>();
     long bytes = 0;
-    for (CachedBatch batch : stream.batches.descendingMap().values()) {
-      if (batch.storedMs < demand.sinceMs - TRANSIT_MS
+    for (int i = stream.delivered.size() - 1; i >= 0; i--) {
+      CachedBatch batch = stream.delivered.get(i);
+      if (stream.delivered.storedMs(i) < demand.sinceMs - TRANSIT_MS
           || batch.last() <= stream.copied
           || stream.head() - batch.last() >= MAX_LATE_COPIES
           || bytes >= MAX_LATE_BYTES) {

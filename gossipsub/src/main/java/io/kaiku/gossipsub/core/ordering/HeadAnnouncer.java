@@ -155,7 +155,7 @@ final class HeadAnnouncer {
         if (Integer.bitCount(stream.quietHeartbeats++) <= 1) {
           due.add(stream);
         }
-        if (stream.batches.isEmpty()) {
+        if (stream.bytes == 0) {
           stream.slot = null;
         } else if (stream.slot != null) {
           stream.slot.retain(nowMs);
@@ -230,7 +230,7 @@ final class HeadAnnouncer {
   private List<Head> heads(Stream<OrderedStream> streams) {
     long nowMs = context.nowMs();
     return streams
-        .filter(stream -> isOwn(stream) || stream.batches.floorKey(headOf(stream).last()) != null)
+        .filter(stream -> isOwn(stream) || stream.retainsUpTo(headOf(stream).last()))
         .sorted(Comparator.comparingLong(stream -> nowMs - stream.receivedMs))
         .limit(MAX_HEADS)
         .map(this::headOf)

@@ -22,8 +22,10 @@ final class OrderedStream {
   final StreamId id;
   final StreamTable.Source source;
 
-  /** The cached batches by their first number. Those from {@link #next} on wait behind a gap. */
-  final NavigableMap<Long, CachedBatch> batches = new TreeMap<>();
+  final BatchLog delivered = new BatchLog();
+
+  /** The batches that wait behind a gap, by their first number. */
+  final NavigableMap<Long, CachedBatch.Pending> pending = new TreeMap<>();
 
   /** The number of the next event to deliver; 0 until the stream is started. */
   long next;
@@ -94,14 +96,33 @@ final class OrderedStream {
 
   /** Returns the first batch behind the gap, or null if none is cached. */
   @Nullable CachedBatch firstPending() {
-    var entry = batches.ceilingEntry(next);
+    return pending.isEmpty() ? null : pending.firstEntry().getValue();
+  }
+
+  /** Returns the first cached batch that has this event or a later one, or null. */
+  @Nullable CachedBatch cachedFrom(long event) {
+    int found = delivered.find(event);
+    if (found < delivered.size()) {
+      return delivered.get(found);
+    }
+    var entry = pending.floorEntry(event);
+    entry = entry != null && entry.getValue().last() >= event ? entry : pending.higherEntry(event);
     return entry == null ? null : entry.getValue();
+  }
+
+  /** Returns whether a batch is neither cached nor behind the position. */
+  boolean lacks(Batch batch) {
+    return batch.first() >= next && (pending.isEmpty() || !pending.containsKey(batch.first()));
+  }
+
+  /** Returns whether a delivered batch up to an event is still cached. */
+  boolean retainsUpTo(long event) {
+    return delivered.size() > 0 && delivered.first(0) <= event;
   }
 
   /** Returns the number of the last event of the gap. */
   long gapEnd() {
-    CachedBatch pending = firstPending();
-    return pending == null ? highest : pending.first - 1;
+    return pending.isEmpty() ? highest : pending.firstKey() - 1;
   }
 
   /** Records what a batch reveals about the extent of the stream and the publisher's clock. */
@@ -130,10 +151,11 @@ final class OrderedStream {
   /** Records a batch with an accepted event, and starts the retention of all up to it. */
   void accept(Batch batch, long nowMs) {
     if (batch.first() > accepted) {
-      batches
-          .subMap(accepted, false, batch.first(), true)
-          .values()
-          .forEach(cached -> cached.storedMs = nowMs);
+      for (int i = delivered.find(accepted + 1);
+          i < delivered.size() && delivered.first(i) <= batch.first();
+          i++) {
+        delivered.restartRetention(i, nowMs);
+      }
       accepted = batch.last();
       acceptedTimeMs = batch.header().timeMs();
       quietHeartbeats = 0;

@@ -218,9 +218,7 @@ final class RepairClient {
     long bytes = 0;
     long events = 0;
     for (Batch batch : response.batches) {
-      boolean isNew =
-          stream == null
-              || (batch.first() >= stream.next && !stream.batches.containsKey(batch.first()));
+      boolean isNew = stream == null || stream.lacks(batch);
       events += isNew ? batch.count() : 0;
       bytes += batch.message().encodedSize();
       long sealedByMs =

@@ -97,7 +97,9 @@ final class RepairServer {
     List<CachedBatch> found = new ArrayList<>();
     long room = Math.min(request.maxBytes(), maxBytes);
     int examined = 0;
-    for (CachedBatch batch : stream.batches.tailMap(firstNumber(stream, request), true).values()) {
+    for (CachedBatch batch = stream.cachedFrom(firstNumber(stream, request));
+        batch != null;
+        batch = stream.cachedFrom(batch.last() + 1)) {
       if (batch.first > request.to() || ++examined > Repair.MAX_BATCHES) {
         break;
       }
@@ -112,21 +114,17 @@ final class RepairServer {
     return found;
   }
 
-  /** Returns the lowest key that a request covers, using a binary search on the timestamps. */
+  /** Returns the first event that a request covers, using a binary search on the timestamps. */
   private static long firstNumber(OrderedStream stream, Fetch request) {
-    var containing = stream.batches.floorEntry(request.from());
-    long low =
-        containing != null && containing.getValue().last() >= request.from()
-            ? containing.getKey()
-            : request.from();
+    long low = request.from();
     long high = request.sinceMs() == 0 ? low : stream.highest + 1;
     while (low < high) {
       long middle = low + (high - low) / 2;
-      var batch = stream.batches.ceilingEntry(middle);
-      if (batch == null || batch.getValue().timeMs >= request.sinceMs()) {
+      CachedBatch batch = stream.cachedFrom(middle);
+      if (batch == null || batch.timeMs >= request.sinceMs()) {
         high = middle;
       } else {
-        low = batch.getKey() + 1;
+        low = batch.last() + 1;
       }
     }
     return low;

@@ -33,10 +33,14 @@ final class Sequencer {
     OrderedStream stream = streams.touch(batch.stream());
     stream.observe(batch, sealedByMs, context.nowMs());
     copies.onBatch(stream);
-    if (batch.first() < stream.next || stream.batches.containsKey(batch.first())) {
+    if (!stream.lacks(batch)) {
       return stream;
     }
-    streams.add(stream, batch, from, context.nowMs());
+    if (batch.first() == stream.next) {
+      advance(stream, batch, from);
+    } else {
+      streams.addPending(stream, batch, from);
+    }
     if (!stream.isStarted()) {
       tryStart(stream, batch, context.nowMs() - sealedByMs);
     }
@@ -51,8 +55,8 @@ final class Sequencer {
     if (batch.first() >= stream.next) {
       // Events before it can be missing only if their publish has failed.
       stream.next = batch.first();
-      streams.add(stream, batch, context.self, context.nowMs());
-      drain(stream, batch);
+      advance(stream, batch, context.self);
+      streams.trim();
     }
     return stream;
   }
@@ -108,40 +112,39 @@ final class Sequencer {
    * @param decoded a batch that need not be decoded again, or null
    */
   private void drain(OrderedStream stream, @Nullable Batch decoded) {
-    for (CachedBatch cached = stream.batches.get(stream.next);
-        cached != null;
-        cached = stream.batches.get(stream.next)) {
-      Batch batch = decode(cached, decoded);
+    while (!stream.pending.isEmpty() && stream.pending.firstKey() <= stream.next) {
+      CachedBatch.Pending pending = stream.pending.firstEntry().getValue();
+      streams.removePending(stream, pending);
       // Only an author that signs two versions of its stream creates batches that overlap.
-      for (var overlap = stream.batches.higherEntry(cached.first);
-          overlap != null && overlap.getKey() <= cached.last();
-          overlap = stream.batches.higherEntry(cached.first)) {
-        streams.evict(stream, overlap.getValue());
-      }
-      stream.pendingBytes -= cached.cost();
-      cached.storedMs = context.nowMs();
-      stream.advance(batch);
-      context.slots.add(stream, batch, context.nowMs());
-      if (!context.router.isFromBeforeRestart(batch.message())) {
-        deliver(batch, cached);
+      if (pending.first == stream.next) {
+        advance(stream, decode(pending, decoded), pending.from);
       }
     }
     streams.trim();
   }
 
-  private void deliver(Batch batch, CachedBatch cached) {
+  private void advance(OrderedStream stream, Batch batch, PeerId from) {
+    CachedBatch cached = streams.addDelivered(stream, batch, context.nowMs());
+    stream.advance(batch);
+    context.slots.add(stream, batch, context.nowMs());
+    if (!context.router.isFromBeforeRestart(batch.message())) {
+      deliver(batch, cached, from);
+    }
+  }
+
+  private void deliver(Batch batch, CachedBatch cached, PeerId from) {
     BitSet undelivered = copies.undelivered(batch);
     if (undelivered != null) {
       BitSet repeated = new BitSet();
       repeated.set(0, batch.count());
       repeated.andNot(undelivered);
       if (!repeated.isEmpty()) {
-        context.router.emit(new OrderingEvent.Deliver(batch, cached, repeated, cached.from, true));
+        context.router.emit(new OrderingEvent.Deliver(batch, cached, repeated, from, true));
       }
     }
     BitSet included = withoutOversized(batch, undelivered);
     if (included == null || !included.isEmpty()) {
-      context.router.emit(new OrderingEvent.Deliver(batch, cached, included, cached.from, false));
+      context.router.emit(new OrderingEvent.Deliver(batch, cached, included, from, false));
     }
   }
 

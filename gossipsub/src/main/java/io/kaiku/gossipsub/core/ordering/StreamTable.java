@@ -48,7 +48,7 @@ final class StreamTable {
 
   private final TreeSet<Source> bySize =
       new TreeSet<>(
-          Comparator.<Source>comparingLong(source -> source.bytes)
+          Comparator.<Source>comparingLong(source -> source.rankedBytes)
               .thenComparingLong(source -> source.number));
 
   private long bytes;
@@ -68,6 +68,9 @@ final class StreamTable {
 
     private final long number;
     private long bytes;
+
+    /** The size by which it is sorted. It follows {@link #bytes} within a sixteenth. */
+    private long rankedBytes;
 
     private Source(long number) {
       this.number = number;
@@ -145,7 +148,7 @@ final class StreamTable {
 
   private void forget(OrderedStream stream) {
     onForgotten.onForget(stream, stream.source.streams.size() == 1);
-    stream.batches.values().forEach(batch -> batch.evict(pages));
+    evictOldest(stream, stream.delivered.size());
     release(stream);
   }
 
@@ -155,7 +158,7 @@ final class StreamTable {
    */
   void release(OrderedStream stream) {
     account(stream, -stream.bytes);
-    stream.batches.clear();
+    stream.pending.clear();
     streams.remove(stream.id);
     local.remove(stream);
     remote.remove(stream);
@@ -169,20 +172,35 @@ final class StreamTable {
     }
   }
 
-  /** Caches a batch at or behind the position. Call {@link #trim} after delivering it. */
-  void add(OrderedStream stream, Batch added, PeerId from, long nowMs) {
-    var batch = new CachedBatch(added, from, nowMs, pages);
-    stream.batches.put(batch.first, batch);
+  /** Caches a batch that waits behind a gap. Call {@link #trim} afterwards. */
+  void addPending(OrderedStream stream, Batch added, PeerId from) {
+    var batch = new CachedBatch.Pending(added, from);
+    stream.pending.put(batch.first, batch);
     stream.pendingBytes += batch.cost();
     account(stream, batch.cost());
   }
 
-  /** Evicts a batch. One that was not delivered can be fetched again. */
-  void evict(OrderedStream stream, CachedBatch batch) {
-    stream.batches.remove(batch.first);
-    stream.pendingBytes -= batch.first >= stream.next ? batch.cost() : 0;
+  /** Removes a batch that has waited. Unless it is delivered now, it can be fetched again. */
+  void removePending(OrderedStream stream, CachedBatch.Pending batch) {
+    stream.pending.remove(batch.first);
+    stream.pendingBytes -= batch.cost();
     account(stream, -batch.cost());
-    batch.evict(pages);
+  }
+
+  /** Caches the batch at the position. Call {@link #trim} after delivering it. */
+  CachedBatch addDelivered(OrderedStream stream, Batch batch, long nowMs) {
+    long before = stream.delivered.cost();
+    CachedBatch cached = stream.delivered.append(batch, nowMs, pages);
+    account(stream, stream.delivered.cost() - before);
+    return cached;
+  }
+
+  private void evictOldest(OrderedStream stream, int count) {
+    if (count > 0) {
+      long before = stream.delivered.cost();
+      stream.delivered.evictOldest(count, pages);
+      account(stream, stream.delivered.cost() - before);
+    }
   }
 
   /** Evicts batches until the cache is within its size. */
@@ -190,10 +208,11 @@ final class StreamTable {
     while (bytes > config.cacheBytes()) {
       OrderedStream stream =
           bySize.last().streams.stream().filter(each -> each.bytes > 0).findFirst().orElseThrow();
-      boolean mostlyPending = 2 * stream.pendingBytes > stream.bytes;
-      evict(
-          stream,
-          (mostlyPending ? stream.batches.lastEntry() : stream.batches.firstEntry()).getValue());
+      if (2 * stream.pendingBytes > stream.bytes) {
+        removePending(stream, stream.pending.lastEntry().getValue());
+      } else {
+        evictOldest(stream, 1);
+      }
     }
   }
 
@@ -210,17 +229,20 @@ final class StreamTable {
             !stream.id.author().equals(self) && validated.test(stream.id.topic())
                 ? stream.accepted
                 : stream.head();
-        while (!stream.batches.isEmpty()) {
-          CachedBatch oldest = stream.batches.firstEntry().getValue();
-          long retentionMs =
-              oldest.last() == announced ? config.lastBatchRetentionMs() : config.retentionMs();
-          if (oldest.first > announced || nowMs - oldest.storedMs <= retentionMs) {
-            break;
-          }
-          evict(stream, oldest);
-        }
+        evictOldest(stream, countExpired(stream.delivered, announced, nowMs));
       }
     }
+  }
+
+  private int countExpired(BatchLog log, long announced, long nowMs) {
+    for (int i = 0; i < log.size(); i++) {
+      long retentionMs =
+          log.last(i) == announced ? config.lastBatchRetentionMs() : config.retentionMs();
+      if (log.first(i) > announced || nowMs - log.storedMs(i) <= retentionMs) {
+        return i;
+      }
+    }
+    return log.size();
   }
 
   int size() {
@@ -233,12 +255,16 @@ final class StreamTable {
   }
 
   private void account(OrderedStream stream, long change) {
-    bySize.remove(stream.source);
+    Source source = stream.source;
     stream.bytes += change;
-    stream.source.bytes += change;
+    source.bytes += change;
     bytes += change;
-    if (stream.source.bytes > 0) {
-      bySize.add(stream.source);
+    if (Math.abs(source.bytes - source.rankedBytes) > source.rankedBytes / 16) {
+      bySize.remove(source);
+      source.rankedBytes = source.bytes;
+      if (source.bytes > 0) {
+        bySize.add(source);
+      }
     }
   }
 }

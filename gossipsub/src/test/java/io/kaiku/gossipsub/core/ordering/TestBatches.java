@@ -16,6 +16,25 @@ public final class TestBatches {
   private final PeerId author;
   private final StreamWriter writer;
 
+  private static final class Evictable extends CachedBatch {
+    volatile Bytes encoded;
+
+    Evictable(Batch batch) {
+      super(batch.first(), batch.count(), batch.message().encodedSize(), 0);
+      encoded = batch.message().encoded();
+    }
+
+    @Override
+    public boolean isEvicted() {
+      return encoded == null;
+    }
+
+    @Override
+    Bytes load() {
+      return encoded;
+    }
+  }
+
   public TestBatches(int number) {
     this.author = SimPeer.numbered(number);
     this.writer =
@@ -26,7 +45,7 @@ public final class TestBatches {
   }
 
   public static void evict(OrderingEvent.Deliver events) {
-    events.cached().evict(new PagePool());
+    ((Evictable) events.cached()).encoded = null;
   }
 
   /** Returns the memory that the cache charges for a signed batch with one event. */
@@ -34,18 +53,14 @@ public final class TestBatches {
     Identity identity = Identity.ed25519(Bytes.wrap(new byte[32]));
     var writer =
         new StreamWriter("orders", MessageAuthor.of(identity, 1L << 60), new SplittableRandom(1));
-    long cost = 0;
-    for (long nowMs = 1_800_000_000_000L; nowMs < 1_800_000_100_000L; nowMs += 50_000) {
+    var log = new BatchLog();
+    var pool = new PagePool();
+    for (long nowMs = 1_800_000_000_000L; log.size() < 500; nowMs += 200) {
       writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.wrap(new byte[bytes])));
-      cost =
-          new CachedBatch(
-                  writer.seal(SignaturePolicy.STRICT_SIGN, false, nowMs).validBatch(),
-                  identity.peerId(),
-                  0,
-                  new PagePool())
-              .cost();
+      var unused =
+          log.append(writer.seal(SignaturePolicy.STRICT_SIGN, false, nowMs).validBatch(), 0, pool);
     }
-    return cost;
+    return log.cost() / log.size();
   }
 
   public PeerId author() {
@@ -55,7 +70,6 @@ public final class TestBatches {
   public OrderingEvent.Deliver next(String... events) {
     List.of(events).forEach(event -> writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.utf8(event))));
     Batch batch = writer.seal(SignaturePolicy.HOP_BY_HOP, false, 0).validBatch();
-    return new OrderingEvent.Deliver(
-        batch, new CachedBatch(batch, author, 0, new PagePool()), null, author, false);
+    return new OrderingEvent.Deliver(batch, new Evictable(batch), null, author, false);
   }
 }
