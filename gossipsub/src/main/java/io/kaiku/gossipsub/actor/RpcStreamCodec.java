@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes and decodes the RPCs on the streams to remote peers, using {@link RpcCodec}. Only locally
- * published messages request a send outcome.
+ * published messages and repairs request a send outcome.
  */
 final class RpcStreamCodec implements LinkCodec<Rpc> {
   private final RpcCodec codec;
@@ -63,6 +63,6 @@ final class RpcStreamCodec implements LinkCodec<Rpc> {
         priority.level,
         priority.ttlMs,
         rpc.messageId(),
-        priority == Priority.PUBLISH);
+        priority == Priority.PUBLISH || priority == Priority.REPAIR);
   }
 }

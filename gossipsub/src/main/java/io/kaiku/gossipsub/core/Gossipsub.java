@@ -222,7 +222,12 @@ public final class Gossipsub
       case GossipsubCommand.AcceptBatch(var batch) -> messages.onBatchAccepted(batch);
       case GossipsubCommand.RejectBatch(var batch) -> messages.onBatchRejected(batch);
       case GossipsubCommand.Publish publish -> publisher.publish(publish);
-      case GossipsubCommand.SendCompleted send -> publisher.onSendCompleted(send);
+      case GossipsubCommand.SendCompleted send -> {
+        publisher.onSendCompleted(send);
+        if (send.id().equals(StreamControl.Repair.QUEUE_KEY)) {
+          ordering.sendRepairs();
+        }
+      }
       case GossipsubCommand.ExpectPeers(boolean expected) -> publisher.expectPeers(expected);
       case GossipsubCommand.AwaitFlush() -> publisher.awaitFlush();
       case GossipsubCommand.ResumePublishing() -> publisher.resume();
@@ -355,6 +360,10 @@ public final class Gossipsub
       case FLUSH -> publisher.onFlushTimer();
       case FLUSH_RETRY -> publisher.onRetryTimer();
       case ACK_TIMEOUT -> publisher.onAckTimer();
+      case SEND_REPAIRS -> {
+        streams.onRepairTimer();
+        ordering.sendRepairs();
+      }
       case ORDERING -> {
         streams.onTick();
         ordering.tick();

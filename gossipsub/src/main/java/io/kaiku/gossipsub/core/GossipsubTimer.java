@@ -14,6 +14,8 @@ public enum GossipsubTimer {
   FLUSH_RETRY,
   /** Repairs the gaps of ordered streams. */
   ORDERING,
+  /** Checks whether the send queues have room for waiting repairs. */
+  SEND_REPAIRS,
   /** Completes the publishes whose acknowledgements are overdue. */
   ACK_TIMEOUT
 }

@@ -32,6 +32,8 @@ final class OrderingAdapter implements RouterView {
 
   private static final int SLOT_BYTES = 2 * Long.BYTES;
 
+  private static final long REPAIR_POLL_MS = 10;
+
   private final RouterContext context;
   private final Map<PeerId, List<Announcement>> heads = new LinkedHashMap<>();
 
@@ -39,12 +41,17 @@ final class OrderingAdapter implements RouterView {
   private long unqueuedRepairBytes;
 
   private boolean tickScheduled;
+  private boolean repairsScheduled;
 
   /** A message about heads, and an upper bound for the size of its entries. */
   private record Announcement(StreamControl message, int entryBytes) {}
 
   OrderingAdapter(RouterContext context) {
     this.context = context;
+  }
+
+  void onRepairTimer() {
+    repairsScheduled = false;
   }
 
   void onTick() {
@@ -227,6 +234,14 @@ final class OrderingAdapter implements RouterView {
     if (!tickScheduled) {
       tickScheduled = true;
       context.out.after(OrderedDelivery.TICK_MS, GossipsubTimer.ORDERING);
+    }
+  }
+
+  @Override
+  public void scheduleRepairs() {
+    if (!repairsScheduled) {
+      repairsScheduled = true;
+      context.out.after(REPAIR_POLL_MS, GossipsubTimer.SEND_REPAIRS);
     }
   }
 

@@ -194,7 +194,7 @@ class HostileStreamsSimTest {
   @Test
   void aFloodOfRequestsIsRateLimited() {
     for (int i = 0; i < 5_000; i++) {
-      sendToVictim(new Fetch(stream(), 1, Batch.MAX_NUMBER, 1, 1 << 20));
+      sendToVictim(new Fetch(stream(), 1, Batch.MAX_NUMBER, 1, 1 << 20, Fetch.MAX_RESPONSES));
     }
 
     world.publishFor(1_000, PUBLISHER).run(500).assertComplete();
@@ -213,7 +213,8 @@ class HostileStreamsSimTest {
 
     sendToVictim(
         Rpc.ofExtensions(
-            Rpc.Priority.URGENT, Collections.nCopies(400, new Fetch(unknown, 1, 2, 0, 1 << 20))));
+            Rpc.Priority.URGENT,
+            Collections.nCopies(400, new Fetch(unknown, 1, 2, 0, 1 << 20, 1))));
 
     world.run(100);
     assertThat(bytes[0]).isBetween(1L, (1L << 20) - 1);

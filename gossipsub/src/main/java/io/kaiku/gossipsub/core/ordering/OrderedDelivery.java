@@ -226,6 +226,13 @@ public final class OrderedDelivery {
     }
   }
 
+  /** Sends the repairs that have waited for room in a send queue. */
+  public void sendRepairs() {
+    if (server.serveWaiting() && closing != null) {
+      closing.onRepair();
+    }
+  }
+
   public void heartbeat() {
     context.streams.expire(context.nowMs(), context.router::isValidated);
     copies.heartbeat();

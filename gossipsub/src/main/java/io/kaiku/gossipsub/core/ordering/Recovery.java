@@ -50,6 +50,9 @@ final class Recovery {
   /** The requests since the last full response, up to {@link #MAX_EFFORT}. */
   int effort;
 
+  /** How many responses a request allows. Each full one adds one, so it doubles per request. */
+  int responses = 1;
+
   /** The rounds since the last progress in which no neighbour could help. */
   int rounds;
 

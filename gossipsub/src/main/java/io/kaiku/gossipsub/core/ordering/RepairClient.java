@@ -78,7 +78,12 @@ final class RepairClient {
   private long lastTicket;
 
   private record Response(
-      RepairPeer peer, StreamId stream, long from, long head, List<Batch> batches) {}
+      RepairPeer peer,
+      StreamId stream,
+      long from,
+      long head,
+      List<Batch> batches,
+      boolean continues) {}
 
   /**
    * Creates a client without recoveries.
@@ -151,8 +156,7 @@ final class RepairClient {
     if (peer == null || request == null || request.from() != response.from()) {
       return;
     }
-    peer.requests.remove(response.stream());
-    peer.onElapsed(clockMs - request.sentMs());
+    boolean continues = peer.onResponse(response, clockMs);
     Recovery recovery = recoveries.get(response.stream());
     if (recovery == null) {
       return;
@@ -164,7 +168,8 @@ final class RepairClient {
       return;
     }
     List<Batch> batches = decode(response);
-    var decoded = new Response(peer, response.stream(), response.from(), response.head(), batches);
+    var decoded =
+        new Response(peer, response.stream(), response.from(), response.head(), batches, continues);
     if (batches.stream().allMatch(batch -> batch.message().signature() == null)) {
       apply(decoded);
     } else {
@@ -234,6 +239,7 @@ final class RepairClient {
     } else if (!response.batches.isEmpty() && events == 0) {
       // Another neighbour or gossip was faster, or this neighbour ignores the range.
       response.peer.penalise(RepairPeer.BUSY);
+      recovery.responses = 1;
       recovery.tried.add(from);
       removeHint(recovery, from);
     } else if (stream == null || response.from == stream.head() + 1) {
@@ -249,6 +255,10 @@ final class RepairClient {
                   router.maxRepairBytes(stream.id.topic()));
       if (!isShort) {
         recovery.effort = 0;
+        recovery.responses = Math.min(Fetch.MAX_RESPONSES, recovery.responses + 1);
+        if (response.continues) {
+          await(recovery, response.peer);
+        }
         recovery.localUntilMs = clockMs + jittered(LOCAL_WAIT_MS);
       } else if (stream.hasGap() && stream.head() == response.batches.getLast().last()) {
         response.peer.penalise(RepairPeer.SHORT_RESPONSE);
@@ -273,6 +283,7 @@ final class RepairClient {
   private void onFailure(Recovery recovery, RepairPeer peer) {
     context.count(recovery.id.topic(), Counter.REPAIR_FAILURES, 1);
     recovery.awaited.remove(peer.id);
+    recovery.responses = 1;
     recovery.onUnhelpful(peer.id, Recovery.STRIKES_PER_ROUND);
     removeHint(recovery, peer.id);
   }
@@ -466,15 +477,22 @@ final class RepairClient {
     long to = stream != null && recovery.proved ? stream.gapEnd() : hint;
     long sinceMs = stream == null || stream.isStarted() ? 0 : Math.max(0, stream.cutoffMs);
     String topic = recovery.id.topic();
-    router.send(peer.id, new Fetch(recovery.id, from, to, sinceMs, router.maxRepairBytes(topic)));
-    peer.requests.put(recovery.id, new RepairPeer.Request(from, clockMs));
-    recovery.awaited.put(peer.id, clockMs + peer.timeoutMs(router.roundTripMs(peer.id)));
+    int responses = router.isLimited(peer.id) ? 0 : recovery.responses;
+    router.send(
+        peer.id,
+        new Fetch(recovery.id, from, to, sinceMs, router.maxRepairBytes(topic), responses));
+    peer.requests.put(recovery.id, new RepairPeer.Request(from, clockMs, responses));
+    await(recovery, peer);
     recovery.effort = Math.min(Recovery.MAX_EFFORT, recovery.effort + 1);
     context.count(topic, Counter.REPAIR_REQUESTS, 1);
     if (!recovery.counted && stream != null && stream.isStarted()) {
       context.count(topic, Counter.GAPS, 1);
     }
     recovery.counted = true;
+  }
+
+  private void await(Recovery recovery, RepairPeer peer) {
+    recovery.awaited.put(peer.id, clockMs + peer.timeoutMs(router.roundTripMs(peer.id)));
   }
 
   /** Reports the first gap of a stream as missed. */

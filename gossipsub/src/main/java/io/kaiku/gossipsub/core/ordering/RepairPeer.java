@@ -1,9 +1,11 @@
 package io.kaiku.gossipsub.core.ordering;
 
+import io.kaiku.gossipsub.core.rpc.StreamControl;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 
 /**
  * A neighbour as a source of repairs: the requests that it has not answered, and a penalty that
@@ -14,7 +16,7 @@ final class RepairPeer {
   /** The most streams for which one neighbour's heads are ahead of this peer. */
   static final int MAX_HINTS = 4_096;
 
-  private static final int MAX_REQUESTS = 64;
+  static final int MAX_REQUESTS = 64;
   private static final long MIN_TIMEOUT_MS = 1_000;
   private static final long MAX_TIMEOUT_MS = 8_000;
 
@@ -40,7 +42,7 @@ final class RepairPeer {
   private long penalty;
   private long expectedMs;
 
-  record Request(long from, long sentMs) {}
+  record Request(long from, long sentMs, int responses) {}
 
   RepairPeer(PeerId id) {
     this.id = id;
@@ -48,6 +50,18 @@ final class RepairPeer {
 
   boolean hasCapacity(StreamId stream) {
     return requests.size() + verifying < MAX_REQUESTS || requests.containsKey(stream);
+  }
+
+  /** Removes an answered request. Returns whether a further response to it is expected. */
+  boolean onResponse(StreamControl.Repair response, long nowMs) {
+    Request request = Objects.requireNonNull(requests.remove(response.stream()));
+    onElapsed(nowMs - request.sentMs);
+    boolean continues =
+        response.next() > request.from && request.responses > 1 && verifying < MAX_REQUESTS / 2;
+    if (continues) {
+      requests.put(response.stream(), new Request(response.next(), nowMs, request.responses - 1));
+    }
+    return continues;
   }
 
   long timeoutMs(long roundTripMs) {

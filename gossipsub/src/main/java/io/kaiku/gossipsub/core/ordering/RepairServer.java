@@ -3,14 +3,22 @@ package io.kaiku.gossipsub.core.ordering;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent.Counter;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Fetch;
 import io.kaiku.gossipsub.core.rpc.StreamControl.Repair;
+import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.TokenBucket;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
+import org.jspecify.annotations.Nullable;
 
-/** Answers repair requests from the cache, within a rate limit for each peer. */
+/**
+ * Answers repair requests from the cache, within a rate limit for each peer.
+ *
+ * <p>A request can allow several responses. They take turns with those of other streams whenever
+ * the send queue has room, so the window of the link sets their pace.
+ */
 final class RepairServer {
 
   /** The most bytes in a response, unless it has a single batch. */
@@ -34,54 +42,136 @@ final class RepairServer {
   /** The protobuf tag and length of a batch in a response. */
   private static final int FRAMING_BYTES = 5;
 
-  private final OrderingContext context;
-  private final Map<PeerId, Quota> quotas = new HashMap<>();
+  /** How long a request waits for its turn. It is well below the timeout of its sender. */
+  private static final long MAX_WAIT_MS = 400;
 
-  private record Quota(TokenBucket requests, TokenBucket bytes) {}
+  private final OrderingContext context;
+  private final Map<PeerId, Client> clients = new LinkedHashMap<>();
+
+  private record Client(
+      PeerId id,
+      TokenBucket requests,
+      TokenBucket bytes,
+      SequencedMap<StreamId, Waiting> waiting) {}
+
+  private record Waiting(Fetch request, long sinceMs) {}
 
   RepairServer(OrderingContext context) {
     this.context = context;
   }
 
-  /** Answers a request. Returns whether the response has batches. */
+  /** Answers a request, now or in its turn. Returns whether it has sent batches. */
   boolean serve(PeerId peer, Fetch request) {
     long nowMs = context.nowMs();
-    OrderedStream stream = context.streams.get(request.stream());
-    // The metrics must not be tagged with a name that only the remote peer has chosen.
-    String topic = stream == null ? "" : request.topic();
-    Quota quota =
-        quotas.computeIfAbsent(
+    Client client =
+        clients.computeIfAbsent(
             peer,
-            unused ->
-                new Quota(
+            id ->
+                new Client(
+                    id,
                     new TokenBucket(REQUESTS_PER_SECOND / 4, REQUESTS_PER_SECOND, nowMs),
-                    new TokenBucket(4 * MAX_RESPONSE_BYTES, BYTES_PER_SECOND, nowMs)));
-    if (!quota.requests.take(nowMs)
-        || context.router.queuedRepairBytes(peer) >= MAX_QUEUED_BYTES_WITH_REFUSALS) {
-      context.count(topic, Counter.THROTTLED, 1);
+                    new TokenBucket(4 * MAX_RESPONSE_BYTES, BYTES_PER_SECOND, nowMs),
+                    new LinkedHashMap<>()));
+    if (!client.requests.take(nowMs)) {
+      countThrottled(request);
       return false;
     }
-    if (stream == null || !context.router.maySubscribe(topic, peer)) {
-      context.router.send(peer, new Repair(request.stream(), request.from(), 0, false, List.of()));
+    client.waiting.remove(request.stream());
+    if (request.responses() == 0
+        || client.waiting.size() >= RepairPeer.MAX_REQUESTS
+        || streamFor(client, request) == null) {
+      return respond(client, request);
+    }
+    client.waiting.put(request.stream(), new Waiting(request, nowMs));
+    return serveWaiting(client);
+  }
+
+  /**
+   * Answers the waiting requests that have room or are overdue. Returns whether it has sent
+   * batches.
+   */
+  boolean serveWaiting() {
+    boolean sent = false;
+    for (Client client : clients.values()) {
+      sent |= serveWaiting(client);
+    }
+    return sent;
+  }
+
+  private boolean serveWaiting(Client client) {
+    boolean sent = false;
+    while (!client.waiting.isEmpty()) {
+      Waiting oldest = client.waiting.firstEntry().getValue();
+      if (isBusy(client) && context.nowMs() - oldest.sinceMs < MAX_WAIT_MS) {
+        context.router.scheduleRepairs();
+        break;
+      }
+      client.waiting.pollFirstEntry();
+      sent |= respond(client, oldest.request);
+    }
+    return sent;
+  }
+
+  private boolean isBusy(Client client) {
+    return !client.bytes.has(MAX_RESPONSE_BYTES, context.nowMs())
+        || context.router.queuedRepairBytes(client.id) >= MAX_QUEUED_BYTES;
+  }
+
+  private @Nullable OrderedStream streamFor(Client client, Fetch request) {
+    return context.router.maySubscribe(request.topic(), client.id)
+        ? context.streams.get(request.stream())
+        : null;
+  }
+
+  private boolean respond(Client client, Fetch request) {
+    if (context.router.queuedRepairBytes(client.id) >= MAX_QUEUED_BYTES_WITH_REFUSALS) {
+      countThrottled(request);
       return false;
     }
-    boolean busy =
-        !quota.bytes.has(MAX_RESPONSE_BYTES, nowMs)
-            || context.router.queuedRepairBytes(peer) >= MAX_QUEUED_BYTES;
+    OrderedStream stream = streamFor(client, request);
+    if (stream == null) {
+      context.router.send(
+          client.id, new Repair(request.stream(), request.from(), 0, false, List.of()));
+      return false;
+    }
+    boolean busy = isBusy(client);
     List<CachedBatch> found =
-        busy ? List.of() : select(stream, request, maxResponseBytes(context.router, peer));
+        busy ? List.of() : select(stream, request, maxResponseBytes(context.router, client.id));
     long bytes = found.stream().mapToLong(batch -> batch.size).sum();
-    quota.bytes.take((int) Math.min(bytes, MAX_RESPONSE_BYTES), nowMs);
-    context.count(topic, Counter.SERVED, found.stream().mapToLong(batch -> batch.count).sum());
+    client.bytes.take((int) Math.min(bytes, MAX_RESPONSE_BYTES), context.nowMs());
+    context.count(
+        request.topic(), Counter.SERVED, found.stream().mapToLong(batch -> batch.count).sum());
+    long next =
+        found.isEmpty() ? 0 : continueAt(found.getLast().last() + 1, client, stream, request);
     context.router.send(
-        peer,
+        client.id,
         new Repair(
             stream.id,
             request.from(),
             stream.head(),
             busy,
-            found.stream().map(CachedBatch::encoded).toList()));
+            found.stream().map(CachedBatch::encoded).toList(),
+            next));
     return !found.isEmpty();
+  }
+
+  /** Lets the rest of a request wait for its turn. Returns {@code next} if it does, or else 0. */
+  private long continueAt(long next, Client client, OrderedStream stream, Fetch request) {
+    if (request.responses() <= 1
+        || next > Math.min(request.to(), stream.head())
+        || client.waiting.size() >= RepairPeer.MAX_REQUESTS) {
+      return 0;
+    }
+    var rest =
+        new Fetch(stream.id, next, request.to(), 0, request.maxBytes(), request.responses() - 1);
+    client.waiting.put(stream.id, new Waiting(rest, context.nowMs()));
+    return next;
+  }
+
+  /** The metrics must not be tagged with a name that only the remote peer has chosen. */
+  private void countThrottled(Fetch request) {
+    context.count(
+        context.streams.get(request.stream()) == null ? "" : request.topic(), Counter.THROTTLED, 1);
   }
 
   /** Returns the most bytes in a response to or from a peer, unless it has a single batch. */
@@ -90,7 +180,7 @@ final class RepairServer {
   }
 
   void removePeer(PeerId peer) {
-    quotas.remove(peer);
+    clients.remove(peer);
   }
 
   private static List<CachedBatch> select(OrderedStream stream, Fetch request, int maxBytes) {

@@ -74,4 +74,7 @@ public interface RouterView {
 
   /** Requests a call of {@link OrderedDelivery#tick} after {@link OrderedDelivery#TICK_MS}. */
   void scheduleTick();
+
+  /** Requests a call of {@link OrderedDelivery#sendRepairs} within a few milliseconds. */
+  void scheduleRepairs();
 }

@@ -56,9 +56,12 @@ public sealed interface StreamControl extends Extension {
    *
    * @param sinceMs excludes the batches that were sealed earlier, by the publisher's clock
    * @param maxBytes the most bytes of batches that the sender can receive in one RPC
+   * @param responses how many consecutive responses the sender accepts, each of which may wait for
+   *     room on the link. With 0, it gets one at once
    */
-  record Fetch(StreamId stream, long from, long to, long sinceMs, int maxBytes)
+  record Fetch(StreamId stream, long from, long to, long sinceMs, int maxBytes, int responses)
       implements StreamControl {
+    public static final int MAX_RESPONSES = 64;
 
     @Override
     public String topic() {
@@ -73,14 +76,20 @@ public sealed interface StreamControl extends Extension {
    * @param head the sender's position in the stream; 0 if it has none
    * @param busy whether the sender is at its rate limit, and has not looked for batches
    * @param batches encoded batch messages, with the signatures of their author
+   * @param next the {@code from} of a further response that will follow, or 0
    */
-  record Repair(StreamId stream, long from, long head, boolean busy, List<Bytes> batches)
+  record Repair(StreamId stream, long from, long head, boolean busy, List<Bytes> batches, long next)
       implements StreamControl {
 
     public static final int MAX_BATCHES = 2_048;
 
     /** Identifies the repairs in a send queue; see {@link Rpc#messageId}. */
     public static final Bytes QUEUE_KEY = Bytes.utf8("repair");
+
+    /** Creates the last response to a request. */
+    public Repair(StreamId stream, long from, long head, boolean busy, List<Bytes> batches) {
+      this(stream, from, head, busy, batches, 0);
+    }
 
     @Override
     public String topic() {

@@ -48,6 +48,7 @@ final class StreamControlCodec {
   private static final int HEAD_ENTRY = 13;
   private static final int BATCH = 14;
   private static final int SLOTS = 15;
+  private static final int MORE = 16;
 
   private static final int MAX_PEER_BYTES = 64;
   private static final int SLOT_BYTES = 2 * Long.BYTES;
@@ -71,7 +72,7 @@ final class StreamControlCodec {
             .repeated(HEAD_ENTRY, Heads.MAX_HEADS, head)
             .bytes(SLOTS, Digests.MAX_SLOTS * SLOT_BYTES)
             .repeatedBytes(BATCH, Repair.MAX_BATCHES, maxBytes);
-    for (int field : List.of(KIND, FROM, TO, SINCE, MAX_BYTES, HEAD, AGE, TTL, FLAG)) {
+    for (int field : List.of(KIND, FROM, TO, SINCE, MAX_BYTES, HEAD, AGE, TTL, FLAG, MORE)) {
       control = control.scalar(field);
     }
     return control.build();
@@ -94,6 +95,7 @@ final class StreamControlCodec {
         writer.varint(TO, fetch.to());
         writer.varint(SINCE, fetch.sinceMs());
         writer.varint(MAX_BYTES, fetch.maxBytes());
+        writer.varint(MORE, fetch.responses());
       }
       case Repair repair -> {
         writer.varint(KIND, REPAIR);
@@ -101,6 +103,7 @@ final class StreamControlCodec {
         writer.varint(FROM, repair.from());
         writer.varint(HEAD, repair.head());
         writer.flag(FLAG, repair.busy());
+        writer.varint(MORE, repair.next());
         repair.batches().forEach(batch -> writer.bytes(BATCH, batch));
       }
       case PlainSubscriber notice -> {
@@ -154,14 +157,16 @@ final class StreamControlCodec {
               fields.number(FROM),
               fields.number(TO),
               fields.number(SINCE),
-              Math.clamp(fields.number(MAX_BYTES), 0, Integer.MAX_VALUE));
+              Math.clamp(fields.number(MAX_BYTES), 0, Integer.MAX_VALUE),
+              Math.clamp(fields.number(MORE), 0, Fetch.MAX_RESPONSES));
       case REPAIR ->
           new Repair(
               fields.stream(topic),
               fields.number(FROM),
               fields.number(HEAD),
               flag,
-              FieldReader.all(body, BATCH));
+              FieldReader.all(body, BATCH),
+              fields.number(MORE));
       case PLAIN_SUBSCRIBER ->
           new PlainSubscriber(topic, fields.peer(), fields.number(TTL), fields.number(AGE));
       default -> null;
@@ -170,8 +175,8 @@ final class StreamControlCodec {
 
   /** The singular fields of one message, by number. */
   private static final class Fields {
-    final @Nullable Bytes[] values = new @Nullable Bytes[SLOTS + 1];
-    final long[] numbers = new long[SLOTS + 1];
+    final @Nullable Bytes[] values = new @Nullable Bytes[MORE + 1];
+    final long[] numbers = new long[MORE + 1];
 
     Fields(Bytes message) throws IOException {
       FieldReader.readAll(message, values, numbers);

@@ -218,8 +218,8 @@ class BatchFuzzTest {
                 "t",
                 List.of(new Head(stream, 7, 300), new Head(stream, Batch.MAX_NUMBER, 0)),
                 true),
-            new Fetch(stream, 3, 9, nowMs, 1 << 20),
-            new Repair(stream, 3, 9, true, List.of(batch.encoded())),
+            new Fetch(stream, 3, 9, nowMs, 1 << 20, 7),
+            new Repair(stream, 3, 9, true, List.of(batch.encoded()), 5),
             new PlainSubscriber("t", ALICE.peerId(), 30_000, 12));
     Bytes encoded = Rpc.ofExtensions(Rpc.Priority.CONTROL, messages).encoded();
     assertThat(codec.decode(encoded).extensions()).isEqualTo(messages);
