@@ -13,6 +13,7 @@ import io.kaiku.gossipsub.core.GossipsubTimer;
 import io.kaiku.gossipsub.core.NetworkStatus;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
+import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.bytes.Bytes;
@@ -116,8 +117,7 @@ final class GossipsubActorAdapter
     this.carrier =
         new LinkCarrier<>(
             LinkConfig.of(Gossipsub.PROTOCOLS, maxRpcBytes),
-            new RpcStreamCodec(
-                settings.rpcCeilingBytes(), config.dataCentre(), pipeline::dropIfDuplicate));
+            new RpcStreamCodec(pubSub, pipeline::dropIfDuplicate));
     this.router =
         new Gossipsub(
             context.localPeer(),
@@ -236,9 +236,15 @@ final class GossipsubActorAdapter
     Set<String> watched = pubSub.watchers.watchedTopics();
     return metrics.and(
         (in, effects, nowMs) -> {
-          if (in instanceof In.PeerDown) {
+          if (in instanceof In.PeerDown(PeerId peer)) {
+            pubSub.remoteDataCentres.remove(peer);
             watched.forEach(this::refreshState);
           } else if (in instanceof In.Received(var from, Rpc rpc)) {
+            if (!rpc.extensions().isEmpty()
+                && rpc.extensions().getFirst() instanceof Extension.Hello) {
+              pubSub.remoteDataCentres.compute(
+                  from, (peer, old) -> router.remoteDataCentreOf(peer));
+            }
             for (SubOpts subscription : rpc.subscriptions()) {
               if (watched.contains(subscription.topic())) {
                 refreshState(subscription.topic());

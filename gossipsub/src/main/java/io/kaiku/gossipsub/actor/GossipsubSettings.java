@@ -270,6 +270,9 @@ public record GossipsubSettings(
     if (overrides.hasPath("ordered")) {
       topicConfig = topicConfig.withOrdered(overrides.getBoolean("ordered"));
     }
+    if (overrides.hasPath("compression")) {
+      topicConfig = topicConfig.withCompression(overrides.getBoolean("compression"));
+    }
     if (overrides.hasPath("max-pending")) {
       topicConfig = topicConfig.withMaxPending(overrides.getInt("max-pending"));
     }

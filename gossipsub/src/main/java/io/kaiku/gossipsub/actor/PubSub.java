@@ -73,6 +73,7 @@ public final class PubSub {
   final Rebroadcasts rebroadcasts;
   final LongAdder duplicates = new LongAdder();
   final Map<PeerId, Double> appScores = new ConcurrentHashMap<>();
+  final Map<PeerId, String> remoteDataCentres = new ConcurrentHashMap<>();
   volatile Map<PeerId, Score> scores = Map.of();
   volatile Supplier<Map<String, Boolean>> dataCentres = Map::of;
   volatile @Nullable RetainedState retained;
@@ -320,6 +321,16 @@ public final class PubSub {
     wakeRouter();
   }
 
+  /** Returns the data centre of a neighbour if it is another than the local one, or else null. */
+  public @Nullable String remoteDataCentreOf(PeerId peer) {
+    return remoteDataCentres.get(peer);
+  }
+
+  /** Returns whether the events of a topic may be compressed. Any name is allowed. */
+  public boolean compresses(String topic) {
+    return orDefaults(topics.get(topic).config).compressed();
+  }
+
   /** Sets the source of the other data centres, and of whether each has a connected peer. */
   public void setDataCentres(Supplier<Map<String, Boolean>> source) {
     dataCentres = source;
@@ -507,6 +518,7 @@ public final class PubSub {
 
   void attach(GossipsubActorAdapter shell) {
     partialPermits = new Semaphore(MAX_QUEUED_PARTIALS);
+    remoteDataCentres.clear();
     router.set(shell);
   }
 

@@ -9,8 +9,9 @@ import io.kaiku.gossipsub.core.rpc.StreamControl;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.node.carrier.LinkCodec;
+import io.kaiku.node.carrier.CompressingCodec;
 import io.kaiku.node.carrier.LinkCodec.Frame;
+import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -18,16 +19,18 @@ import org.jspecify.annotations.Nullable;
  * Encodes and decodes the RPCs on the streams to remote peers, using {@link RpcCodec}. Only locally
  * published messages and repairs request a send outcome.
  */
-final class RpcStreamCodec implements LinkCodec<Rpc> {
+final class RpcStreamCodec implements CompressingCodec<Rpc> {
   private final RpcCodec codec;
 
+  private final PubSub pubSub;
   private final String dataCentre;
   private final Predicate<GossipMessage> dropIfDuplicate;
 
-  RpcStreamCodec(int maxRpcBytes, String dataCentre, Predicate<GossipMessage> dropIfDuplicate) {
-    this.dataCentre = dataCentre;
+  RpcStreamCodec(PubSub pubSub, Predicate<GossipMessage> dropIfDuplicate) {
+    this.pubSub = pubSub;
+    this.dataCentre = pubSub.settings().router().dataCentre();
     this.dropIfDuplicate = dropIfDuplicate;
-    this.codec = new RpcCodec(maxRpcBytes);
+    this.codec = new RpcCodec(pubSub.settings().rpcCeilingBytes());
   }
 
   @Override
@@ -45,14 +48,34 @@ final class RpcStreamCodec implements LinkCodec<Rpc> {
 
   @Override
   public @Nullable Object flowOf(Rpc rpc) {
+    // A repair names the head of its stream, so it must not overtake the batches of its topic.
+    return rpc.priority() == Priority.URGENT ? Priority.URGENT : topicOf(rpc);
+  }
+
+  /** Returns the topic of an RPC that has only events of one publisher, or else null. */
+  private static @Nullable String topicOf(Rpc rpc) {
+    if (rpc.priority() == Priority.REPAIR
+        && rpc.extensions().getFirst() instanceof StreamControl repair) {
+      return repair.topic();
+    }
     GossipMessage single = rpc.singleMessage();
-    return switch (rpc.priority()) {
-      case URGENT -> Priority.URGENT;
-      // A repair names the head of its stream, so it must not overtake the batches of its topic.
-      case REPAIR ->
-          rpc.extensions().getFirst() instanceof StreamControl repair ? repair.topic() : null;
-      default -> single == null ? null : single.topic();
-    };
+    return single == null ? null : single.topic();
+  }
+
+  @Override
+  public boolean hasDataCentre() {
+    return !dataCentre.isEmpty();
+  }
+
+  @Override
+  public @Nullable String remoteDataCentreOf(PeerId peer) {
+    return pubSub.remoteDataCentreOf(peer);
+  }
+
+  @Override
+  public List<Bytes> sectionsOf(Rpc rpc, Bytes encoded) {
+    String topic = topicOf(rpc);
+    return topic != null && pubSub.compresses(topic) ? List.of(encoded) : List.of();
   }
 
   @Override

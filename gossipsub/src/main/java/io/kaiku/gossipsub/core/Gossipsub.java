@@ -190,6 +190,12 @@ public final class Gossipsub
             context.peers.select(local.peers, peer -> partials.supportsPartial(local, peer)));
   }
 
+  /** Returns the data centre of a neighbour if it is another than the local one, or else null. */
+  public @Nullable String remoteDataCentreOf(PeerId peer) {
+    Neighbour neighbour = context.peers.get(peer);
+    return neighbour != null && neighbour.remote ? neighbour.dataCentre : null;
+  }
+
   /** Returns the scores of the connected peers that are slow or have a non-zero score. */
   public Map<PeerId, Score> scores() {
     Map<PeerId, Score> scores = new LinkedHashMap<>();

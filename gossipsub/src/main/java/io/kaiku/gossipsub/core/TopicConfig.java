@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param score the score parameters; null for the defaults
  * @param partial whether partial messages are enabled
  * @param ordered whether the topic has ordered streams, if the other options allow it
+ * @param compressed whether its events are compressed on their way to other data centres
  */
 public record TopicConfig(
     SignaturePolicy policy,
@@ -31,7 +32,8 @@ public record TopicConfig(
     int maxPending,
     ScoreParams.@Nullable TopicScoreParams score,
     boolean partial,
-    boolean ordered) {
+    boolean ordered,
+    boolean compressed) {
 
   /**
    * The default payload limit. It leaves room for the other fields in an RPC of 1 MiB, the limit of
@@ -65,6 +67,7 @@ public record TopicConfig(
         Integer.MAX_VALUE,
         null,
         false,
+        true,
         true);
   }
 
@@ -79,52 +82,148 @@ public record TopicConfig(
         Integer.MAX_VALUE,
         null,
         false,
+        true,
         true);
   }
 
   public TopicConfig withMessageId(MessageIdFunction messageId) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
+        policy,
+        messageId,
+        validated,
+        maxDataBytes,
+        access,
+        maxPending,
+        score,
+        partial,
+        ordered,
+        compressed);
   }
 
   public TopicConfig withValidation(boolean validated) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
+        policy,
+        messageId,
+        validated,
+        maxDataBytes,
+        access,
+        maxPending,
+        score,
+        partial,
+        ordered,
+        compressed);
   }
 
   public TopicConfig withMaxDataBytes(int maxDataBytes) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
+        policy,
+        messageId,
+        validated,
+        maxDataBytes,
+        access,
+        maxPending,
+        score,
+        partial,
+        ordered,
+        compressed);
   }
 
   public TopicConfig withAccess(TopicAccess access) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
+        policy,
+        messageId,
+        validated,
+        maxDataBytes,
+        access,
+        maxPending,
+        score,
+        partial,
+        ordered,
+        compressed);
   }
 
   public TopicConfig withPolicy(SignaturePolicy policy) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
+        policy,
+        messageId,
+        validated,
+        maxDataBytes,
+        access,
+        maxPending,
+        score,
+        partial,
+        ordered,
+        compressed);
   }
 
   public TopicConfig withMaxPending(int maxPending) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
+        policy,
+        messageId,
+        validated,
+        maxDataBytes,
+        access,
+        maxPending,
+        score,
+        partial,
+        ordered,
+        compressed);
   }
 
   public TopicConfig withScore(ScoreParams.TopicScoreParams score) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
+        policy,
+        messageId,
+        validated,
+        maxDataBytes,
+        access,
+        maxPending,
+        score,
+        partial,
+        ordered,
+        compressed);
   }
 
   public TopicConfig withPartial(boolean partial) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
+        policy,
+        messageId,
+        validated,
+        maxDataBytes,
+        access,
+        maxPending,
+        score,
+        partial,
+        ordered,
+        compressed);
   }
 
   public TopicConfig withOrdered(boolean ordered) {
     return new TopicConfig(
-        policy, messageId, validated, maxDataBytes, access, maxPending, score, partial, ordered);
+        policy,
+        messageId,
+        validated,
+        maxDataBytes,
+        access,
+        maxPending,
+        score,
+        partial,
+        ordered,
+        compressed);
+  }
+
+  public TopicConfig withCompression(boolean compressed) {
+    return new TopicConfig(
+        policy,
+        messageId,
+        validated,
+        maxDataBytes,
+        access,
+        maxPending,
+        score,
+        partial,
+        ordered,
+        compressed);
   }
 
   /** Returns whether the topic can carry batches, which need an author and the standard id. */

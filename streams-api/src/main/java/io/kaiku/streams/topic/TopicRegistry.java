@@ -180,7 +180,11 @@ final class TopicRegistry {
     TopicConfig config =
         rules == null
             ? pubSub.defaults()
-            : pubSub.settings().applyOverrides(rules.config(), rules.settings());
+            : pubSub
+                .settings()
+                .applyOverrides(
+                    rules.config().withCompression(pubSub.defaults().compressed()),
+                    rules.settings());
     pubSub.configure(name, profile == null ? config : profile.applyTo(config, pubSub.settings()));
     onRules.accept(name, rules == null ? null : rules.config().access());
   }

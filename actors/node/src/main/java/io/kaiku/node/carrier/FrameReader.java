@@ -121,6 +121,12 @@ public final class FrameReader implements Flow.Subscriber<Bytes> {
     loop.signal();
   }
 
+  /** Adds to the size of the message that the sink is receiving, which it must release too. */
+  void grow(int bytes) throws ByteBudget.ExhaustedException {
+    budget.reserve(bytes);
+    bytesInFlight.addAndGet(bytes);
+  }
+
   /** Stops reading and calling the sink. Messages that are in flight must still be released. */
   public void cancel() {
     cancelled = true;

@@ -87,6 +87,7 @@ public final class LinkCarrier<M> implements Carrier<M> {
   private volatile boolean stopped;
   private @Nullable Host<M> host;
   private @Nullable MessageStreamReceiver<M> inbound;
+  private @Nullable LinkCompression<M> compression;
   private Registration handler = () -> {};
   private Runnable removeGauge = () -> {};
 
@@ -120,7 +121,10 @@ public final class LinkCarrier<M> implements Carrier<M> {
   @Override
   public void start(Host<M> newHost) {
     host = newHost;
-    inbound = new MessageStreamReceiver<>(config, codec, newHost, this::onInboundOpened);
+    compression = LinkCompression.of(codec, newHost.context());
+    inbound =
+        new MessageStreamReceiver<>(
+            config, codec, compression != null, newHost, this::onInboundOpened);
     ProtocolContext context = newHost.context();
     handler = context.swarm().handle(config.protocols(), inbound);
     removeGauge =
@@ -198,7 +202,12 @@ public final class LinkCarrier<M> implements Carrier<M> {
       onDropped(to, encode(message, config.protocols().getFirst()), Cause.DISCONNECTED);
       return;
     }
-    link.queue.offer(encode(message, link.protocol), codec.flowOf(message), nowMs());
+    Frame frame = encode(message, link.protocol);
+    link.queue.offer(
+        frame,
+        codec.flowOf(message),
+        compression == null ? null : compression.encodingOf(message, frame.framed(), to),
+        nowMs());
     Executor eventLoop = link.eventLoop();
     if (eventLoop != null && !link.wakePending) {
       link.wakePending = true;
@@ -385,6 +394,9 @@ public final class LinkCarrier<M> implements Carrier<M> {
     stopped = true;
     handler.close();
     removeGauge.run();
+    if (compression != null) {
+      compression.close();
+    }
     inbound().stop();
     openSubstreams.forEach(substream -> substream.reset(ErrorCode.NO_ERROR));
     links.values().forEach(link -> link.queue.clear(Cause.DISCONNECTED));

@@ -9,6 +9,7 @@ import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Tools;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -38,6 +39,7 @@ final class MessageStreamReceiver<M> implements Consumer<Substream> {
   private static final int MAX_ACKS_PER_WRITE = 1_024;
 
   private final LinkCodec<M> codec;
+  private final boolean acceptsCompressed;
   private final Carrier.Host<M> host;
   private final Consumer<Connection> onOpened;
   private final Tools tools;
@@ -72,9 +74,14 @@ final class MessageStreamReceiver<M> implements Consumer<Substream> {
    * @param onOpened runs in the actor with the connection on which a peer has opened a substream
    */
   MessageStreamReceiver(
-      LinkConfig config, LinkCodec<M> codec, Carrier.Host<M> host, Consumer<Connection> onOpened) {
+      LinkConfig config,
+      LinkCodec<M> codec,
+      boolean acceptsCompressed,
+      Carrier.Host<M> host,
+      Consumer<Connection> onOpened) {
     this.config = config;
     this.codec = codec;
+    this.acceptsCompressed = acceptsCompressed;
     this.host = host;
     this.onOpened = onOpened;
     this.tools = host.context().tools();
@@ -181,7 +188,12 @@ final class MessageStreamReceiver<M> implements Consumer<Substream> {
     private @Nullable Bytes pollAcks() {
       int count = Math.min(pendingAcks.get(), MAX_ACKS_PER_WRITE);
       pendingAcks.addAndGet(-count);
-      return count == 0 ? null : Bytes.wrap(new byte[count]);
+      if (count == 0) {
+        return null;
+      }
+      byte[] acks = new byte[count];
+      Arrays.fill(acks, acceptsCompressed ? LinkCompression.ACCEPTED : 0);
+      return Bytes.wrap(acks);
     }
 
     @Override
@@ -201,6 +213,32 @@ final class MessageStreamReceiver<M> implements Consumer<Substream> {
             });
         return;
       }
+      if (acceptsCompressed
+          && LinkCarrier.hasAcks(substream.protocol())
+          && ZstdFrames.isCompressed(message)) {
+        onCompressed(message);
+      } else {
+        onMessage(message);
+      }
+    }
+
+    /** Charges the original size to the credit and the budget before it is allocated. */
+    private void onCompressed(Bytes message) {
+      int charged = message.size();
+      try {
+        int size = ZstdFrames.originalSize(message, config.inbound().maxFrameBytes());
+        reader.grow(size - charged);
+        charged = size;
+        onMessage(ZstdFrames.decompress(message, size));
+      } catch (MalformedException | ByteBudget.ExhaustedException e) {
+        reader.cancel();
+        reader.release(charged);
+        onError(e);
+      }
+    }
+
+    private void onMessage(Bytes message) {
+      int size = message.size();
       try {
         M decoded = codec.decode(peer, substream.protocol(), message);
         if (decoded == null) {

@@ -83,6 +83,9 @@ final class MessageStreamSender {
   /** Whether the event loop has taken a frame from the queue and not yet recorded it as sent. */
   private volatile boolean polling;
 
+  /** What the peer has stated in its acknowledgements on the current substream. */
+  private volatile boolean acceptsCompressed;
+
   MessageStreamSender(LinkCarrier<?> carrier, PeerId peer, String protocol) {
     this.carrier = carrier;
     this.host = carrier.host();
@@ -173,6 +176,7 @@ final class MessageStreamSender {
       var tracker =
           new AckTracker<Frame>(new LinkWindow(window, connection.limited() ? null : memory));
       acks = tracker;
+      acceptsCompressed = false;
       opened.inbound().subscribe(new ChunkSubscriber(bytes -> onAcks(tracker, bytes)));
     } else {
       opened.inbound().subscribe(ChunkSubscriber.expectingNothing(opened));
@@ -365,32 +369,38 @@ final class MessageStreamSender {
   }
 
   private @Nullable Bytes pollWithoutAcks(long nowMs) {
-    Frame frame = migrating ? null : queue.poll(nowMs);
-    if (frame == null) {
+    PeerSendQueue.Entry next = migrating ? null : queue.poll(nowMs);
+    if (next == null) {
       return null;
     }
+    Frame frame = next.frame;
     if (frame.confirmed() && frame.key() != null) {
       carrier.report(peer, List.of(new CarrierEvent.Written(frame.key())));
     }
-    return frame.framed();
+    return next.write(false);
   }
 
   private @Nullable Bytes pollWithAcks(AckTracker<Frame> tracker, long nowMs) {
+    PeerSendQueue.Entry next;
     synchronized (tracker) {
       if (tracker.pollRequest(false, nowMs)) {
         return ACK_REQUEST;
       }
-      Frame frame = migrating || !tracker.makeRoom() ? null : queue.poll(nowMs);
-      if (frame == null) {
+      next = migrating || !tracker.makeRoom() ? null : queue.poll(nowMs);
+      if (next == null) {
         return tracker.pollRequest(true, nowMs) ? ACK_REQUEST : null;
       }
+      Frame frame = next.frame;
       tracker.onSent(frame, frame.framed().size(), frame.confirmed() ? frame.key() : null);
-      return frame.framed();
     }
+    return next.write(acceptsCompressed);
   }
 
   /** Handles bytes from the peer, each of which is the response to one {@link #ACK_REQUEST}. */
   private void onAcks(AckTracker<Frame> tracker, Bytes bytes) {
+    if (tracker == acks) {
+      acceptsCompressed = (bytes.at(0) & LinkCompression.ACCEPTED) != 0;
+    }
     List<Object> keys;
     synchronized (tracker) {
       keys = tracker.onResponses(bytes.size(), nowMs());

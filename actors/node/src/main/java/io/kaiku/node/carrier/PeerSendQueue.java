@@ -1,5 +1,6 @@
 package io.kaiku.node.carrier;
 
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.carrier.LinkCodec.Frame;
 import io.kaiku.node.carrier.core.FairQueue;
 import io.kaiku.node.protocol.CarrierEvent.Cause;
@@ -38,13 +39,20 @@ final class PeerSendQueue {
   }
 
   /** Entries are compared by identity, because one frame can be queued twice. */
-  private static final class Entry {
+  static final class Entry {
     final Frame frame;
-    final long queuedAtMs;
+    private final LinkCompression.@Nullable Encoding encoding;
+    private final long queuedAtMs;
 
-    Entry(Frame frame, long queuedAtMs) {
+    private Entry(Frame frame, LinkCompression.@Nullable Encoding encoding, long queuedAtMs) {
+      this.encoding = encoding;
       this.frame = frame;
       this.queuedAtMs = queuedAtMs;
+    }
+
+    /** Returns the bytes to write. */
+    Bytes write(boolean acceptsCompressed) {
+      return encoding == null ? frame.framed() : encoding.write(acceptsCompressed);
     }
   }
 
@@ -92,7 +100,13 @@ final class PeerSendQueue {
    * Queues a frame. If the queue is full, it evicts the oldest frames of the lowest priority, or
    * drops the new frame if all queued ones have a higher priority.
    */
-  synchronized void offer(Frame frame, @Nullable Object flow, long nowMs) {
+  void offer(Frame frame, @Nullable Object flow, long nowMs) {
+    offer(frame, flow, null, nowMs);
+  }
+
+  /** Queues a frame that may be written in another encoding, unless it is retransmitted. */
+  synchronized void offer(
+      Frame frame, @Nullable Object flow, LinkCompression.@Nullable Encoding encoding, long nowMs) {
     int size = frame.framed().size();
     if (size > maxBytes) {
       onDropped.accept(frame, Cause.OVERFLOW);
@@ -110,7 +124,7 @@ final class PeerSendQueue {
     if (frames == 0) {
       lastProgressMs = nowMs;
     }
-    Entry entry = new Entry(frame, nowMs);
+    Entry entry = new Entry(frame, encoding, nowMs);
     byPriority.get(frame.priority()).add(entry, flow, size);
     if (frame.key() != null) {
       byKey.computeIfAbsent(frame.key(), key -> new ArrayList<>(1)).add(entry);
@@ -120,14 +134,14 @@ final class PeerSendQueue {
   }
 
   /** Removes and returns the next frame to write, or null. Drops the expired frames ahead of it. */
-  synchronized @Nullable Frame poll(long nowMs) {
+  synchronized @Nullable Entry poll(long nowMs) {
     for (FairQueue<Entry> entries : byPriority) {
       for (Entry next = entries.poll(); next != null; next = entries.poll()) {
         unindex(next);
         shrinkExtraRoom(next.frame.framed().size(), 1);
         if (nowMs - next.queuedAtMs <= next.frame.ttlMs()) {
           lastProgressMs = nowMs;
-          return next.frame;
+          return next;
         }
         onDropped.accept(next.frame, Cause.EXPIRED);
       }

@@ -117,6 +117,12 @@ public final class MetricNames {
   public static final String DATA_CENTRE_TRAFFIC = "kaiku.data.centre.traffic";
 
   /**
+   * Counter of the bytes that topics send to another data centre, {@code before} and {@code after}
+   * compression; tags {@code peer, module, stage, remote_data_centre}.
+   */
+  public static final String COMPRESSION = "kaiku.compression";
+
+  /**
    * Counter of events {@code published} by this peer, {@code delivered} to its subscribers and
    * {@code missed} by them; tags {@code peer, topic, event}.
    */

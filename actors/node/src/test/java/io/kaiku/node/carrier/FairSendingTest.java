@@ -39,7 +39,7 @@ class FairSendingTest {
   }
 
   private String pollFlow() {
-    return ((Key) queue.poll(0).key()).flow;
+    return ((Key) queue.poll(0).frame.key()).flow;
   }
 
   @Test
@@ -97,7 +97,7 @@ class FairSendingTest {
             } else if (step < 1_000 && random.nextBoolean()) {
               offer("flow" + random.nextInt(6), LARGE >> random.nextInt(10), 0);
             } else if (!queue.isEmpty()) {
-              written.add(queue.poll(0));
+              written.add(queue.poll(0).frame);
             }
           }
 

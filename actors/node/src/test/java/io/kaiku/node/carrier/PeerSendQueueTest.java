@@ -93,9 +93,9 @@ class PeerSendQueueTest {
     queue.offer(new Frame(Bytes.utf8("old"), 0, 10, null, false), null, 0);
     queue.offer(new Frame(Bytes.utf8("fresh"), 0, 1_000, null, false), null, 0);
 
-    assertThat(queue.poll(10).framed().utf8()).isEqualTo("old");
+    assertThat(queue.poll(10).frame.framed().utf8()).isEqualTo("old");
     queue.offer(new Frame(Bytes.utf8("other"), 0, 10, null, false), null, 0);
-    assertThat(queue.poll(11).framed().utf8()).isEqualTo("fresh");
+    assertThat(queue.poll(11).frame.framed().utf8()).isEqualTo("fresh");
     assertThat(queue.poll(11)).isNull();
     assertThat(lost).containsExactly("other EXPIRED");
   }
@@ -183,8 +183,8 @@ class PeerSendQueueTest {
 
   private List<String> drain() {
     List<String> texts = new ArrayList<>();
-    for (Frame next = queue.poll(0); next != null; next = queue.poll(0)) {
-      texts.add(next.framed().utf8());
+    for (var next = queue.poll(0); next != null; next = queue.poll(0)) {
+      texts.add(next.frame.framed().utf8());
     }
     return texts;
   }

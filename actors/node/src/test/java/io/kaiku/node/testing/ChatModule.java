@@ -7,9 +7,9 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.node.carrier.CompressingCodec;
 import io.kaiku.node.carrier.FrameReader;
 import io.kaiku.node.carrier.LinkCarrier;
-import io.kaiku.node.carrier.LinkCodec;
 import io.kaiku.node.carrier.LinkConfig;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.CarrierEvent;
@@ -27,6 +27,7 @@ import org.apache.pekko.actor.typed.Behavior;
 public final class ChatModule implements ProtocolModule<ChatModule.Command> {
 
   public static final String ID = "/chat/1.0.0";
+  public static final String COMPRESSED_ID = "/kaiku/compressed-chat/1.0.0";
 
   /** A message to the actor. */
   public sealed interface Command {}
@@ -182,7 +183,21 @@ public final class ChatModule implements ProtocolModule<ChatModule.Command> {
     return text.substring(text.length() - 4);
   }
 
-  private static final class Codec implements LinkCodec<String> {
+  private final class Codec implements CompressingCodec<String> {
+    @Override
+    public boolean hasDataCentre() {
+      return config.protocols().contains(COMPRESSED_ID);
+    }
+
+    @Override
+    public String remoteDataCentreOf(PeerId peer) {
+      return "far";
+    }
+
+    @Override
+    public List<Bytes> sectionsOf(String text, Bytes encoded) {
+      return List.of(encoded);
+    }
 
     @Override
     public String decode(PeerId from, String protocol, Bytes message) throws MalformedException {

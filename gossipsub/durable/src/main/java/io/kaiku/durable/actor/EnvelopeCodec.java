@@ -1,19 +1,55 @@
 package io.kaiku.durable.actor;
 
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.carrier.CompressingCodec;
 import io.kaiku.node.carrier.LinkCodec;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes the messages of durable topics for a link. Batches wait behind all other messages, so
  * that a transfer does not delay leases and acknowledgements.
  */
-final class EnvelopeCodec implements LinkCodec<Envelope> {
+final class EnvelopeCodec implements CompressingCodec<Envelope> {
   /** Requests are repeated, so an older message is of no use. */
   private static final long TTL_MS = 30_000;
+
+  /** Knows the data centres and the settings of topics; null if nothing is compressed. */
+  private final @Nullable PubSub pubSub;
+
+  EnvelopeCodec(@Nullable PubSub pubSub) {
+    this.pubSub = pubSub;
+  }
+
+  @Override
+  public boolean hasDataCentre() {
+    return pubSub != null && !pubSub.settings().router().dataCentre().isEmpty();
+  }
+
+  @Override
+  public @Nullable String remoteDataCentreOf(PeerId peer) {
+    return pubSub == null ? null : pubSub.remoteDataCentreOf(peer);
+  }
+
+  /** A page mixes publishers between its batches, and dead letters do so within one. */
+  @Override
+  public List<Bytes> sectionsOf(Envelope envelope, Bytes encoded) {
+    if (pubSub == null
+        || envelope.batches().isEmpty()
+        || DeadLetterRecord.isDeadLetters(envelope.topic())
+        || !pubSub.compresses(envelope.topic())) {
+      return List.of();
+    }
+    return envelope.message() instanceof DurableMessage.Append
+        ? List.of(encoded)
+        : Envelope.splitAfterBatches(encoded);
+  }
 
   @Override
   public @Nullable Envelope decode(PeerId from, String protocol, Bytes message)

@@ -5,6 +5,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -70,6 +71,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
     super(incarnation);
     this.module = module;
     this.actor = incarnation.actor();
+    GossipsubModule gossipsub = module.gossipsub;
     LinkConfig limits = LinkConfig.of(protocols(), Envelope.MAX_BYTES);
     this.carrier =
         LinkCarrier.onDemand(
@@ -79,7 +81,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
                 limits.maxQueueFrames(),
                 CREDIT,
                 2 * limits.maxInboundBytes()),
-            new EnvelopeCodec());
+            new EnvelopeCodec(gossipsub == null ? null : gossipsub.pubSub(context)));
     onStart(this::begin);
     onStop(() -> valued.forEach(peer -> context.swarm().value(peer, 0)));
   }

@@ -170,6 +170,7 @@ public record PeerProtocols(
             new DirectoryDeliveryCheck(directory, durable, uplink),
             traffic,
             List.copyOf(custom));
+    durable.compressLike(protocols.gossipsub());
     protocols.requireDistinctProtocolIds();
     return protocols;
   }

@@ -465,15 +465,38 @@ public record Envelope(String topic, DurableMessage message) {
    * Returns the batches of a parsed message. Small ones are copied, so that they do not retain it.
    */
   private static List<Bytes> batchesOf(Bytes encoded) throws MalformedException {
+    List<Bytes> batches = batchSlicesOf(encoded);
+    batches.replaceAll(
+        batch ->
+            batch.size() < encoded.array().length / MAX_RETENTION_RATIO ? batch.compact() : batch);
+    return batches;
+  }
+
+  /** Cuts a local encoding into consecutive parts, of which none has more than one batch. */
+  public static List<Bytes> splitAfterBatches(Bytes encoded) {
+    List<Bytes> parts = new ArrayList<>();
+    int start = 0;
+    try {
+      for (Bytes batch : batchSlicesOf(encoded)) {
+        int end = batch.offset() - encoded.offset() + batch.size();
+        parts.add(encoded.slice(start, end));
+        start = end;
+      }
+    } catch (MalformedException e) {
+      throw new IllegalArgumentException("not the encoding of an envelope", e);
+    }
+    parts.add(encoded.slice(start));
+    return parts;
+  }
+
+  private static List<Bytes> batchSlicesOf(Bytes encoded) throws MalformedException {
     List<Bytes> batches = new ArrayList<>();
     var in = CodedInputStream.newInstance(encoded.array(), encoded.offset(), encoded.size());
     try {
       for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
         if (tag == BATCH_TAG) {
           int size = in.readRawVarint32();
-          Bytes batch = encoded.slice(in.getTotalBytesRead(), in.getTotalBytesRead() + size);
-          batches.add(
-              size < encoded.array().length / MAX_RETENTION_RATIO ? batch.compact() : batch);
+          batches.add(encoded.slice(in.getTotalBytesRead(), in.getTotalBytesRead() + size));
           in.skipRawBytes(size);
         } else {
           in.skipField(tag);

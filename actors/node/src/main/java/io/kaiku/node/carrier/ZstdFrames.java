@@ -1,0 +1,115 @@
+package io.kaiku.node.carrier;
+
+import com.github.luben.zstd.Zstd;
+import com.github.luben.zstd.ZstdException;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.bytes.Varint;
+import java.util.BitSet;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The compressed form of a message on a link: a zero byte, the original size as a varint, and one
+ * Zstandard frame (RFC 8878) for each section. No state outlives a call.
+ */
+final class ZstdFrames {
+  private static final int LEVEL = 1;
+
+  /** Smaller sections are mostly header and signature. */
+  private static final int MIN_SECTION_BYTES = 512;
+
+  /** The room for the length prefix, the zero byte and the original size. */
+  private static final int HEADER_BYTES = 11;
+
+  private static final int SAMPLE_BYTES = 256;
+
+  /** A random sample has 162 ± 5 different bytes, and one of text fewer than 100. */
+  private static final int RANDOM_FROM_VALUES = 145;
+
+  private ZstdFrames() {}
+
+  /** Returns the compressed message with its length prefix, or null if it would save too little. */
+  static @Nullable Bytes compress(List<Bytes> sections) {
+    int size = 0;
+    long bound = HEADER_BYTES;
+    int promising = 0;
+    for (Bytes section : sections) {
+      size += section.size();
+      bound += Zstd.compressBound(section.size());
+      promising += section.size() < MIN_SECTION_BYTES || looksRandom(section) ? 0 : section.size();
+    }
+    if (promising <= size / 4) {
+      return null;
+    }
+    byte[] target = new byte[Math.toIntExact(bound)];
+    int end = HEADER_BYTES;
+    for (Bytes section : sections) {
+      end +=
+          (int)
+              Zstd.compressByteArray(
+                  target,
+                  end,
+                  target.length - end,
+                  section.array(),
+                  section.offset(),
+                  section.size(),
+                  LEVEL);
+    }
+    if (end > size - size / 16) {
+      return null;
+    }
+    int marker = HEADER_BYTES - Varint.size(size) - 1;
+    int start = marker - Varint.size(end - marker);
+    Varint.put(size, target, marker + 1);
+    Varint.put(end - marker, target, start);
+    return Bytes.wrap(target, start, end - start);
+  }
+
+  /**
+   * Recognises encrypted or compressed content from a sample, at a fraction of an attempt's cost.
+   */
+  private static boolean looksRandom(Bytes section) {
+    var values = new BitSet(256);
+    int stride = section.size() / SAMPLE_BYTES;
+    for (int i = 0; i < SAMPLE_BYTES; i++) {
+      // An even stride could meet the same field in every event.
+      values.set(section.at(i * stride + i * i % stride) & 0xff);
+    }
+    return values.cardinality() >= RANDOM_FROM_VALUES;
+  }
+
+  static boolean isCompressed(Bytes message) {
+    return !message.isEmpty() && message.at(0) == 0;
+  }
+
+  /** Returns the size that a compressed message declares, without allocating anything. */
+  static int originalSize(Bytes message, int maxBytes) throws MalformedException {
+    long size = Varint.get(message, 1);
+    if (size < message.size() || size > maxBytes) {
+      throw new MalformedException(
+          "a compressed message of "
+              + message.size()
+              + " bytes declares "
+              + size
+              + "; the limit is "
+              + maxBytes);
+    }
+    return (int) size;
+  }
+
+  /** Restores a message of its {@link #originalSize}, into one array without a separate window. */
+  static Bytes decompress(Bytes message, int size) throws MalformedException {
+    Bytes frames = message.slice(1 + Varint.size(size));
+    byte[] target = new byte[size];
+    try {
+      if (Zstd.decompressByteArray(target, 0, size, frames.array(), frames.offset(), frames.size())
+          != size) {
+        throw new MalformedException("a compressed message is shorter than it declares");
+      }
+    } catch (ZstdException e) {
+      throw new MalformedException("a compressed message is invalid: " + e.getMessage(), e);
+    }
+    return Bytes.wrap(target);
+  }
+}
