@@ -45,7 +45,7 @@ public abstract class CachedBatch {
     }
 
     long cost() {
-      return size + OVERHEAD_BYTES;
+      return (long) size + OVERHEAD_BYTES;
     }
 
     @Override
