@@ -23,6 +23,9 @@ public final class LinkWindow {
    */
   private static final long HEADROOM_MS = 20;
 
+  /** The share by which the window may grow in the first round that calls for more. */
+  private static final double FIRST_GROWTH = 1.0 / 16;
+
   private static final int BORROW_STEP_BYTES = 256 << 10;
 
   /** The least time between two measurements of the round trip for which the link is drained. */
@@ -34,6 +37,7 @@ public final class LinkWindow {
   private final int minBytes;
   private @Nullable ReceiveBudget budget;
   private long targetBytes;
+  private double growth = FIRST_GROWTH;
   private long borrowedBytes;
   private long roundStartMs;
   private long roundBytes;
@@ -88,8 +92,7 @@ public final class LinkWindow {
     if (elapsedMs >= Math.max(HEADROOM_MS, leastDelayMs)) {
       double gain = leastDelayMs < roundTripMs + HEADROOM_MS / 2 ? PROBING_GAIN : GAIN;
       long wanted = (long) (roundBytes * (gain * roundTripMs + HEADROOM_MS) / elapsedMs);
-      // It shrinks slowly, so that it outlasts a pause.
-      targetBytes = Math.clamp(wanted, Math.max(minBytes, targetBytes * 7 / 8), 2 * targetBytes);
+      resizeTowards(wanted);
       // A full window of the minimum size is either queued on a slow path, or too small for a path
       // that has become longer. Only an empty link shows which.
       if (targetBytes == minBytes
@@ -107,6 +110,21 @@ public final class LinkWindow {
     }
     drained = draining && unacknowledgedBytes == 0;
     draining &= !drained;
+  }
+
+  /**
+   * Limits the effect of a single round. A pause of either process lowers one round's rate, and
+   * then empties the queue and bunches the acknowledgements as if the path had become faster. The
+   * window therefore shrinks slowly, and grows quickly only if several rounds call for it.
+   */
+  private void resizeTowards(long wantedBytes) {
+    long maxBytes = (long) (targetBytes * (1 + growth));
+    if (wantedBytes > maxBytes) {
+      growth = Math.min(1, 2 * growth);
+    } else if (wantedBytes <= targetBytes) {
+      growth = FIRST_GROWTH;
+    }
+    targetBytes = Math.clamp(wantedBytes, Math.max(minBytes, targetBytes * 7 / 8), maxBytes);
   }
 
   /** Returns whether the delay of the next acknowledgement replaces the known round trip. */

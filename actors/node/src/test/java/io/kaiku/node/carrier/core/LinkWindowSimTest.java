@@ -102,6 +102,26 @@ class LinkWindowSimTest {
   }
 
   @Test
+  void aShortPauseOfTheSenderDoesNotLengthenTheQueue() {
+    SeedRunner.each(
+        10,
+        seed -> {
+          var random = new SplittableRandom(seed);
+          var link = new Link(100, 80);
+          run(List.of(link), 3_000);
+          for (int pause = 0; pause < 10; pause++) {
+            nowMs += random.nextInt(20, 60);
+            double longestMs = 0;
+            for (int ms = random.nextInt(500, 1_000); ms > 0; ms--) {
+              run(List.of(link), 1);
+              longestMs = Math.max(longestMs, link.busyUntilMs - nowMs);
+            }
+            assertThat(longestMs).isLessThan(link.roundTripMs);
+          }
+        });
+  }
+
+  @Test
   void fillsAPathThatHasBecomeLonger() {
     var link = new Link(1_000, 20);
     run(List.of(link), 2_000);
