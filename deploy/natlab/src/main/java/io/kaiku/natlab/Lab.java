@@ -13,13 +13,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -42,6 +45,9 @@ import picocli.CommandLine.Command;
       EventBusCases.Cable.class,
       DeliveryCase.class,
       DurableCase.class,
+      LongLinkCases.Throughput.class,
+      LongLinkCases.Sharing.class,
+      LongLinkCases.StalledNeighbours.class,
       ThirdPartyCases.Stun.class,
       ThirdPartyCases.Mapping.class,
       BrowserCase.class,
@@ -175,6 +181,19 @@ public final class Lab {
   /** Prints an event that the case can await. For use in a child process. */
   static void emit(String event, Map<String, ?> fields) {
     System.out.println(JSON.<ObjectNode>valueToTree(fields).put("event", event));
+  }
+
+  /** Prints a numbered and timed state ten times a second. For use in a child process. */
+  static void emitStates(Supplier<Map<String, ?>> fields) {
+    var number = new AtomicLong();
+    every(
+        100,
+        () -> {
+          Map<String, Object> state = new HashMap<>(fields.get());
+          state.put("nanos", System.nanoTime());
+          state.put("number", number.getAndIncrement());
+          emit("state", state);
+        });
   }
 
   /** Runs a task periodically. For use in a child process. */

@@ -49,6 +49,11 @@ final class PacketFilter implements AutoCloseable {
     return onAll(hosts, "numgen random mod 100 < " + percent + " counter name matched drop");
   }
 
+  /** Drops every n-th packet that a host receives, so that all runs have the same losses. */
+  static PacketFilter periodicLoss(Host host, int n) {
+    return onAll(List.of(host), "numgen inc mod " + n + " == 0 counter name matched drop");
+  }
+
   /** Counts the packets that these hosts receive from the senders; from any if there are none. */
   static PacketFilter meter(List<Host> hosts, List<Host> senders) {
     return onAll(hosts, (senders.isEmpty() ? "" : from(senders)) + " counter name matched");
