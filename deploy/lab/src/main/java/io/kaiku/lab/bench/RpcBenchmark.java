@@ -20,6 +20,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -56,7 +57,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
       split = ",",
       paramLabel = "N",
       defaultValue = "64,1",
-      description = "Numbers of concurrent calls, 1 to 1024 (default: ${DEFAULT-VALUE}).")
+      description = "Numbers of concurrent calls, 1 to 8192 (default: ${DEFAULT-VALUE}).")
   private List<Integer> inFlight = new ArrayList<>();
 
   @Option(
@@ -74,6 +75,15 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
       defaultValue = "30",
       description = "Warm-up of each system, 0 to 600 (default: ${DEFAULT-VALUE}).")
   private int warmUpS;
+
+  @Option(
+      names = "--round-trip-ms",
+      paramLabel = "N",
+      defaultValue = "0",
+      description =
+          "Round trip that a proxy adds to the client's connection, 0 to 500"
+              + " (default: ${DEFAULT-VALUE}).")
+  private int roundTripMs;
 
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
   @Spec private CommandSpec spec = CommandSpec.create();
@@ -99,7 +109,8 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
     OptionChecks.check(spec, "--bytes", bytes, Long.BYTES, 128 << 10);
     OptionChecks.check(spec, "--seconds", seconds, 1, 600);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, 600);
-    inFlight.forEach(calls -> OptionChecks.check(spec, "--in-flight", calls, 1, 1_024));
+    inFlight.forEach(calls -> OptionChecks.check(spec, "--in-flight", calls, 1, 8_192));
+    OptionChecks.check(spec, "--round-trip-ms", roundTripMs, 0, 500);
     Map<String, String> classPaths = new LinkedHashMap<>();
     classPaths.put(KAIKU, BusClassPath.of(BusSystem.KAIKU, false));
     for (String rival : against) {
@@ -136,12 +147,22 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
             start(system, classPath, "server", broker == null ? "" : broker.url(), directory);
         var client =
             start(
-                system, classPath, "client", server.ready().path("address").asText(), directory)) {
+                system,
+                classPath,
+                "client",
+                delayed(server.ready().path("address").asText()),
+                directory)) {
       client.execute(bytes + " " + inFlight.getFirst() + " " + warmUpS);
       return inFlight.stream()
           .map(calls -> client.execute(bytes + " " + calls + " " + seconds))
           .toList();
     }
+  }
+
+  private String delayed(String address) throws IOException {
+    return roundTripMs == 0
+        ? address
+        : DelayProxy.start(address, TimeUnit.MILLISECONDS.toNanos(roundTripMs) / 2);
   }
 
   private static WorkerProcess start(
@@ -198,6 +219,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
         JsonFields.document()
             .put("bench", "rpc")
             .put("bytes", bytes)
+            .put("roundTripMs", roundTripMs)
             .put("seconds", seconds)
             .put("warmUpSeconds", warmUpS)
             .put("figures", figures);
