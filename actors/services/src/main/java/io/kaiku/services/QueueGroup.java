@@ -282,6 +282,7 @@ public final class QueueGroup<E> {
             Map.of(),
             List.of(status.encode()),
             true,
+            true,
             Deadline.inMs(EXCHANGE_TIMEOUT_MS),
             true,
             false,

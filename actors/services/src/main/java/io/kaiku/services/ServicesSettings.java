@@ -22,6 +22,8 @@ public record ServicesSettings(
     Map<String, List<String>> addressBook,
     Map<String, Map<String, List<String>>> access,
     Map<String, Map<String, List<String>>> groups) {
+  private static final int DEFAULT_CALLS_PER_PEER = 128;
+
   /** Parses and checks the settings. An invalid one causes an {@link IllegalArgumentException}. */
   public static ServicesSettings parse(Config services) {
     long heap = Runtime.getRuntime().maxMemory();
@@ -38,7 +40,8 @@ public record ServicesSettings(
                     "max-buffered-bytes",
                     services.getBytes("max-buffered-bytes"),
                     1 << 20,
-                    Long.MAX_VALUE)));
+                    Long.MAX_VALUE)),
+            !isCallLimitSet(services));
     var settings =
         new ServicesSettings(
             inRange("timeout", services.getDuration("timeout").toMillis(), 1, Long.MAX_VALUE),
@@ -56,6 +59,12 @@ public record ServicesSettings(
             sections(services.getConfig("groups")));
     settings.check();
     return settings;
+  }
+
+  /** Returns whether the application has set the limit, which then also covers calls in transit. */
+  private static boolean isCallLimitSet(Config services) {
+    return services.getInt("max-calls-per-peer") != DEFAULT_CALLS_PER_PEER
+        || !"reference.conf".equals(services.getValue("max-calls-per-peer").origin().resource());
   }
 
   private void check() {

@@ -173,6 +173,7 @@ final class ServiceHandle {
         options.headers,
         messages,
         end,
+        !streams,
         outer == null ? deadline : deadline.min(outer.call.deadline()),
         options.idempotent,
         options.resumable,

@@ -27,7 +27,7 @@ abstract class CallChannel {
   final Condition writable = lock.newCondition();
 
   /** The context that was last sent. Only the current call uses it. */
-  Map<String, String> context = Map.of();
+  private Map<String, String> context = Map.of();
 
   private final Condition readable = lock.newCondition();
   private final Deque<Inbound> inbox = new ArrayDeque<>(2);
@@ -66,6 +66,15 @@ abstract class CallChannel {
   /** Returns whether another call may follow one that was answered in a single frame. */
   boolean isReusable() {
     return true;
+  }
+
+  /**
+   * Sets the context of the next call. Returns it if it must be sent, or null if it is unchanged.
+   */
+  final @Nullable Map<String, String> replaceContext(Map<String, String> next) {
+    boolean unchanged = next.equals(context);
+    context = next;
+    return unchanged ? null : next;
   }
 
   /** Returns the next frame, or null if the remote end has closed its direction. */

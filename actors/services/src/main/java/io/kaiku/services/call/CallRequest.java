@@ -13,6 +13,7 @@ import java.util.function.Predicate;
  * @param context headers that are sent only if they differ from those of the previous call on a
  *     substream
  * @param end whether {@code messages} are all that the caller sends
+ * @param unary whether neither side sends a stream
  * @param idempotent whether another replica may be tried although one may have taken the call
  * @param resumable whether the call outlives its connection
  * @param servers the peers that may be called; it must not block
@@ -26,6 +27,7 @@ public record CallRequest(
     Map<String, String> headers,
     List<Bytes> messages,
     boolean end,
+    boolean unary,
     Deadline deadline,
     boolean idempotent,
     boolean resumable,
@@ -40,6 +42,7 @@ public record CallRequest(
         headers,
         messages,
         end,
+        unary,
         deadline,
         idempotent,
         resumable,

@@ -36,6 +36,11 @@ public final class ClientCall {
   /** Whether an attempt that has failed may have reached a handler. */
   private boolean mayHaveRun;
 
+  private boolean mayMultiplex;
+
+  /** Whether the latest attempt has shared its substream. */
+  private boolean multiplexed;
+
   /**
    * The resources of the call at one replica. The thread that removes it from {@link #current}
    * releases them.
@@ -45,6 +50,7 @@ public final class ClientCall {
   ClientCall(ServiceClient client, CallRequest request) {
     this.client = client;
     this.request = request;
+    this.mayMultiplex = request.unary() && !request.resumable();
   }
 
   /** Returns the replica that was tried last, or null. */
@@ -164,8 +170,12 @@ public final class ClientCall {
             || !(failed.notTaken() || (unavailable && request.idempotent()))) {
           throw failure;
         }
-        // A replica gets a second turn if it may only have closed an idle substream.
-        if (!(unavailable && failed.notTaken() && triedOnce.add(replica.peer))) {
+        // A replica gets a second turn if it may only have closed an idle substream, or if its
+        // queue
+        // is full. In the latter case, the call waits here for a permit.
+        if (multiplexed && failed.code() == Status.RESOURCE_EXHAUSTED) {
+          mayMultiplex = false;
+        } else if (!(unavailable && failed.notTaken() && triedOnce.add(replica.peer))) {
           tried.add(replica.peer);
         }
         last = failure;
@@ -186,9 +196,7 @@ public final class ClientCall {
     current.set(new Attempt(replica, channel));
     try {
       requireNotCancelled();
-      Map<String, String> context =
-          request.context().equals(channel.context) ? null : request.context();
-      channel.context = request.context();
+      Map<String, String> context = channel.replaceContext(request.context());
       var call =
           new CallFrame.Call(request.method(), request.deadline().toTimeoutMs(), request.headers());
       channel.enqueue(new CallFrame(context, call, request.messages(), request.end(), null));
@@ -218,15 +226,34 @@ public final class ClientCall {
     }
   }
 
-  /** Takes a permit and a channel of a replica that counts this call as open. */
+  /**
+   * Takes a multiplexed channel, or a permit and a channel, of a replica that counts this call as
+   * open.
+   */
   private CallChannel open(Replica replica) throws CallFailure {
     boolean acquired = false;
+    multiplexed = false;
     try {
-      while (!acquired) {
-        acquired = replica.tryAcquire(request.deadline());
+      while (true) {
         requireNotCancelled();
+        ClientMultiplexer multiplexer = mayMultiplex ? replica.multiplexer() : null;
+        if (multiplexer != null && isSmall()) {
+          if (acquired) {
+            acquired = false;
+            replica.release(null);
+          }
+          CallChannel channel = multiplexer.tryOpen((int) memory(), request.deadline());
+          if (channel != null) {
+            multiplexed = true;
+            client.environment.counters().count("call.multiplexed");
+            return channel;
+          }
+        } else if (acquired) {
+          return client.open(replica, request);
+        } else {
+          acquired = replica.tryAcquire(request.deadline());
+        }
       }
-      return client.open(replica, request);
     } catch (CallFailure failure) {
       if (acquired) {
         replica.release(null);
@@ -234,6 +261,15 @@ public final class ClientCall {
       replica.openCalls.decrementAndGet();
       throw failure;
     }
+  }
+
+  /** Returns whether the multiplexer's window holds more such calls than there are permits. */
+  private boolean isSmall() {
+    return memory() < client.limits.windowBytes() / client.limits.maxCallsPerPeer();
+  }
+
+  private long memory() {
+    return CallLimits.memoryOf(request.messages(), request.context(), request.headers());
   }
 
   private CallFrame read(CallChannel channel) throws CallFailure {
@@ -273,7 +309,9 @@ public final class ClientCall {
   }
 
   private static void release(Attempt attempt, boolean reusable) {
-    attempt.replica.release(reusable ? attempt.channel : null);
+    if (!(attempt.channel instanceof UnaryChannel)) {
+      attempt.replica.release(reusable ? attempt.channel : null);
+    }
     attempt.replica.openCalls.decrementAndGet();
   }
 

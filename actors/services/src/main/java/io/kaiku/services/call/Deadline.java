@@ -1,9 +1,11 @@
 package io.kaiku.services.call;
 
 import io.kaiku.services.core.CallFrame;
+import io.kaiku.services.core.Status;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.Condition;
@@ -57,6 +59,32 @@ public record Deadline(long nanos, boolean isSet) {
     } catch (InterruptedException e) {
       throw CallFailure.interrupted();
     }
+  }
+
+  /**
+   * Waits up to a second for permits, so that the caller can notice a cancellation.
+   *
+   * @param setting the setting that limits the permits
+   */
+  boolean tryAcquire(Semaphore semaphore, int permits, String setting) throws CallFailure {
+    try {
+      if (semaphore.tryAcquire(
+          permits, Math.min(remainingNanos(), TimeUnit.SECONDS.toNanos(1)), TimeUnit.NANOSECONDS)) {
+        return true;
+      }
+    } catch (InterruptedException e) {
+      throw CallFailure.interrupted();
+    }
+    if (hasPassed()) {
+      throw new CallFailure(
+          Status.refusal(
+              Status.DEADLINE_EXCEEDED,
+              "the call was not sent before its deadline, because as many earlier ones were open as"
+                  + " kaiku.services."
+                  + setting
+                  + " allows"));
+    }
+    return false;
   }
 
   /** Waits until a future has completed in any way. Returns false if this deadline comes first. */

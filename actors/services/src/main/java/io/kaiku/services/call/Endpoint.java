@@ -7,6 +7,7 @@ import io.kaiku.node.carrier.ByteBudget;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.protocol.Alarms;
 import io.kaiku.services.core.CallFrame;
+import io.kaiku.services.core.HandlerQueue;
 import io.kaiku.services.core.Status;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -30,13 +31,21 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Endpoint {
   /** How long a channel may have no call. Callers close theirs earlier. */
-  private static final long IDLE_MS = 60_000;
+  static final long IDLE_MS = 60_000;
 
   /** How long a caller may take to close a channel after a refusal. */
   private static final long CLOSE_MS = 10_000;
 
-  private static final Status CLOSED =
+  static final Status CLOSED =
       Status.refusal(Status.UNAVAILABLE, "the server has closed the substream or is stopping");
+  private static final Status ABANDONED =
+      Status.refusal(
+          Status.DEADLINE_EXCEEDED,
+          "the call has expired or was cancelled before a handler was free");
+  private static final Status QUEUE_FULL =
+      Status.refusal(
+          Status.RESOURCE_EXHAUSTED,
+          "as many calls wait at the server as kaiku.services.max-buffered-bytes allows");
   private static final ThreadFactory THREADS = Thread.ofVirtual().name("kaiku-call").factory();
 
   private final int version;
@@ -50,11 +59,96 @@ public final class Endpoint {
   private final Set<Session> sessions = new HashSet<>();
   private final CompletableFuture<Void> drained = new CompletableFuture<>();
   private boolean closing;
+  private int multiplexedHandlers;
 
   /** The resources of one remote peer. A permit is held until the handler has returned. */
-  private final class Caller {
-    final ByteBudget share = limits.shareOf(budget);
-    int channels;
+  final class Caller {
+    private final PeerId peer;
+    private final ByteBudget share = limits.shareOf(budget);
+    private final ByteBudget waiting = share.share(limits.windowBytes());
+    private final HandlerQueue<Runnable> handlers = new HandlerQueue<>(limits.maxCallsPerPeer());
+    private int channels;
+
+    private Caller(PeerId peer) {
+      this.peer = peer;
+    }
+
+    ServerCall newCall(CallChannel channel, CallFrame first, Map<String, String> context) {
+      return new ServerCall(channel, limits, alarms, peer, first, context);
+    }
+
+    /**
+     * Reserves the memory of a waiting call, and returns null or the refusal. Half of the budget is
+     * left for reading, because a substream is reset when that fails.
+     */
+    @Nullable Status reserve(long bytes) {
+      if (budget.usedBytes() + bytes > limits.maxBufferedBytes() / 2) {
+        return queueFull();
+      }
+      try {
+        waiting.reserve(bytes);
+        return null;
+      } catch (ByteBudget.ExhaustedException e) {
+        return queueFull();
+      }
+    }
+
+    void release(long bytes) {
+      waiting.release(bytes);
+    }
+
+    /** Runs a multiplexed call in its turn. It must end with {@link #onHandlerFinished}. */
+    void schedule(Runnable call) {
+      if (handlers.startOrQueue(call)) {
+        THREADS.newThread(call).start();
+      }
+    }
+
+    /** Returns whether the call was still waiting, so that it will never run. */
+    boolean unschedule(Runnable call) {
+      return handlers.remove(call);
+    }
+
+    void onHandlerFinished() {
+      Runnable next = handlers.onFinished();
+      if (next != null) {
+        THREADS.newThread(next).start();
+      }
+    }
+
+    /** Runs the handler of a call whose turn has come, or throws the refusal. */
+    void handleMultiplexed(ServerCall call) throws CallFailure {
+      if (!callers.test(peer)) {
+        throw new CallFailure(denied(peer));
+      }
+      synchronized (Endpoint.this) {
+        if (closing) {
+          throw new CallFailure(CLOSED);
+        }
+        if (call.isCancelled()) {
+          throw new CallFailure(ABANDONED);
+        }
+        if (isFull()) {
+          throw new CallFailure(busy());
+        }
+        multiplexedHandlers++;
+      }
+      try {
+        var unused = handle(call);
+      } finally {
+        synchronized (Endpoint.this) {
+          multiplexedHandlers--;
+        }
+      }
+    }
+
+    /** Resets a channel that has received an unexpected frame, and returns the cause. */
+    Status rejectMalformed(CallChannel channel) {
+      counters.count("call.malformed");
+      Status cause = Status.of(Status.INTERNAL, "a frame belongs to no call");
+      channel.abort(cause, ErrorCode.PROTOCOL_VIOLATION);
+      return cause;
+    }
   }
 
   /**
@@ -105,7 +199,7 @@ public final class Endpoint {
       closing = true;
       open = List.copyOf(sessions);
     }
-    open.forEach(session -> session.refuseIfIdle(CLOSED));
+    open.forEach(Session::drain);
     completeIfDrained();
     return drained;
   }
@@ -113,10 +207,16 @@ public final class Endpoint {
   /** Cancels the running calls, and returns their number. */
   public int abort() {
     List<Session> open;
+    int running;
     synchronized (this) {
       open = List.copyOf(sessions);
+      running = multiplexedHandlers;
     }
-    int running = (int) open.stream().filter(session -> session.state.get() == State.BUSY).count();
+    running +=
+        (int)
+            open.stream()
+                .filter(session -> session.state.get() == State.BUSY && session.multiplexer == null)
+                .count();
     open.forEach(
         session ->
             session.channel.abort(
@@ -130,17 +230,14 @@ public final class Endpoint {
     Session displaced;
     synchronized (this) {
       displaced =
-          sessions.size() < limits.maxCalls()
+          !isFull()
               ? null
               : sessions.stream()
                   .filter(each -> each.state.get() == State.IDLE)
                   .findAny()
                   .orElse(null);
-      caller = Objects.requireNonNullElseGet(byPeer.get(peer), Caller::new);
-      refusal =
-          closing
-              ? CLOSED
-              : refusalOf(peer, caller, sessions.size() >= limits.maxCalls() && displaced == null);
+      caller = Objects.requireNonNullElseGet(byPeer.get(peer), () -> new Caller(peer));
+      refusal = closing ? CLOSED : refusalOf(peer, caller, isFull() && displaced == null);
       if (refusal == null) {
         caller.channels++;
         byPeer.put(peer, caller);
@@ -154,6 +251,9 @@ public final class Endpoint {
       displaced.refuseIfIdle(CLOSED);
     }
     var session = new Session(peer, caller, start.apply(caller.share));
+    if (limits.multiplexing() && session.channel instanceof FramedChannel framed) {
+      framed.offerMultiplexing();
+    }
     boolean closed;
     synchronized (this) {
       sessions.add(session);
@@ -169,13 +269,23 @@ public final class Endpoint {
     if (!callers.test(peer)) {
       return denied(peer);
     }
-    if (caller.channels >= 2 * limits.maxCallsPerPeer() || full) {
-      counters.count("call.refused.busy");
-      return Status.refusal(
-          Status.RESOURCE_EXHAUSTED,
-          "the server runs as many calls as kaiku.services.max-calls-per-peer and max-calls allow");
-    }
-    return null;
+    return caller.channels >= 2 * limits.maxCallsPerPeer() || full ? busy() : null;
+  }
+
+  private boolean isFull() {
+    return sessions.size() + multiplexedHandlers >= limits.maxCalls();
+  }
+
+  private Status queueFull() {
+    counters.count("call.refused.busy");
+    return QUEUE_FULL;
+  }
+
+  private Status busy() {
+    counters.count("call.refused.busy");
+    return Status.refusal(
+        Status.RESOURCE_EXHAUSTED,
+        "the server runs as many calls as kaiku.services.max-calls-per-peer and max-calls allow");
   }
 
   private Status denied(PeerId peer) {
@@ -187,6 +297,24 @@ public final class Endpoint {
     channel.enqueue(CallFrame.of(List.of(), refusal));
     channel.close();
     channel.at(Deadline.inMs(CLOSE_MS), alarms, () -> channel.abort(refusal, ErrorCode.NO_ERROR));
+  }
+
+  /** Runs the handler, and returns whether the channel can carry another call. */
+  private boolean handle(ServerCall call) {
+    Status status = Status.OK;
+    try {
+      if (!call.hasAllInput()) {
+        call.accept();
+      }
+      handler.handle(call);
+    } catch (CallFailure failure) {
+      Status thrown = failure.status();
+      status = new Status(thrown.code(), thrown.description(), thrown.details(), false);
+    }
+    var unused = Thread.interrupted(); // The flag would end the wait for the caller.
+
+    counters.count(status.isOk() ? "call.served" : "call.served.failed");
+    return call.finish(status);
   }
 
   private void completeIfDrained() {
@@ -209,6 +337,7 @@ public final class Endpoint {
   private final class Session implements Runnable {
     final CallChannel channel;
     final AtomicReference<State> state = new AtomicReference<>(State.IDLE);
+    volatile @Nullable ServerMultiplexer multiplexer;
 
     private final PeerId peer;
     private final Caller caller;
@@ -238,6 +367,14 @@ public final class Endpoint {
         } else {
           end();
         }
+      }
+    }
+
+    void drain() {
+      refuseIfIdle(CLOSED);
+      ServerMultiplexer current = multiplexer;
+      if (current != null) {
+        current.drain();
       }
     }
 
@@ -271,10 +408,8 @@ public final class Endpoint {
         return false;
       }
       context = Objects.requireNonNullElse(first.context(), context);
-      if (first.call() == null) {
-        counters.count("call.malformed");
-        channel.abort(
-            Status.of(Status.INTERNAL, "a frame belongs to no call"), ErrorCode.PROTOCOL_VIOLATION);
+      if (first.call() == null || (first.id() != 0 && !limits.multiplexing())) {
+        var unused = caller.rejectMalformed(channel);
         return false;
       }
       if (!callers.test(peer)) {
@@ -283,7 +418,22 @@ public final class Endpoint {
       if (!state.compareAndSet(State.IDLE, State.BUSY)) {
         return false;
       }
-      if (!handle(new ServerCall(channel, limits, alarms, peer, first, context))) {
+      if (first.id() != 0) {
+        serveMultiplexed(first);
+        return false;
+      }
+      if (!caller.handlers.tryStart()) {
+        state.set(State.IDLE);
+        refuseIfIdle(busy());
+        return false;
+      }
+      boolean reusable;
+      try {
+        reusable = handle(caller.newCall(channel, first, context));
+      } finally {
+        caller.onHandlerFinished();
+      }
+      if (!reusable) {
         awaitClose();
         return false;
       }
@@ -297,22 +447,18 @@ public final class Endpoint {
       return false;
     }
 
-    /** Runs the handler, and returns whether the channel can carry another call. */
-    private boolean handle(ServerCall call) {
-      Status status = Status.OK;
-      try {
-        if (!call.hasAllInput()) {
-          call.accept();
-        }
-        handler.handle(call);
-      } catch (CallFailure failure) {
-        Status thrown = failure.status();
-        status = new Status(thrown.code(), thrown.description(), thrown.details(), false);
+    private void serveMultiplexed(CallFrame first) {
+      var started = new ServerMultiplexer(channel, caller, context);
+      boolean closed;
+      synchronized (Endpoint.this) {
+        multiplexer = started;
+        closed = closing;
       }
-      var unused = Thread.interrupted(); // The flag would end the wait for the caller.
-
-      counters.count(status.isOk() ? "call.served" : "call.served.failed");
-      return call.finish(status);
+      if (!closed) {
+        started.serve(first);
+      }
+      state.set(State.IDLE);
+      refuseIfIdle(CLOSED);
     }
 
     /** Keeps the permit until the caller has read the stream, however slowly. */

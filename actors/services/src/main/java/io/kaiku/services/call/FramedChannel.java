@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.kernel.proto.ProtoLimits;
@@ -18,20 +19,49 @@ import java.util.concurrent.Flow;
 final class FramedChannel extends NetworkChannel implements FrameReader.Sink {
   private static final int MAX_UNREAD_FRAMES = 64;
 
+  /**
+   * The round trip from which waiting for a permit limits the rate of calls more than the CPU does.
+   */
+  private static final long LONG_PATH_NANOS = 5_000_000;
+
   /** The limits by message size, of which a process has few. */
   private static final Map<Integer, ProtoLimits> LIMITS = new ConcurrentHashMap<>();
 
   private final ProtoLimits limits;
   private final FrameReader reader;
+  private final int maxMessageBytes;
+  private volatile boolean offerDue;
+  private volatile boolean offerReceived;
 
   FramedChannel(Substream substream, int maxMessageBytes, ByteBudget budget) {
     super(substream);
+    this.maxMessageBytes = maxMessageBytes;
     this.limits = LIMITS.computeIfAbsent(maxMessageBytes, CallFrame::limits);
     this.reader =
         new FrameReader(
             new FrameReader.Credit(limits.maxBytes(), MAX_UNREAD_FRAMES, MAX_QUEUED_BYTES),
             budget,
             this);
+  }
+
+  /** Adds the offer of multiplexing to the next frame. */
+  void offerMultiplexing() {
+    offerDue = true;
+  }
+
+  /**
+   * Returns whether the server has offered multiplexing, and the path is long enough to need it.
+   */
+  boolean shouldMultiplex() {
+    Connection connection = substream.connection();
+    if (!offerReceived || connection.limited()) {
+      return false;
+    }
+    long roundTripNanos = connection.stats().rttNanos();
+    if (roundTripNanos < 0) {
+      var unused = connection.ping();
+    }
+    return roundTripNanos >= LONG_PATH_NANOS;
   }
 
   @Override
@@ -46,14 +76,24 @@ final class FramedChannel extends NetworkChannel implements FrameReader.Sink {
 
   @Override
   void enqueue(CallFrame frame) {
-    send(Varint.delimited(frame.encode()));
+    CallFrame sent = frame;
+    if (offerDue) {
+      offerDue = false;
+      sent = frame.withMultiplexOffer(maxMessageBytes);
+    }
+    send(Varint.delimited(sent.encode()));
   }
 
   @Override
   public void onFrame(Bytes encoded) {
     int size = encoded.size();
     try {
-      onFrame(CallFrame.decode(encoded, limits), () -> reader.release(size));
+      CallFrame frame = CallFrame.decode(encoded, limits);
+      // With different limits, one oversized message would reset the substream of many calls.
+      if (frame.multiplexMessageBytes() == maxMessageBytes) {
+        offerReceived = true;
+      }
+      onFrame(frame, () -> reader.release(size));
     } catch (MalformedException e) {
       reader.cancel();
       reader.release(size);

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A channel on a substream. Subclasses define the framing. */
 abstract class NetworkChannel extends CallChannel {
-  private static final Status CALLER_GONE =
+  static final Status CALLER_GONE =
       Status.of(Status.CANCELLED, "the caller has cancelled the call or is gone");
 
   final Substream substream;

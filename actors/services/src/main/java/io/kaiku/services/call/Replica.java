@@ -2,7 +2,6 @@ package io.kaiku.services.call;
 
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.ByteBudget;
-import io.kaiku.services.core.Status;
 import io.kaiku.services.core.Suspicion;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -24,34 +23,48 @@ final class Replica {
   /** The calls that are open, or that wait for a permit. */
   final AtomicInteger openCalls = new AtomicInteger();
 
+  private final CallLimits limits;
   private final Semaphore permits;
   private final Deque<Idle> idle = new ArrayDeque<>();
   private final Suspicion suspicion = new Suspicion();
+  private volatile @Nullable ClientMultiplexer multiplexer;
 
   private record Idle(CallChannel channel, long sinceNanos) {}
 
   Replica(PeerId peer, CallLimits limits, ByteBudget shared) {
     this.peer = peer;
+    this.limits = limits;
     this.budget = limits.shareOf(shared);
     this.permits = new Semaphore(limits.maxCallsPerPeer(), true);
   }
 
   /** Waits up to a second for a permit, so that the caller can notice a cancellation. */
   boolean tryAcquire(Deadline deadline) throws CallFailure {
-    try {
-      if (permits.tryAcquire(
-          Math.min(deadline.remainingNanos(), TimeUnit.SECONDS.toNanos(1)), TimeUnit.NANOSECONDS)) {
-        return true;
-      }
-    } catch (InterruptedException e) {
-      throw CallFailure.interrupted();
+    return deadline.tryAcquire(permits, 1, "max-calls-per-peer");
+  }
+
+  /**
+   * Returns the multiplexer if there are more calls than permits, or null. It is used even when a
+   * permit is free, because a call with a permit would overtake those that wait at the server.
+   */
+  @Nullable ClientMultiplexer multiplexer() {
+    if (openCalls.get() <= limits.maxCallsPerPeer()) {
+      return null;
     }
-    if (deadline.hasPassed()) {
-      throw new CallFailure(
-          Status.refusal(
-              Status.DEADLINE_EXCEEDED,
-              "the call was not sent before its deadline, because kaiku.services.max-calls-per-peer"
-                  + " earlier ones were open"));
+    ClientMultiplexer current = multiplexer;
+    return current == null || current.isClosed() ? null : current;
+  }
+
+  /** Makes an idle channel the multiplexer's if one is needed, and returns whether it did. */
+  private boolean startMultiplexer(CallChannel channel) {
+    ClientMultiplexer current = multiplexer;
+    if (limits.multiplexing()
+        && openCalls.get() > limits.maxCallsPerPeer()
+        && (current == null || current.isClosed())
+        && channel instanceof FramedChannel framed
+        && framed.shouldMultiplex()) {
+      multiplexer = ClientMultiplexer.start(channel, limits.windowBytes());
+      return true;
     }
     return false;
   }
@@ -60,7 +73,9 @@ final class Replica {
   void release(@Nullable CallChannel reusable) {
     if (reusable != null) {
       synchronized (this) {
-        idle.push(new Idle(reusable, System.nanoTime()));
+        if (!startMultiplexer(reusable)) {
+          idle.push(new Idle(reusable, System.nanoTime()));
+        }
       }
     }
     permits.release();
@@ -85,14 +100,23 @@ final class Replica {
    */
   boolean closeIdle(long idleNanos) {
     List<CallChannel> closed = new ArrayList<>();
+    ClientMultiplexer unneeded = null;
     boolean unused;
     synchronized (this) {
       while (!idle.isEmpty() && System.nanoTime() - idle.getLast().sinceNanos >= idleNanos) {
         closed.add(idle.removeLast().channel);
       }
-      unused = idle.isEmpty() && openCalls.get() == 0 && suspicion.isClear(nowMs());
+      boolean quiet = idle.isEmpty() && openCalls.get() == 0;
+      if (quiet) {
+        unneeded = multiplexer;
+        multiplexer = null;
+      }
+      unused = quiet && suspicion.isClear(nowMs());
     }
     closed.forEach(CallChannel::close);
+    if (unneeded != null) {
+      unneeded.close();
+    }
     return unused;
   }
 

@@ -21,13 +21,18 @@ import org.jspecify.annotations.Nullable;
  * @param call starts a call
  * @param end whether the caller has sent its last message
  * @param status ends the call
+ * @param id the number of a multiplexed call, or 0 for a call that has the substream to itself
+ * @param multiplexMessageBytes the server's size limit of a message if it offers multiplexing on
+ *     this substream, or 0
  */
 public record CallFrame(
     @Nullable Map<String, String> context,
     @Nullable Call call,
     List<Bytes> messages,
     boolean end,
-    @Nullable Status status) {
+    @Nullable Status status,
+    long id,
+    int multiplexMessageBytes) {
   /** The most headers in a context, a call or a status. */
   public static final int MAX_HEADERS = 64;
 
@@ -62,6 +67,26 @@ public record CallFrame(
    */
   public record Call(String method, long timeoutMs, Map<String, String> headers) {}
 
+  /** Creates a frame of a call that has the substream to itself. */
+  public CallFrame(
+      @Nullable Map<String, String> context,
+      @Nullable Call call,
+      List<Bytes> messages,
+      boolean end,
+      @Nullable Status status) {
+    this(context, call, messages, end, status, 0, 0);
+  }
+
+  /** Returns this frame as part of a multiplexed call. */
+  public CallFrame withId(long callId) {
+    return new CallFrame(context, call, messages, end, status, callId, multiplexMessageBytes);
+  }
+
+  /** Returns this frame with the server's offer of multiplexing. */
+  public CallFrame withMultiplexOffer(int maxMessageBytes) {
+    return new CallFrame(context, call, messages, end, status, id, maxMessageBytes);
+  }
+
   /** Returns a frame with one message. */
   public static CallFrame of(Bytes message) {
     return new CallFrame(null, null, List.of(message), false, null);
@@ -95,6 +120,8 @@ public record CallFrame(
                 .repeated(3, MAX_HEADERS, HEADER)
                 .scalar(4)
                 .build())
+        .scalar(6)
+        .scalar(7)
         .build();
   }
 
@@ -109,7 +136,11 @@ public record CallFrame(
 
   /** Returns the protobuf encoding, without a length prefix. */
   public Bytes encode() {
-    var frame = Wire.Frame.newBuilder().setEnd(end);
+    var frame =
+        Wire.Frame.newBuilder()
+            .setEnd(end)
+            .setId(id)
+            .setMultiplexMessageBytes(multiplexMessageBytes);
     if (context != null) {
       frame.setContext(Wire.Headers.newBuilder().addAllHeaders(toWire(context)));
     }
@@ -154,7 +185,9 @@ public record CallFrame(
                 status.getDescription(),
                 fromWire(status.getDetailsList()),
                 status.getNotTaken())
-            : null);
+            : null,
+        frame.getId(),
+        frame.getMultiplexMessageBytes());
   }
 
   private static ProtoLimits.Builder section(String name) {

@@ -54,7 +54,9 @@ class WireFuzzTest {
             new CallFrame.Call("reserve", 900, Map.of("a", "")),
             List.of(Bytes.utf8("one"), Bytes.EMPTY),
             true,
-            new Status(5, "none", Map.of("sku", "7"), true));
+            new Status(5, "none", Map.of("sku", "7"), true),
+            77,
+            1_024);
 
     assertThat(CallFrame.decode(frame.encode(), limits)).isEqualTo(frame);
     assertThat(CallFrame.decode(Bytes.EMPTY, limits)).isEqualTo(CallFrame.ACCEPTED);

@@ -1,0 +1,150 @@
+package io.kaiku.services.call;
+
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.services.core.CallFrame;
+import io.kaiku.services.core.Status;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The calling end of a substream that carries many unary calls at once. Thread-safe.
+ *
+ * <p>A call occupies the window until the server has responded, even if it is cancelled. That
+ * bounds the frames that are queued for a server that does not read.
+ */
+final class ClientMultiplexer {
+  private static final Status ENDED =
+      Status.of(Status.UNAVAILABLE, "the server has closed the substream without a status");
+  private static final Status NOT_SENT =
+      Status.refusal(Status.UNAVAILABLE, "the substream was closed before the call was sent");
+
+  private final CallChannel shared;
+  private final Semaphore window;
+  private final Map<Long, Call> unanswered = new ConcurrentHashMap<>();
+
+  /** Keeps the frames in the order in which their contexts were compared. */
+  private final ReentrantLock sending = new ReentrantLock();
+
+  private long lastId;
+  private volatile boolean closed;
+
+  private ClientMultiplexer(CallChannel shared, int windowBytes) {
+    this.shared = shared;
+    this.window = new Semaphore(windowBytes, true);
+  }
+
+  /** Takes over an idle channel on which the server has offered multiplexing. */
+  static ClientMultiplexer start(CallChannel shared, int windowBytes) {
+    var multiplexer = new ClientMultiplexer(shared, windowBytes);
+    Thread.ofVirtual().name("kaiku-call-responses").start(multiplexer::run);
+    return multiplexer;
+  }
+
+  boolean isClosed() {
+    return closed;
+  }
+
+  /** Returns the channel for one call, or null if the window has had no room for a second. */
+  @Nullable CallChannel tryOpen(int bytes, Deadline deadline) throws CallFailure {
+    if (!deadline.tryAcquire(window, bytes, "max-buffered-bytes")) {
+      return null;
+    }
+    var call = new Call();
+    call.whenClosed(() -> window.release(bytes));
+    return call;
+  }
+
+  /** Closes the substream, which cancels its calls. */
+  void close() {
+    closed = true;
+    shared.close();
+    shared.onEnd();
+  }
+
+  private void run() {
+    Status cause = ENDED;
+    try {
+      cause = dispatchResponses();
+    } catch (CallFailure failure) {
+      cause = failure.status();
+    } finally {
+      sending.lock();
+      try {
+        close();
+      } finally {
+        sending.unlock();
+      }
+      for (Call call : unanswered.values()) {
+        call.fail(cause);
+      }
+      unanswered.clear();
+    }
+  }
+
+  /** Passes responses to their calls, and returns the status of the calls that get none. */
+  private Status dispatchResponses() throws CallFailure {
+    for (CallFrame frame; (frame = shared.read(Deadline.NONE)) != null; ) {
+      Status status = frame.status();
+      if (frame.id() == 0 && status != null && status.notTaken() && !status.isOk()) {
+        return status;
+      }
+      Call call = status == null ? null : unanswered.remove(frame.id());
+      if (call == null) {
+        Status violation = Status.of(Status.INTERNAL, "the server sent a frame that ends no call");
+        shared.abort(violation, ErrorCode.PROTOCOL_VIOLATION);
+        return violation;
+      }
+      call.answered.complete(null);
+      call.onFrame(frame, () -> {});
+    }
+    return ENDED;
+  }
+
+  private final class Call extends UnaryChannel {
+    /** Zero until the request is sent. Guarded by {@link #sending}. */
+    private long id;
+
+    @Override
+    void enqueue(CallFrame request) {
+      sending.lock();
+      try {
+        if (closed || answered.isDone()) {
+          fail(NOT_SENT);
+          return;
+        }
+        id = ++lastId;
+        unanswered.put(id, this);
+        Map<String, String> changed =
+            shared.replaceContext(Objects.requireNonNullElse(request.context(), Map.of()));
+        shared.enqueue(
+            new CallFrame(changed, request.call(), request.messages(), true, null).withId(id));
+      } finally {
+        sending.unlock();
+      }
+    }
+
+    @Override
+    void reset(ErrorCode code) {
+      sending.lock();
+      try {
+        if (id == 0) {
+          answered.complete(null);
+        } else if (!closed && !answered.isDone()) {
+          shared.enqueue(CallFrame.of(List.of(), Status.of(Status.CANCELLED, "")).withId(id));
+        }
+      } finally {
+        sending.unlock();
+      }
+    }
+
+    void fail(Status cause) {
+      answered.complete(null);
+      onFailure(cause);
+    }
+  }
+}

@@ -1,0 +1,45 @@
+package io.kaiku.services.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayDeque;
+import java.util.Random;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class HandlerQueuePropertyTest {
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 5})
+  void callsStartInOrderAndWaitOnlyAtTheLimit(int limit) {
+    var random = new Random(limit);
+    var queue = new HandlerQueue<Integer>(limit);
+    var waiting = new ArrayDeque<Integer>();
+    int running = 0;
+    for (int call = 0; call < 2_000; call++) {
+      int operation = random.nextInt(5);
+      if (operation == 0) {
+        assertThat(queue.tryStart()).isEqualTo(running < 2 * limit);
+        running = Math.min(running + 1, 2 * limit);
+      } else if (operation == 1) {
+        if (queue.startOrQueue(call)) {
+          running++;
+          assertThat(running).isLessThanOrEqualTo(limit);
+        } else {
+          waiting.add(call);
+        }
+      } else if (operation == 2) {
+        int recent = call - random.nextInt(8);
+        assertThat(queue.remove(recent)).isEqualTo(waiting.remove(recent));
+      } else if (running > 0) {
+        Integer next = queue.onFinished();
+        if (next == null) {
+          running--;
+        } else {
+          assertThat(next).isEqualTo(waiting.poll());
+          assertThat(running).isEqualTo(limit);
+        }
+      }
+      assertThat(waiting.isEmpty() || running >= limit).isTrue();
+    }
+  }
+}

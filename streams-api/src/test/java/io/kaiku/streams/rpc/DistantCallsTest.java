@@ -1,0 +1,132 @@
+package io.kaiku.streams.rpc;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.hostile.harness.KamonCounters;
+import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.testing.Poll;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Semaphore;
+import java.util.stream.IntStream;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.stream.DelayOverflowStrategy;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Tcp;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** More calls than permits, over a TCP connection whose responses are delayed. */
+class DistantCallsTest {
+  private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "distant");
+  private static final int PERMITS = 128;
+  private static final int CALLS = 400;
+
+  @AfterAll
+  static void close() {
+    SYSTEM.terminate();
+  }
+
+  @Test
+  void callsThatTheServerCannotQueueWaitAtTheCaller() {
+    assertThat(multiplexedCalls("", "max-buffered-bytes = 1MiB", 1)).isPositive();
+  }
+
+  @Tag("long")
+  @ParameterizedTest
+  @CsvSource({
+    "'', '', true",
+    "max-calls-per-peer = 128, '', false",
+    "'', max-calls-per-peer = 128, false",
+    "'', max-message-bytes = 1KiB, false"
+  })
+  void multiplexingNeedsTheDefaultLimitAndEqualMessageSizes(
+      String caller, String server, boolean expected) {
+    assertThat(multiplexedCalls(caller, server, 0) > 0).isEqualTo(expected);
+  }
+
+  /** Checks that each call runs once, and returns how many were multiplexed. */
+  private static long multiplexedCalls(
+      String callerSettings, String serverSettings, int minRefused) {
+    try (EventBus server = start(serverSettings);
+        EventBus caller = start(callerSettings)) {
+      var served = new KamonCounters(server.peer().id());
+      var sent = new KamonCounters(caller.peer().id());
+      var turns = new Semaphore(0);
+      topic(server)
+          .respond(
+              request -> {
+                turns.acquire();
+                return request.value();
+              });
+      Poll.done(caller.peer().connect(delayed(server)));
+      RequestTopic<String, String> topic = topic(caller);
+      Poll.done(topic.ready());
+      var environment = PeerAccess.servicesOf(caller.peer()).environment();
+      Poll.done(
+          environment
+              .peer()
+              .swarm()
+              .peer(server.peer().id())
+              .orElseThrow()
+              .connections()
+              .getFirst()
+              .ping());
+
+      List<String> requests = IntStream.range(0, CALLS).mapToObj(String::valueOf).toList();
+      List<CompletionStage<String>> calls =
+          requests.stream().map(each -> topic.request(each, Duration.ofMinutes(1))).toList();
+      Poll.until("all handlers block", () -> turns.getQueueLength() == PERMITS);
+      turns.release();
+      Poll.until("enough calls are refused", () -> served.since("call.refused.busy") >= minRefused);
+      turns.release(CALLS - 1);
+
+      assertThat(calls.stream().map(Poll::done)).containsExactlyElementsOf(requests);
+      return sent.since("call.multiplexed");
+    }
+  }
+
+  private static RequestTopic<String, String> topic(EventBus bus) {
+    return bus.requests("echo", Codec.utf8(), Codec.utf8());
+  }
+
+  private static EventBus start(String settings) {
+    var builder =
+        EventBus.builder()
+            .listen("/ip4/127.0.0.1/tcp/0")
+            .config("kaiku.services { " + settings + " }");
+    builder.peer().system(SYSTEM);
+    return builder.startBlocking();
+  }
+
+  private static Multiaddr delayed(EventBus server) {
+    int port = server.peer().addresses().getFirst().port(Protocol.TCP).orElseThrow();
+    Tcp tcp = Tcp.get(SYSTEM);
+    Tcp.ServerBinding proxy =
+        Poll.done(
+            tcp.bind("127.0.0.1", 0)
+                .to(
+                    Sink.foreach(
+                        connection -> {
+                          var unused =
+                              connection.handleWith(
+                                  tcp.outgoingConnection("127.0.0.1", port)
+                                      .delay(
+                                          Duration.ofMillis(30),
+                                          DelayOverflowStrategy.backpressure()),
+                                  SYSTEM);
+                        }))
+                .run(SYSTEM));
+    return Multiaddr.of(
+        "/ip4/127.0.0.1/tcp/" + proxy.localAddress().getPort() + "/p2p/" + server.peer().id());
+  }
+}
