@@ -5,11 +5,11 @@ import io.kaiku.gossipsub.actor.PubSub.TopicValidator;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.node.protocol.Registration;
 import java.nio.charset.StandardCharsets;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
@@ -27,7 +27,7 @@ final class TopicTable {
   private final GossipsubSettings settings;
   private final Runnable wakeRouter;
   private final Entry absent = new Entry();
-  private final Map<String, Entry> entries = new LinkedHashMap<>();
+  private final Map<String, Entry> entries = new ConcurrentHashMap<>();
   private final Set<String> changed = new LinkedHashSet<>();
   private BiConsumer<String, PlainInterest> observer = (topic, interest) -> {};
   private int joinedTopics;
@@ -72,7 +72,7 @@ final class TopicTable {
   }
 
   /** Returns the entry of a topic, or an empty one if the topic is not in use. */
-  synchronized Entry get(String topic) {
+  Entry get(String topic) {
     return entries.getOrDefault(topic, absent);
   }
 

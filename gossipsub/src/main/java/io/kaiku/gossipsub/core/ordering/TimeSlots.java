@@ -2,6 +2,7 @@ package io.kaiku.gossipsub.core.ordering;
 
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamControl.SlotDigest;
+import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import java.nio.ByteBuffer;
@@ -142,8 +143,11 @@ final class TimeSlots {
   }
 
   private static long hash(Batch batch) {
-    Bytes last = Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(batch.last()).array());
-    return Sha256.of(batch.stream().author().bytes().concat(batch.stream().epoch()).concat(last))
-        .beLong(0);
+    Bytes author = batch.stream().author().bytes();
+    byte[] input = new byte[author.size() + StreamId.EPOCH_BYTES + Long.BYTES];
+    author.copyTo(input, 0);
+    batch.stream().epoch().copyTo(input, author.size());
+    ByteBuffer.wrap(input).putLong(input.length - Long.BYTES, batch.last());
+    return Sha256.of(Bytes.wrap(input)).beLong(0);
   }
 }

@@ -104,7 +104,7 @@ public final class Batch {
     this.header = header;
     this.seqno = seqno;
     this.events = events;
-    int[] starts = new int[8];
+    int[] starts = new int[2];
     int count = 0;
     int largest = 0;
     int total = 0;
@@ -113,7 +113,7 @@ public final class Batch {
         throw new MalformedException("a batch has more than " + MAX_EVENTS + " events");
       }
       if (count + 1 == starts.length) {
-        starts = Arrays.copyOf(starts, 4 * starts.length);
+        starts = Arrays.copyOf(starts, 8 * starts.length);
       }
       int attributesBytes = lengthAt(at);
       int payloadAt = at + Varint.size(attributesBytes) + attributesBytes;
@@ -128,7 +128,7 @@ public final class Batch {
     if (count == 0) {
       throw new MalformedException("a batch has no events");
     }
-    this.offsets = Arrays.copyOf(starts, count + 1);
+    this.offsets = starts.length == count + 1 ? starts : Arrays.copyOf(starts, count + 1);
     this.largestEventBytes = largest;
     this.totalEventBytes = total;
   }

@@ -34,10 +34,13 @@ public final class GossipMessage {
   /** The size of an Ed25519 signature with its tag and length. */
   private static final int ED25519_FIELD_BYTES = 66;
 
-  /** The size from which a local batch has room ahead of it for the start of its RPC. */
-  private static final int MIN_BYTES_FOR_HEADROOM = 64 << 10;
+  /** The room ahead of a local batch for the start of its RPC, which lists its recipients. */
+  private static final int MIN_HEADROOM_BYTES = 48;
 
-  private static final int HEADROOM_BYTES = 512;
+  private static final int MAX_HEADROOM_BYTES = 512;
+
+  /** How much of its RPC and its frame a small batch may retain, instead of being copied. */
+  private static final int MAX_SLACK_BYTES = 96;
 
   private final String topic;
   private final @Nullable Bytes[] fields;
@@ -94,13 +97,14 @@ public final class GossipMessage {
       @Nullable Bytes key,
       @Nullable UnaryOperator<Bytes> signer) {
     Bytes name = Bytes.utf8(topic);
-    int headroom = FieldWriter.sizeOf(payload) >= MIN_BYTES_FOR_HEADROOM ? HEADROOM_BYTES : 0;
+    int payloadBytes = FieldWriter.sizeOf(payload);
+    int headroom = Math.clamp(payloadBytes / 32, MIN_HEADROOM_BYTES, MAX_HEADROOM_BYTES);
     Bytes body =
         FieldWriter.write(
             headroom,
             writer -> {
               writer.bytes(FROM, from);
-              writer.message(DATA, payload);
+              writer.sized(DATA, payloadBytes, payload);
               writer.bytes(SEQNO, seqno);
               writer.bytes(TOPIC, name);
               writer.bytes(KEY, key);
@@ -111,19 +115,22 @@ public final class GossipMessage {
       Bytes signature = signer.apply(message.signedBytes());
       Bytes field = FieldWriter.write(writer -> writer.bytes(SIGNATURE, signature));
       int end = headroom + body.size() + field.size();
-      byte[] whole = end == body.array().length ? body.array() : Arrays.copyOf(body.array(), end);
-      field.copyTo(whole, end - field.size());
-      Bytes digest = message.digest;
-      message = decodeOwn(Bytes.wrap(whole, headroom, end - headroom), true);
-      message.digest = digest;
+      boolean fits = end == body.array().length;
+      Bytes whole =
+          Bytes.wrap(
+              fits ? body.array() : Arrays.copyOf(body.array(), end), headroom, end - headroom);
+      field.copyTo(whole.array(), end - field.size());
+      message = fits ? message : message.movedTo(whole);
+      message.fields[SIGNATURE] = signature;
+      message.encoded = whole;
     }
     message.headroom = headroom;
     return message;
   }
 
   /**
-   * Returns some bytes followed by the encoding. The first call for a large local batch writes them
-   * into the room ahead of it, instead of copying the batch. Not thread-safe.
+   * Returns some bytes followed by the encoding. The first call for a local batch writes them into
+   * the room ahead of it, instead of copying the batch. Not thread-safe.
    */
   Bytes prefixedWith(Bytes prefix) {
     Bytes own = encoded();
@@ -162,7 +169,8 @@ public final class GossipMessage {
     GossipMessage message = decode(body, true);
     // A batch is signed by a digest of its fields, so it need not be encoded again.
     message.encoded = body;
-    message.detached = body.size() >= body.array().length - body.array().length / 32;
+    message.detached =
+        body.size() >= body.array().length - Math.max(MAX_SLACK_BYTES, body.array().length / 32);
     return message;
   }
 
@@ -195,10 +203,11 @@ public final class GossipMessage {
    * frame.
    */
   public GossipMessage detached() {
-    if (detached) {
-      return this;
-    }
-    GossipMessage copy = decodeOwn(encoded().compact(), isBatch);
+    return detached ? this : movedTo(encoded().compact());
+  }
+
+  private GossipMessage movedTo(Bytes own) {
+    GossipMessage copy = decodeOwn(own, isBatch);
     copy.digest = digest;
     copy.cachedId = cachedId;
     return copy;
