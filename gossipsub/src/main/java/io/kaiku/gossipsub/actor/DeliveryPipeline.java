@@ -140,12 +140,10 @@ final class DeliveryPipeline {
    * block an event loop.
    */
   void configure(String topic, TopicConfig config, boolean joined) {
-    MessageIdFunction ids = config.messageId();
-    boolean builtIn = ids.equals(MessageIdFunction.ORIGIN) || ids.equals(MessageIdFunction.CONTENT);
     var score =
         Objects.requireNonNullElse(config.score(), pubSub.settings().router().score().topic());
-    if (joined && builtIn && !score.expectsDeliveries()) {
-      filteredTopics.put(topic, ids);
+    if (joined && config.hasBuiltInIds() && !score.expectsDeliveries()) {
+      filteredTopics.put(topic, config.messageId());
     } else {
       filteredTopics.remove(topic);
     }

@@ -19,6 +19,7 @@ import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.concurrent.ActorThreads;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
@@ -96,6 +97,12 @@ public final class PubSub {
   private final AtomicReference<@Nullable GossipsubActorAdapter> router = new AtomicReference<>();
   private volatile Semaphore partialPermits = new Semaphore(MAX_QUEUED_PARTIALS);
   private volatile @Nullable Outlet outlet;
+
+  /** The event loop that last had input for the router, and so probably writes its output. */
+  private volatile @Nullable Executor lastLoop;
+
+  /** Whether the router calls an ID function of the application, which might block. */
+  private volatile boolean hasCustomIds;
 
   /**
    * Receives the messages of a topic in delivery order. It is called in the router's actor, so it
@@ -188,7 +195,7 @@ public final class PubSub {
         new PublishQueue(
             new PublishWindow(settings.maxWaiting(), settings.maxWaitingBytes(), executor),
             executor,
-            this::wakeRouter);
+            () -> wakeRouter(hasCustomIds ? null : lastLoop));
     this.rebroadcasts = new Rebroadcasts(settings.maxWaiting());
     this.batches = new BatchPublisher(this, identity.peerId(), author, tools);
     this.events = new EventDispatcher(this, tools);
@@ -234,6 +241,9 @@ public final class PubSub {
     if (config.policy() == SignaturePolicy.HOP_BY_HOP) {
       LOG.info(
           "events of {} are not signed: any member can publish in the name of any other", topic);
+    }
+    if (!config.hasBuiltInIds()) {
+      hasCustomIds = true;
     }
     topics.configure(checkName(topic), config);
   }
@@ -627,11 +637,20 @@ public final class PubSub {
     return true;
   }
 
+  boolean mayRunOn(Executor loop) {
+    lastLoop = loop;
+    return !hasCustomIds;
+  }
+
   private void wakeRouter() {
+    wakeRouter(null);
+  }
+
+  private void wakeRouter(@Nullable Executor preferred) {
     if (wakePending.compareAndSet(false, true)) {
       GossipsubActorAdapter current = router.get();
       if (current != null) {
-        current.self.tell(new GossipsubModule.Wake());
+        ActorThreads.send(preferred, () -> current.self.tell(new GossipsubModule.Wake()));
       }
       outlet().ifPresent(Outlet::wake);
     }

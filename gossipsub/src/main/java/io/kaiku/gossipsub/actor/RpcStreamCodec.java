@@ -11,7 +11,9 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.CompressingCodec;
 import io.kaiku.node.carrier.LinkCodec.Frame;
+import io.kaiku.node.carrier.LoopAffinity;
 import java.util.List;
+import java.util.concurrent.Executor;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -19,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * Encodes and decodes the RPCs on the streams to remote peers, using {@link RpcCodec}. Only locally
  * published messages and repairs request a send outcome.
  */
-final class RpcStreamCodec implements CompressingCodec<Rpc> {
+final class RpcStreamCodec implements CompressingCodec<Rpc>, LoopAffinity {
   private final RpcCodec codec;
 
   private final PubSub pubSub;
@@ -60,6 +62,11 @@ final class RpcStreamCodec implements CompressingCodec<Rpc> {
     }
     GossipMessage single = rpc.singleMessage();
     return single == null ? null : single.topic();
+  }
+
+  @Override
+  public boolean mayRunOn(Executor loop) {
+    return pubSub.mayRunOn(loop);
   }
 
   @Override

@@ -226,6 +226,11 @@ public record TopicConfig(
         compressed);
   }
 
+  public boolean hasBuiltInIds() {
+    return messageId.equals(MessageIdFunction.ORIGIN)
+        || messageId.equals(MessageIdFunction.CONTENT);
+  }
+
   /** Returns whether the topic can carry batches, which need an author and the standard id. */
   boolean allowsBatches() {
     return ordered

@@ -205,12 +205,7 @@ final class MessageStreamReceiver<M> implements Consumer<Substream> {
       if (size == 0 && LinkCarrier.hasAcks(substream.protocol())) {
         // The acknowledgement request passes through the actor's mailbox, so the state machine has
         // received all earlier messages before they are acknowledged.
-        host.step(
-            () -> {
-              reader.release(size);
-              pendingAcks.incrementAndGet();
-              ackWriter.wake();
-            });
+        LoopAffinity.pass(codec, substream.connection(), 0, () -> host.step(this::acknowledge));
         return;
       }
       if (acceptsCompressed
@@ -220,6 +215,12 @@ final class MessageStreamReceiver<M> implements Consumer<Substream> {
       } else {
         onMessage(message);
       }
+    }
+
+    private void acknowledge() {
+      reader.release(0);
+      pendingAcks.incrementAndGet();
+      ackWriter.wake();
     }
 
     /** Charges the original size to the credit and the budget before it is allocated. */
@@ -244,7 +245,11 @@ final class MessageStreamReceiver<M> implements Consumer<Substream> {
         if (decoded == null) {
           reader.release(size);
         } else {
-          host.received(peer, decoded, () -> reader.release(size));
+          LoopAffinity.pass(
+              codec,
+              substream.connection(),
+              size,
+              () -> host.received(peer, decoded, () -> reader.release(size)));
         }
       } catch (MalformedException malformed) {
         reader.release(size);

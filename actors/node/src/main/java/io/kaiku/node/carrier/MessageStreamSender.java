@@ -177,7 +177,7 @@ final class MessageStreamSender {
           new AckTracker<Frame>(new LinkWindow(window, connection.limited() ? null : memory));
       acks = tracker;
       acceptsCompressed = false;
-      opened.inbound().subscribe(new ChunkSubscriber(bytes -> onAcks(tracker, bytes)));
+      opened.inbound().subscribe(new ChunkSubscriber(bytes -> onAcks(tracker, connection, bytes)));
     } else {
       opened.inbound().subscribe(ChunkSubscriber.expectingNothing(opened));
     }
@@ -397,7 +397,7 @@ final class MessageStreamSender {
   }
 
   /** Handles bytes from the peer, each of which is the response to one {@link #ACK_REQUEST}. */
-  private void onAcks(AckTracker<Frame> tracker, Bytes bytes) {
+  private void onAcks(AckTracker<Frame> tracker, Connection connection, Bytes bytes) {
     if (tracker == acks) {
       acceptsCompressed = (bytes.at(0) & LinkCompression.ACCEPTED) != 0;
     }
@@ -408,7 +408,7 @@ final class MessageStreamSender {
     List<CarrierEvent> events = new ArrayList<>(keys.size());
     keys.forEach(key -> events.add(new CarrierEvent.Received(key)));
     wake(); // first, so that the protocol finds room in the queue
-    carrier.report(peer, events);
+    LoopAffinity.pass(carrier.codec(), connection, 0, () -> carrier.report(peer, events));
   }
 
   // Methods that report whether the remote peer keeps up with the messages sent to it.
