@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Completes the futures of the events that share one publish result. Thread-safe.
  *
- * <p>The futures that no caller observes are completed in a loop. Each of the others is completed
- * on a thread of its own, so that a callback that blocks does not delay the other callbacks.
+ * <p>The futures without callbacks are completed in a loop. Each of the others is completed on a
+ * thread of its own, so that a callback that blocks does not delay the other callbacks.
  */
 final class BatchCompletion<R> {
 
@@ -53,8 +53,7 @@ final class BatchCompletion<R> {
       outcome = new Outcome<>(value, failure);
     }
     for (EventFuture future : futures) {
-      // Stages such as thenCompose add a dependent without observing the future.
-      if (future.isObserved() || future.getNumberOfDependents() > 0) {
+      if (future.mayHaveCallbacks()) {
         ApiFutures.runCallback(future::settle);
       } else {
         future.settle();

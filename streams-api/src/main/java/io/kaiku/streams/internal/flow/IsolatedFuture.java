@@ -27,8 +27,7 @@ public class IsolatedFuture<T> extends ObservedFuture<T> {
 
   private void settle(Runnable action) {
     settlement = action;
-    // Stages such as thenCompose add a dependent without observing the future.
-    if (isObserved() || getNumberOfDependents() > 0) {
+    if (mayHaveCallbacks()) {
       ApiFutures.runCallback(action);
     } else {
       action.run();

@@ -15,6 +15,10 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
   private static final Executor AFTER_GRACE_PERIOD = delayedExecutor(1, TimeUnit.SECONDS);
 
   private volatile boolean observed;
+  private volatile boolean chained;
+
+  /** Whether a thread is blocked on this future, which makes it a dependent. */
+  private volatile boolean awaited;
 
   /**
    * Fails this future with the unwrapped cause, and reports it to the callback if it is ignored.
@@ -40,6 +44,7 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
    */
   @Override
   public <U> CompletableFuture<U> newIncompleteFuture() {
+    chained = true;
     observe();
     return new CompletableFuture<>();
   }
@@ -47,20 +52,35 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
   @Override
   public T join() {
     observe();
-    return super.join();
+    awaited = true;
+    try {
+      return super.join();
+    } finally {
+      awaited = false;
+    }
   }
 
   @Override
   public T get() throws InterruptedException, ExecutionException {
     observe();
-    return super.get();
+    awaited = true;
+    try {
+      return super.get();
+    } finally {
+      awaited = false;
+    }
   }
 
   @Override
   public T get(long timeout, TimeUnit unit)
       throws InterruptedException, ExecutionException, TimeoutException {
     observe();
-    return super.get(timeout, unit);
+    awaited = true;
+    try {
+      return super.get(timeout, unit);
+    } finally {
+      awaited = false;
+    }
   }
 
   @Override
@@ -69,9 +89,10 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
     return super.isCompletedExceptionally();
   }
 
-  /** Returns whether a caller has attached a dependent stage or queried the result. */
-  public final boolean isObserved() {
-    return observed;
+  /** Returns whether completing this future may do more than wake a thread. */
+  public final boolean mayHaveCallbacks() {
+    // Stages such as thenCompose add a dependent without creating a stage through this future.
+    return chained || getNumberOfDependents() > (awaited ? 1 : 0);
   }
 
   /** Called on the thread of a caller that attaches a dependent stage or queries the result. */
