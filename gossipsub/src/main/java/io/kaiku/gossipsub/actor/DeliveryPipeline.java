@@ -11,7 +11,6 @@ import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.concurrent.DrainLoop;
-import io.kaiku.node.protocol.Children;
 import io.kaiku.node.protocol.Tools;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,7 +26,6 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
 import java.util.stream.Collectors;
-import org.apache.pekko.actor.typed.ActorRef;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  *       messages before they reach the mailbox. It is only a shortcut: the router detects all other
  *       duplicates.
  *   <li>{@link #validate} verifies the signature on the actor's dispatcher, then calls the topic's
- *       validator through a {@link ValidatorActor}, and returns the result to the router.
+ *       validator through its {@link EventValidation}, and returns the result to the router.
  *   <li>{@link #deliver} dispatches each message that the router has accepted to local subscribers,
  *       and {@link #missed} each gap. The events of ordered streams go through the {@link
  *       EventDispatcher}, which runs the validator on each.
@@ -58,7 +56,6 @@ final class DeliveryPipeline {
   private final Tools tools;
   private final RouterMetrics metrics;
   private final Executor dispatcher;
-  private final Children validators;
   private final ObjLongConsumer<ValidationResult> results;
   private final List<VerificationQueue> verificationQueues = new ArrayList<>();
 
@@ -80,9 +77,6 @@ final class DeliveryPipeline {
   private volatile boolean closed;
 
   private record MessageKey(String topic, Bytes id) {}
-
-  private record Task(
-      Validate request, Credit credit, @Nullable ActorRef<ValidatorActor.Request> validator) {}
 
   /**
    * The reference-counted flow-control credit of one RPC. It is returned to the sender when all
@@ -113,7 +107,6 @@ final class DeliveryPipeline {
    * Creates an empty pipeline.
    *
    * @param dispatcher runs signature verification
-   * @param validators spawns the validator actors
    * @param results receives each validation result with its ticket, on any thread
    */
   DeliveryPipeline(
@@ -121,13 +114,12 @@ final class DeliveryPipeline {
       Tools tools,
       RouterMetrics metrics,
       Executor dispatcher,
-      Children validators,
       ObjLongConsumer<ValidationResult> results) {
     this.pubSub = pubSub;
     this.tools = tools;
     this.metrics = metrics;
     this.dispatcher = dispatcher;
-    this.validators = validators;
+
     this.results = results;
     for (int i = 0; i < pubSub.settings().verifiers(); i++) {
       verificationQueues.add(new VerificationQueue());
@@ -146,9 +138,6 @@ final class DeliveryPipeline {
       filteredTopics.put(topic, config.messageId());
     } else {
       filteredTopics.remove(topic);
-    }
-    if (!joined || !config.validated()) {
-      validators.retire(topic, new ValidatorActor.Retire());
     }
   }
 
@@ -177,12 +166,12 @@ final class DeliveryPipeline {
    *     verification, which slows down the sender, but not while the application's validator runs.
    */
   void validate(Validate request, Credit credit) {
-    var task = new Task(request, credit, request.runValidator() ? validatorOf(request) : null);
+
     if (request.verifySignature()) {
       credit.retain();
-      queueOf(request.message()).add(verifier -> verify(verifier, task));
+      queueOf(request.message()).add(verifier -> verify(verifier, request, credit));
     } else {
-      runValidator(task);
+      runValidator(request);
     }
   }
 
@@ -264,15 +253,15 @@ final class DeliveryPipeline {
         Math.floorMod(Objects.hashCode(message.from()), verificationQueues.size()));
   }
 
-  private void verify(MessageVerifier verifier, Task task) {
+  private void verify(MessageVerifier verifier, Validate request, Credit credit) {
     try {
-      if (verifier.verify(task.request().message())) {
-        runValidator(task);
+      if (verifier.verify(request.message())) {
+        runValidator(request);
       } else {
-        results.accept(ValidationResult.FORGED, task.request().ticket());
+        results.accept(ValidationResult.FORGED, request.ticket());
       }
     } finally {
-      task.credit().release();
+      credit.release();
     }
   }
 
@@ -289,30 +278,15 @@ final class DeliveryPipeline {
     return id.hashCode() & (RECENT_SLOTS - 1);
   }
 
-  private @Nullable ActorRef<ValidatorActor.Request> validatorOf(Validate request) {
-    int maxConcurrent = pubSub.settings().maxConcurrentValidations();
-    return validators
-        .child(
-            request.message().topic(),
-            () -> ValidatorActor.create(maxConcurrent, tools, pubSub.executor))
-        .orElse(null);
-  }
-
-  private void runValidator(Task task) {
-    Validate request = task.request();
-    long ticket = request.ticket();
-    PubSub.TopicValidator validator =
-        request.runValidator() ? pubSub.topics.get(request.message().topic()).validator : null;
-    if (validator == null) {
-      results.accept(ValidationResult.ACCEPT, ticket);
-    } else if (task.validator()
-        == null) { // reached only if more topics than max-topics have validators
-      results.accept(ValidationResult.IGNORE, ticket);
+  private void runValidator(Validate request) {
+    EventValidation validation =
+        request.runValidator()
+            ? pubSub.topics.get(request.message().topic()).eventValidation
+            : null;
+    if (validation == null) {
+      results.accept(ValidationResult.ACCEPT, request.ticket());
     } else {
-      task.validator()
-          .tell(
-              new ValidatorActor.ValidateMessage(
-                  request, validator, result -> results.accept(result, ticket)));
+      validation.add(request, result -> results.accept(result, request.ticket()));
     }
   }
 

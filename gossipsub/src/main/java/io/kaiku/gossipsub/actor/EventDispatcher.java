@@ -84,7 +84,7 @@ final class EventDispatcher {
     return new EventValidation(
         validator,
         pubSub.settings().maxConcurrentValidations(),
-        tools.alarms(),
+        tools,
         pubSub.executor,
         new Outcomes(topic));
   }
@@ -175,26 +175,30 @@ final class EventDispatcher {
     }
 
     @Override
-    public void ignored(@Nullable Throwable failure) {
+    public void ignored() {
       tools.counters().count("refused.ignored");
-      if (failure != null) {
-        tools.counters().count("validator.failed");
-        long count = failureLog.record(1, tools.clock().nowMs());
-        if (count > 0) {
-          LOG.warn(
-              "the validator of {} failed for {} messages, which are ignored; the last failure"
-                  + " follows",
-              topic,
-              count,
-              failure);
-        }
+    }
+
+    @Override
+    public void failed(@Nullable Throwable failure) {
+      tools.counters().count("validator.failed");
+      long count = failureLog.record(1, tools.clock().nowMs());
+      if (count > 0) {
+        LOG.warn(
+            "the validator of {} failed for {} messages, which are ignored; the last failure"
+                + " follows",
+            topic,
+            count,
+            failure);
       }
     }
 
     @Override
-    public void timedOut() {
+    public void timedOut(boolean isEvent) {
       tools.counters().count("validator.late");
-      tools.counters().count("refused.verdict_late");
+      if (isEvent) { // The router counts a plain message.
+        tools.counters().count("refused.verdict_late");
+      }
     }
   }
 }

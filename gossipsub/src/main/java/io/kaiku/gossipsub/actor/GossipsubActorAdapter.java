@@ -26,7 +26,6 @@ import io.kaiku.node.carrier.LinkCarrier;
 import io.kaiku.node.carrier.LinkConfig;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.CarrierEvent;
-import io.kaiku.node.protocol.Children;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.MachineActor;
 import io.kaiku.node.protocol.MachineShell;
@@ -108,12 +107,8 @@ final class GossipsubActorAdapter
     this.orderingMetrics = new OrderingMetrics(context.localPeer(), tools, pubSub.counters());
     this.pipeline =
         new DeliveryPipeline(
-            pubSub,
-            tools,
-            metrics,
-            actor.getExecutionContext(),
-            new Children(actor, config.limits().peer().maxTopics()),
-            this::completeValidation);
+            pubSub, tools, metrics, actor.getExecutionContext(), this::completeValidation);
+
     this.carrier =
         new LinkCarrier<>(
             LinkConfig.of(Gossipsub.PROTOCOLS, maxRpcBytes),

@@ -40,7 +40,7 @@ final class TopicTable {
     volatile @Nullable TopicConfig config;
     volatile @Nullable TopicValidator validator;
 
-    /** Runs the validator on the events of ordered streams. */
+    /** Runs the validator. */
     volatile @Nullable EventValidation eventValidation;
 
     private int joins;

@@ -29,8 +29,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class MessageHandler {
 
-  private static final long VALIDATION_TIMEOUT_MS = 30_000;
-
   /**
    * The number of invalid messages that one forgery counts as. The validators of honest peers may
    * disagree, but an honest peer never forwards an invalid signature.
@@ -259,7 +257,10 @@ final class MessageHandler {
   void heartbeat() {
     gater.heartbeat();
     reorderBuffer.expire(context.nowMs);
-    context.validationQueue.overdue(context.nowMs - VALIDATION_TIMEOUT_MS).forEach(this::timeOut);
+    context
+        .validationQueue
+        .overdue(context.nowMs - ValidationScheduler.TIMEOUT_MS)
+        .forEach(this::timeOut);
   }
 
   private void timeOut(Pending late) {

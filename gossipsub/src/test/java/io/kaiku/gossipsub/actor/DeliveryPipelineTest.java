@@ -16,21 +16,17 @@ import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
-import io.kaiku.node.protocol.Children;
 import io.kaiku.node.protocol.Tools;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.stream.LongStream;
-import org.apache.pekko.actor.testkit.typed.javadsl.BehaviorTestKit;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests the early dropping of duplicates, and signature verification. {@link ValidatorActorTest}
+ * Tests the early dropping of duplicates, and signature verification. {@link EventValidationTest}
  * covers validators.
  */
 class DeliveryPipelineTest {
@@ -45,21 +41,10 @@ class DeliveryPipelineTest {
   private final RouterMetrics metrics =
       new RouterMetrics(AUTHOR.peerId(), tools, pubSub.counters(), pubSub.duplicates);
   private final DeliveryPipeline pipeline =
-      new DeliveryPipeline(pubSub, tools, metrics, tasks::add, children(), this::onResult);
+      new DeliveryPipeline(pubSub, tools, metrics, tasks::add, this::onResult);
 
   private boolean creditReturned;
   private final Credit credit = new Credit(() -> creditReturned = true);
-
-  private static Children children() {
-    List<ActorContext<Void>> router = new ArrayList<>();
-    BehaviorTestKit.create(
-        Behaviors.<Void>setup(
-            actor -> {
-              router.add(actor);
-              return Behaviors.empty();
-            }));
-    return new Children(router.getFirst(), 10);
-  }
 
   @AfterEach
   void removeMetrics() {

@@ -3,9 +3,13 @@ package io.kaiku.gossipsub.actor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
+import io.kaiku.gossipsub.core.GossipsubEvent;
+import io.kaiku.gossipsub.core.ValidationScheduler;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent.Deliver;
 import io.kaiku.gossipsub.core.ordering.TestBatches;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -26,7 +30,7 @@ class EventValidationTest implements EventValidation.Output {
   private static final int MAX_CONCURRENT = 3;
 
   private final Deque<Runnable> tasks = new ArrayDeque<>();
-  private final List<Runnable> timeouts = new ArrayList<>();
+  private final ManualPeerServices manual = new ManualPeerServices();
   private final Map<String, CompletableFuture<ValidationResult>> open = new LinkedHashMap<>();
   private final List<String> log = new ArrayList<>();
   private final List<String> batches = new ArrayList<>();
@@ -39,10 +43,7 @@ class EventValidationTest implements EventValidation.Output {
               open.computeIfAbsent(
                   request.message().data().utf8(), event -> new CompletableFuture<>()),
           MAX_CONCURRENT,
-          (delayMs, task) -> {
-            timeouts.add(task);
-            return () -> timeouts.remove(task);
-          },
+          manual.tools(),
           tasks::add,
           this);
 
@@ -50,7 +51,7 @@ class EventValidationTest implements EventValidation.Output {
     while (!tasks.isEmpty()) {
       tasks.remove().run();
     }
-    assertThat(timeouts.size()).isLessThanOrEqualTo(MAX_CONCURRENT);
+    assertThat(manual.pendingTimers()).isLessThanOrEqualTo(MAX_CONCURRENT);
   }
 
   private Deliver add(TestBatches author, String... events) {
@@ -67,6 +68,54 @@ class EventValidationTest implements EventValidation.Output {
 
   private void accept(String... events) {
     List.of(events).forEach(event -> complete(event, ValidationResult.ACCEPT));
+  }
+
+  private void addPlain(String... texts) {
+    for (String text : texts) {
+      var message = GossipMessage.unsigned("t", Bytes.utf8(text));
+      validation.add(
+          new GossipsubEvent.Validate(1, message.data(), message, a.author(), false, true),
+          result -> log.add(text + " " + result));
+    }
+    run();
+  }
+
+  @Test
+  void plainMessagesAndEventsShareTheLimitAndTakeTurns() {
+    add(a, "a1", "a2", "a3", "a4", "a5");
+    addPlain("p1", "p2", "p3");
+
+    accept("a1", "a2", "a3");
+    assertThat(open.keySet()).containsExactly("p1", "a4", "p2");
+    complete("p2", ValidationResult.REJECT);
+    accept("p1");
+    assertThat(open.keySet()).containsExactly("a4", "a5", "p3");
+    assertThat(log).endsWith("p2 REJECT", "p1 ACCEPT");
+  }
+
+  @Test
+  void aFailureCountsAsIgnored() {
+    addPlain("failed", "null");
+
+    open.get("failed").completeExceptionally(new AssertionError("on purpose"));
+    complete("null", null);
+
+    assertThat(log).containsExactly("failure", "failed IGNORE", "failure", "null IGNORE");
+  }
+
+  @Test
+  void plainMessagesTimeOutAlsoWhileTheyWait() {
+    addPlain("p1", "p2", "p3", "waiting");
+    manual.advanceTo(20_000);
+    addPlain("later");
+
+    manual.advanceTo(ValidationScheduler.TIMEOUT_MS);
+    run();
+    accept("p1", "later");
+
+    assertThat(open).doesNotContainKey("waiting");
+    assertThat(log)
+        .containsExactly("timed out", "timed out", "timed out", "timed out", "later ACCEPT");
   }
 
   @Test
@@ -100,7 +149,7 @@ class EventValidationTest implements EventValidation.Output {
     add(a, "a9");
     accept("a3", "a9", "a1");
 
-    timeouts.removeFirst().run();
+    manual.advanceTo(ValidationScheduler.TIMEOUT_MS);
     accept("a2");
 
     assertThat(log).containsExactly("a1", "timed out", "missed 1", "a3", "missed 5", "a9");
@@ -201,12 +250,17 @@ class EventValidationTest implements EventValidation.Output {
   }
 
   @Override
-  public void ignored(@Nullable Throwable failure) {
+  public void ignored() {
     log.add("ignored");
   }
 
   @Override
-  public void timedOut() {
+  public void failed(@Nullable Throwable failure) {
+    log.add("failure");
+  }
+
+  @Override
+  public void timedOut(boolean isEvent) {
     log.add("timed out");
   }
 }

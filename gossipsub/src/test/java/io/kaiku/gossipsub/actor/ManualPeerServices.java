@@ -41,6 +41,10 @@ public final class ManualPeerServices {
     due.forEach(scheduled -> scheduled.task().run());
   }
 
+  public int pendingTimers() {
+    return pendingTimers.size();
+  }
+
   /** Returns the counter values by name. */
   public Map<String, Long> counts() {
     return Map.copyOf(counts);

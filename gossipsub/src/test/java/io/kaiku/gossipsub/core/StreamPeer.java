@@ -2,6 +2,7 @@ package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
+import io.kaiku.gossipsub.core.ordering.SealScheduler;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.Extension;
@@ -86,12 +87,19 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
   /** The neighbours whose announcement of extensions is outstanding. */
   private final Set<PeerId> awaitingHello = new HashSet<>();
 
+  private final List<ValidationScheduler.Call> calls = new ArrayList<>();
+  private final ValidationScheduler validation =
+      new ValidationScheduler(3, this::nowMs, calls::add, new Validated());
   private final String name;
   private final StreamWriter writer;
 
   /** The difference between this peer's clock and the simulator's. */
   private final long clockOffsetMs;
 
+  private final SealScheduler<StreamPeer> sealing = new SealScheduler<>();
+  private final SealScheduler.Slot<StreamPeer> slot = new SealScheduler.Slot<>(this);
+  private int openEvents;
+  int sealedBatches;
   private long tokens;
   private boolean frozen;
 
@@ -150,6 +158,26 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
     return commandFor(messages);
   }
 
+  /**
+   * Publishes an event as the sealing rule decides. The caller must cause a step each millisecond.
+   */
+  void offer() {
+    if (openEvents++ == 0 && sealing.onOpened(slot, nowNanos())) {
+      seal();
+    }
+  }
+
+  private void seal() {
+    command(publish(openEvents));
+    openEvents = 0;
+    sealedBatches++;
+    sealing.onSealed(slot, nowNanos());
+  }
+
+  private long nowNanos() {
+    return world.nowMs() * 1_000_000;
+  }
+
   /** Sends an RPC with the next step, whatever the router does. */
   void inject(PeerId to, Rpc rpc) {
     injected.add(Map.entry(to, rpc));
@@ -180,6 +208,9 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
       return;
     }
     inputs.add(in);
+    if (sealing.poll(nowNanos()) != null) {
+      seal();
+    }
     injected.forEach(message -> out.send(message.getKey(), message.getValue()));
     injected.clear();
     while (!frozen && !inputs.isEmpty()) {
@@ -249,6 +280,8 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
                   isSigned(request.message()) ? ValidationResult.ACCEPT : ValidationResult.FORGED));
       case GossipsubEvent.Delivered delivered -> record(delivered.message().data());
       case GossipsubEvent.Ordering(var output) -> bug.apply(output).forEach(this::onOrdering);
+      case GossipsubEvent.Dispatched batch when !slot.isIdle() -> sealing.onDispatched(slot);
+      case GossipsubEvent.Published result when !slot.isIdle() -> sealing.onFinished(slot);
       case GossipsubEvent.Flushed() -> flushed = true;
       case GossipsubEvent.PublishRejected rejected -> throw new AssertionError(rejected);
       default -> {}
@@ -257,16 +290,8 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
 
   private void onOrdering(OrderingEvent event) {
     switch (event) {
-      case OrderingEvent.Deliver events when verdict == ValidationResult.REJECT ->
-          command(new GossipsubCommand.RejectBatch(events.batch()));
-      case OrderingEvent.Deliver events -> {
-        if (verdict != null) {
-          command(new GossipsubCommand.AcceptBatch(events.batch()));
-        }
-        for (int i = events.next(0); i >= 0 && !events.repeated(); i = events.next(i + 1)) {
-          record(events.batch().entry(i).payload());
-        }
-      }
+      case OrderingEvent.Deliver events when verdict != null -> validate(events);
+      case OrderingEvent.Deliver events -> record(events);
       case OrderingEvent.Missed(var stream, long count) -> {
         if (history != null) {
           history.missed(count);
@@ -286,6 +311,53 @@ final class StreamPeer implements Machine<GossipsubCommand, Rpc, GossipsubTimer,
           counts.merge(counter, count, Long::sum);
       case OrderingEvent.Unconfirmed late -> unconfirmed++;
       case OrderingEvent.CopiesStarted started -> {}
+    }
+  }
+
+  /** Runs the real scheduler, whose concurrent calls end in any order. */
+  private void validate(OrderingEvent.Deliver events) {
+    validation.add(events);
+    while (!calls.isEmpty()) {
+      validation.onResult(calls.remove(random.nextInt(calls.size())), verdict);
+    }
+  }
+
+  private final class Validated implements ValidationScheduler.Output {
+    @Override
+    public void accepted(OrderingEvent.Deliver events) {
+      record(events);
+    }
+
+    @Override
+    public void batchAccepted(Batch batch) {
+      command(new GossipsubCommand.AcceptBatch(batch));
+    }
+
+    @Override
+    public void batchRejected(Batch batch) {
+      command(new GossipsubCommand.RejectBatch(batch));
+    }
+
+    @Override
+    public void missed(long count) {
+      throw new AssertionError("no validation waits");
+    }
+
+    @Override
+    public void timedOut(boolean isEvent) {
+      throw new AssertionError("no validation waits");
+    }
+
+    @Override
+    public void rejected(PeerId author) {}
+
+    @Override
+    public void ignored() {}
+  }
+
+  private void record(OrderingEvent.Deliver events) {
+    for (int i = events.next(0); i >= 0 && !events.repeated(); i = events.next(i + 1)) {
+      record(events.batch().entry(i).payload());
     }
   }
 
