@@ -8,6 +8,7 @@ import io.kaiku.lab.bench.bus.BusSystem;
 import io.kaiku.lab.bench.bus.NatsServer;
 import io.kaiku.lab.bench.bus.Payload;
 import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.bus.ZenohWorker;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -23,7 +24,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Compares the event bus with NATS and with Pekko's Distributed Publish Subscribe. */
+/** Compares the event bus with NATS, Zenoh and Pekko's Distributed Publish Subscribe. */
 @Command(
     name = "bus",
     description =
@@ -39,8 +40,10 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
   @Option(
       names = "--against",
       split = ",",
-      paramLabel = "nats,pekko",
-      description = "Also measure these systems, with TLS. NATS is built with Go on first use.")
+      paramLabel = "nats,pekko,zenoh",
+      description =
+          "Also measure these systems, with TLS. On first use, NATS is built with Go, and Zenoh"
+              + " with Cargo.")
   private List<String> against = new ArrayList<>();
 
   @Option(
@@ -87,6 +90,9 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
     if (rivals.contains(BusSystem.NATS)) {
       NatsServer.build();
     }
+    if (rivals.contains(BusSystem.ZENOH)) {
+      ZenohWorker.build();
+    }
     Path directory = BenchDirectory.create();
     if (!rivals.isEmpty()) {
       new TlsCredentials(directory).generate();
@@ -107,8 +113,8 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
     for (String name : against) {
       OptionChecks.require(
           spec,
-          name.equals("nats") || name.equals("pekko"),
-          "--against accepts nats, pekko, not " + name);
+          List.of("nats", "pekko", "zenoh").contains(name),
+          "--against accepts nats, pekko, zenoh, not " + name);
     }
     OptionChecks.require(
         spec,
@@ -122,6 +128,14 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
             || options.traffic().awaiting() == 0,
         "--awaiting with --round-trip-ms has no rival, because a broker acknowledges before the"
             + " delay");
+    OptionChecks.require(
+        spec,
+        !against.contains("zenoh") || options.traffic().awaiting() == 0,
+        "Zenoh cannot be measured with --awaiting, because it acknowledges no event");
+    OptionChecks.require(
+        spec,
+        options.traffic().dataCentres() == 1 || against.stream().allMatch("nats"::equals),
+        "with --data-centres, the only rival is nats");
     return Stream.of(BusSystem.values()).filter(rival -> against.contains(rival.label())).toList();
   }
 
@@ -139,6 +153,10 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
     var workloads = new ArrayList<BusWorkload>();
     for (int subscribers : subscriberCounts) {
       OptionChecks.check(spec, "--subscribers", subscribers, 1, MAX_SUBSCRIBERS);
+      OptionChecks.require(
+          spec,
+          subscribers + 1 >= options.traffic().dataCentres(),
+          "each of the --data-centres needs a process, so raise --subscribers");
       if (throughput) {
         sizes.forEach(
             size ->
@@ -162,6 +180,7 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
             .put("topics", options.traffic().topics())
             .put("roundTripMs", options.traffic().roundTripMs())
             .put("awaiting", options.traffic().awaiting())
+            .put("dataCentres", options.traffic().dataCentres())
             .put("rate", options.traffic().rate())
             .put("content", options.content().label())
             .put("warmUpSeconds", options.warmUpS)
@@ -172,6 +191,9 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
             .put("jdk", System.getProperty("java.runtime.version"));
     if (rivals.contains(BusSystem.NATS)) {
       json.put("natsServer", NatsServer.VERSION);
+    }
+    if (rivals.contains(BusSystem.ZENOH)) {
+      json.put("zenoh", ZenohWorker.VERSION);
     }
     var lines = new ArrayList<>(results.lines());
     lines.addFirst(

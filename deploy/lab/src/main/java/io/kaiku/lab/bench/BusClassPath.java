@@ -41,7 +41,7 @@ final class BusClassPath {
   static String of(BusSystem system, boolean withOptional) {
     Stream<String> rival =
         switch (system) {
-          case KAIKU -> Stream.empty();
+          case KAIKU, ZENOH -> Stream.empty();
           case NATS -> rival("io.nats", "jnats");
           case PEKKO -> rival("org.apache.pekko", "pekko-cluster-tools_2.13");
         };

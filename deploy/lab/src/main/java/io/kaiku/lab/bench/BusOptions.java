@@ -80,7 +80,9 @@ final class BusOptions {
   @Option(
       names = "--round-trip-ms",
       paramLabel = "N",
-      description = "Connect each subscriber through a proxy with this round trip, up to 1000.")
+      description =
+          "Put the subscribers into another data centre, behind a proxy with this round trip, up to"
+              + " 1000.")
   private int roundTripMs;
 
   @Option(
@@ -101,8 +103,17 @@ final class BusOptions {
       description = "Fill events with random bytes instead of JSON.")
   private boolean incompressible;
 
+  @Option(
+      names = "--data-centres",
+      paramLabel = "N",
+      defaultValue = "1",
+      description =
+          "Divide the publisher and the subscribers among up to 8 data centres, each with a NATS"
+              + " server of its own (default: 1).")
+  private int dataCentres;
+
   BusWorkload.Traffic traffic() {
-    return new BusWorkload.Traffic(topics, roundTripMs, awaiting, rate);
+    return new BusWorkload.Traffic(topics, roundTripMs, awaiting, rate, dataCentres);
   }
 
   EventContent content() {
@@ -112,6 +123,12 @@ final class BusOptions {
   void validate(CommandSpec spec) {
     OptionChecks.check(spec, "--topics", topics, 1, 5_000);
     OptionChecks.check(spec, "--round-trip-ms", roundTripMs, 0, 1_000);
+    OptionChecks.check(spec, "--data-centres", dataCentres, 1, 8);
+    OptionChecks.require(
+        spec,
+        dataCentres == 1 || roundTripMs == 0,
+        "--data-centres cannot be combined with --round-trip-ms, because the subscribers would"
+            + " bypass the proxy");
     OptionChecks.check(spec, "--awaiting", awaiting, 0, 1_024);
     OptionChecks.check(spec, "--rate", rate, 1, 20_000);
     OptionChecks.check(spec, "--seconds", seconds, 1, MAX_SECONDS);

@@ -82,7 +82,7 @@ final class BusResults implements Figures {
     var values = new LinkedHashMap<String, Double>();
     outcomes.forEach(
         (workload, bySystem) -> {
-          for (Metric metric : workload.metrics()) {
+          for (Metric metric : figuresOf(workload)) {
             if (metric.name().equals(figure)) {
               bySystem.forEach(
                   (system, outcome) ->
@@ -161,6 +161,9 @@ final class BusResults implements Figures {
         for (Metric metric : workload.metrics()) {
           json.put(metric.name(), SampleSeries.rounded(value(measured, metric).orElseThrow()));
         }
+        value(measured, BusWorkload.PROXY_BYTES)
+            .ifPresent(
+                bytes -> json.put(BusWorkload.PROXY_BYTES.name(), SampleSeries.rounded(bytes)));
         var cpu = JsonFields.document();
         measured
             .cpuMicrosPerEvent()
@@ -187,16 +190,14 @@ final class BusResults implements Figures {
             rivals.stream().map(rival -> "to " + rival.label() + " (target)")));
     outcomes.forEach(
         (workload, bySystem) -> {
-          for (Metric metric : workload.metrics()) {
+          for (Metric metric : figuresOf(workload)) {
             lines.add(
                 row(
-                    workload.describe(),
+                    workload.metrics().contains(metric) ? workload.describe() : "",
                     metric.unit(),
                     systems.stream().map(system -> text(value(bySystem.get(system), metric))),
                     rivals.stream().map(rival -> compare(workload, metric, rival).text())));
           }
-          Stream<String> cpu = systems.stream().map(system -> cpuText(bySystem.get(system)));
-          lines.add(row("", "CPU µs/event", cpu, Stream.empty()));
         });
     failures().forEach(failure -> lines.add("failed: " + failure));
     List<Comparison> targets = targets();
@@ -225,16 +226,14 @@ final class BusResults implements Figures {
   }
 
   private static String text(OptionalDouble value) {
-    return value.isPresent() ? String.format(Locale.ROOT, "%,.0f", value.getAsDouble()) : "failed";
+    return value.isPresent()
+        ? String.format(
+            Locale.ROOT, value.getAsDouble() < 100 ? "%.2f" : "%,.0f", value.getAsDouble())
+        : "failed";
   }
 
-  private static String cpuText(@Nullable BusOutcome outcome) {
-    return outcome instanceof BusOutcome.Measured measured
-        ? String.format(
-            Locale.ROOT,
-            "%,.2f",
-            measured.cpuMicrosPerEvent().values().stream().reduce(0.0, Double::sum))
-        : "-";
+  private static List<Metric> figuresOf(BusWorkload workload) {
+    return Stream.concat(workload.metrics().stream(), workload.costs().stream()).toList();
   }
 
   private List<Comparison> targets() {

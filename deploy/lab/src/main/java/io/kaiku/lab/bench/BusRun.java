@@ -9,6 +9,8 @@ import io.kaiku.lab.bench.bus.DeliveryFaults;
 import io.kaiku.lab.bench.bus.NatsServer;
 import io.kaiku.lab.bench.bus.SharedProgress;
 import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.bus.ZenohWorker;
+import io.kaiku.lab.bench.durable.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,8 +20,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
-import org.jspecify.annotations.Nullable;
 
 /** Measures one system in one {@link BusWorkload}, with processes that it starts and stops. */
 final class BusRun {
@@ -39,10 +41,12 @@ final class BusRun {
   /** The publisher, followed by the subscribers. */
   private final List<WorkerProcess> workers = new ArrayList<>();
 
-  private @Nullable NatsServer broker;
+  private final List<NatsServer> brokers = new ArrayList<>();
+  private final LongAdder proxyBytes = new LongAdder();
 
   /** The state of a run at one time. */
-  private record Sample(long nanos, long position, Map<String, Double> cpuSeconds) {}
+  private record Sample(
+      long nanos, long position, long proxyBytes, Map<String, Double> cpuSeconds) {}
 
   private BusRun(BusSystem system, BusWorkload workload, BusOptions options, Path directory)
       throws IOException {
@@ -77,45 +81,74 @@ final class BusRun {
   private void start() throws IOException {
     String address = "";
     if (system == BusSystem.NATS) {
-      broker = new NatsServer(new TlsCredentials(directory));
-      address = broker.url();
+      startBrokers();
+      address = brokers.getFirst().url();
     }
     address = startWorker("publisher", List.of(), address).ready().path("address").asText();
     if (workload.traffic().roundTripMs() > 0) {
       address =
           DelayProxy.start(
-              address, TimeUnit.MILLISECONDS.toNanos(workload.traffic().roundTripMs()) / 2);
+              address,
+              TimeUnit.MILLISECONDS.toNanos(workload.traffic().roundTripMs()) / 2,
+              proxyBytes);
     }
     int timedEvents = workload.kind() == BusWorkload.Kind.LATENCY ? timedEvents() : 0;
     var heap = List.of("-Xmx" + options.subscriberHeapMiB + "m");
     for (int i = 0; i < workload.subscribers(); i++) {
-      startWorker("subscriber" + (i + 1), heap, address)
+      startWorker(
+              "subscriber" + (i + 1),
+              heap,
+              brokers.size() > 1 ? brokers.get(workload.dataCentreOf(i + 1)).url() : address)
           .execute("subscribe " + i + ' ' + timedEvents);
     }
     publisher().execute("probe " + options.window(workload.bytes()));
+  }
+
+  private void startBrokers() throws IOException {
+    int count = workload.traffic().dataCentres();
+    List<Integer> ports = new ArrayList<>();
+    for (int index = 0; index < count; index++) {
+      ports.add(FreePorts.next());
+      brokers.add(
+          new NatsServer(
+              new TlsCredentials(directory), count == 1 ? "" : NatsServer.gateway(index, ports)));
+      var unused = brokers.getLast().url();
+    }
   }
 
   private WorkerProcess startWorker(String role, List<String> jvmOptions, String address)
       throws IOException {
     String size = workload.bytes() + "x" + workload.subscribers();
     String name = String.join("-", system.label(), workload.kind().label(), size, role);
-    var command = new ArrayList<>(WorkerProcess.plainJava());
-    command.addAll(jvmOptions);
-    options.jvmOptions.forEach(option -> command.add(option.replace("{name}", name)));
+    var command = new ArrayList<String>();
+    String content = options.content().name();
+    if (system == BusSystem.ZENOH) {
+      command.add(ZenohWorker.build().toString());
+      content = Files.write(directory.resolve("content"), options.content().sample()).toString();
+    } else {
+      command.addAll(WorkerProcess.plainJava());
+      command.addAll(jvmOptions);
+      options.jvmOptions.forEach(option -> command.add(option.replace("{name}", name)));
+      command.addAll(
+          List.of(
+              "-cp",
+              BusClassPath.of(system, options.optionalLibraries),
+              BusWorker.class.getName()));
+    }
     command.addAll(
         List.of(
-            "-cp",
-            BusClassPath.of(system, options.optionalLibraries),
-            BusWorker.class.getName(),
             system.name(),
             address,
             directory.toString(),
             progressFile.toString(),
             Integer.toString(workload.subscribers()),
             Integer.toString(workload.bytes()),
-            options.content().name(),
+            content,
             Integer.toString(workload.traffic().topics()),
-            Integer.toString(workload.traffic().streams())));
+            Integer.toString(workload.traffic().streams()),
+            workload.dataCentreOf(workload.subscribers()) == 0
+                ? ""
+                : "dc" + workload.dataCentreOf(workers.size())));
     workers.add(WorkerProcess.start(List.of(), command));
     return workers.getLast();
   }
@@ -124,9 +157,7 @@ final class BusRun {
     progress.stop();
     // The publisher is last, because subscribers would redial their seed.
     workers.reversed().forEach(WorkerProcess::close);
-    if (broker != null) {
-      broker.close();
-    }
+    brokers.forEach(NatsServer::close);
   }
 
   private BusOutcome throughput() {
@@ -186,8 +217,17 @@ final class BusRun {
     var cpuMicros = new LinkedHashMap<>(last.cpuSeconds);
     first.cpuSeconds.forEach(
         (role, before) -> cpuMicros.merge(role, before, (to, from) -> (to - from) * 1e6 / events));
+    var figures = new HashMap<>(values);
+    figures.put(BusWorkload.CPU, cpuMicros.values().stream().reduce(0.0, Double::sum));
+    if (workload.traffic().roundTripMs() > 0) {
+      long bytes = last.proxyBytes - first.proxyBytes;
+      if (bytes < events) {
+        return new BusOutcome.Failed("the events have bypassed the proxy");
+      }
+      figures.put(BusWorkload.PROXY_BYTES, (double) bytes / events);
+    }
     return new BusOutcome.Measured(
-        values, cpuMicros, published.path("nativeSignatures").asBoolean());
+        figures, cpuMicros, published.path("nativeSignatures").asBoolean());
   }
 
   private Sample sample() {
@@ -195,10 +235,10 @@ final class BusRun {
     cpuSeconds.put("publisher", publisher().cpuSeconds());
     cpuSeconds.put(
         "subscribers", subscribers().stream().mapToDouble(WorkerProcess::cpuSeconds).sum());
-    if (broker != null) {
-      cpuSeconds.put("broker", broker.cpuSeconds());
+    if (!brokers.isEmpty()) {
+      cpuSeconds.put("broker", brokers.stream().mapToDouble(NatsServer::cpuSeconds).sum());
     }
-    return new Sample(System.nanoTime(), progress.slowest(), cpuSeconds);
+    return new Sample(System.nanoTime(), progress.slowest(), proxyBytes.sum(), cpuSeconds);
   }
 
   /** Waits for a time, and fails early if a worker exits. */

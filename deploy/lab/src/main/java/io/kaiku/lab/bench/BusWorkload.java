@@ -4,6 +4,7 @@ import io.kaiku.lab.bench.Benchmark.Metric;
 import io.kaiku.lab.bench.bus.BusSystem;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.OptionalDouble;
 
 /** One workload of {@code kaiku bench bus}, with Kaiku's targets for it. */
@@ -11,6 +12,8 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
   static final Metric RATE = new Metric("eventsPerSecond", "events/s", true);
   static final Metric P50 = new Metric("p50Micros", "p50 µs", false);
   static final Metric P99 = new Metric("p99Micros", "p99 µs", false);
+  static final Metric CPU = new Metric("cpuMicrosPerEvent", "CPU µs/event", false);
+  static final Metric PROXY_BYTES = new Metric("proxyBytesPerEvent", "bytes/event", false);
 
   /** The size and the default rate of the events whose latency is measured. */
   static final int LATENCY_BYTES = 128;
@@ -19,6 +22,7 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
 
   private static final List<Integer> TARGET_BYTES = List.of(128, 1_024, 16_384);
   private static final List<Integer> TARGET_SUBSCRIBERS = List.of(1, 4);
+  private static final Map<Integer, Double> FLOOD_TARGETS = Map.of(128, 4.0, 1_024, 1.3);
 
   /** What a workload measures. */
   enum Kind {
@@ -37,8 +41,8 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
    * @param awaiting the threads that await each publish, or 0 for one thread that does not wait
    * @param rate the events a second at which latency is measured
    */
-  record Traffic(int topics, int roundTripMs, int awaiting, int rate) {
-    static final Traffic SIMPLE = new Traffic(1, 0, 0, LATENCY_RATE);
+  record Traffic(int topics, int roundTripMs, int awaiting, int rate, int dataCentres) {
+    static final Traffic SIMPLE = new Traffic(1, 0, 0, LATENCY_RATE, 1);
 
     int streams() {
       return Math.max(topics, awaiting);
@@ -47,6 +51,7 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
     String describe() {
       return (topics == 1 ? "" : "; " + topics + " topics")
           + (roundTripMs == 0 ? "" : "; round trip " + roundTripMs + " ms")
+          + (dataCentres == 1 ? "" : "; " + dataCentres + " data centres")
           + (awaiting == 0 ? "" : "; " + awaiting + " awaiting threads")
           + (rate == LATENCY_RATE ? "" : "; latency at " + rate + " events/s");
     }
@@ -54,6 +59,18 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
 
   BusWorkload(Kind kind, int bytes, int subscribers) {
     this(kind, bytes, subscribers, Traffic.SIMPLE);
+  }
+
+  /** Returns the index of a worker's data centre. The publisher is worker 0. */
+  int dataCentreOf(int worker) {
+    return traffic.roundTripMs > 0
+        ? Math.min(worker, 1)
+        : worker * traffic.dataCentres / (subscribers + 1);
+  }
+
+  /** Returns the figures that explain the {@link #metrics}. */
+  List<Metric> costs() {
+    return traffic.roundTripMs > 0 ? List.of(CPU, PROXY_BYTES) : List.of(CPU);
   }
 
   List<Metric> metrics() {
@@ -66,8 +83,10 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
 
   /** Returns the least {@link Metric#ratio} to a rival that Kaiku should reach, if there is one. */
   OptionalDouble target(Metric metric, BusSystem rival) {
-    if ((traffic.equals(Traffic.SIMPLE) && !TARGET_BYTES.contains(bytes))
-        || !TARGET_SUBSCRIBERS.contains(subscribers)) {
+    if (rival == BusSystem.ZENOH
+        || !metrics().contains(metric)
+        || (traffic.equals(Traffic.SIMPLE)
+            && !(TARGET_BYTES.contains(bytes) && TARGET_SUBSCRIBERS.contains(subscribers)))) {
       return OptionalDouble.empty();
     }
     if (rival == BusSystem.PEKKO) {
@@ -80,6 +99,7 @@ record BusWorkload(Kind kind, int bytes, int subscribers, Traffic traffic) {
       boolean isFlood = metric.equals(RATE) && traffic.awaiting == 0 && traffic.roundTripMs == 0;
       return OptionalDouble.of(isFlood && traffic.topics > 1 ? 1.2 : 1);
     }
-    return OptionalDouble.of(metric.equals(RATE) && bytes == 128 && subscribers == 1 ? 1.5 : 1);
+    return OptionalDouble.of(
+        metric.equals(RATE) && subscribers == 1 ? FLOOD_TARGETS.getOrDefault(bytes, 1.0) : 1);
   }
 }

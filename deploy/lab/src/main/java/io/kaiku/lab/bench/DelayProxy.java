@@ -10,6 +10,7 @@ import java.net.Socket;
 import java.util.Arrays;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 
 /**
@@ -35,30 +36,36 @@ final class DelayProxy {
    * proxy's port.
    */
   static String start(String address, long delayNanos) throws IOException {
+    return start(address, delayNanos, new LongAdder());
+  }
+
+  /** Starts a proxy that counts the bytes of both directions. */
+  static String start(String address, long delayNanos, LongAdder bytes) throws IOException {
     String port = address.replaceFirst("^.*(/tcp/|:)", "").replaceFirst("/.*", "");
     InetAddress loopback = InetAddress.getLoopbackAddress();
     var target = new InetSocketAddress(loopback, Integer.parseInt(port));
     var listening = new ServerSocket(0, 0, loopback);
-    Thread.startVirtualThread(() -> accept(listening, target, delayNanos));
+    Thread.startVirtualThread(() -> accept(listening, target, delayNanos, bytes));
     return address.replaceFirst("\\b" + port + "\\b", "" + listening.getLocalPort());
   }
 
-  private static void accept(ServerSocket listening, InetSocketAddress target, long delayNanos) {
+  private static void accept(
+      ServerSocket listening, InetSocketAddress target, long delayNanos, LongAdder bytes) {
     try {
       while (true) {
         var client = listening.accept();
         var server = new Socket(target.getAddress(), target.getPort());
         client.setTcpNoDelay(true);
         server.setTcpNoDelay(true);
-        forward(client, server, delayNanos);
-        forward(server, client, delayNanos);
+        forward(client, server, delayNanos, bytes);
+        forward(server, client, delayNanos, bytes);
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  private static void forward(Socket from, Socket to, long delayNanos) {
+  private static void forward(Socket from, Socket to, long delayNanos, LongAdder bytes) {
     BlockingQueue<Delayed> queue = new LinkedBlockingQueue<>(MAX_QUEUED_CHUNKS);
     Thread.startVirtualThread(
         () -> {
@@ -67,6 +74,7 @@ final class DelayProxy {
             int size;
             do {
               size = Math.max(0, from.getInputStream().read(buffer));
+              bytes.add(size);
               queue.put(
                   new Delayed(
                       Bytes.wrap(Arrays.copyOf(buffer, size)), System.nanoTime() + delayNanos));

@@ -7,6 +7,7 @@ enum Rival {
   NETTY(Contender.FLOOR, "plain Netty"),
   NATS("nats", "NATS"),
   PEKKO("pekko", "Pekko"),
+  ZENOH("zenoh", "Zenoh"),
   GRPC("grpc", "grpc-java"),
   JETSTREAM("nats", "JetStream"),
   KAFKA("kafka", "Kafka");
@@ -22,6 +23,11 @@ enum Rival {
   /** Returns the name in {@code --against} and in JSON. */
   String label() {
     return label;
+  }
+
+  /** Returns whether it counts in ratios and targets, instead of only being shown. */
+  boolean isRated() {
+    return this != ZENOH;
   }
 
   /** Returns the name in tables. */

@@ -61,7 +61,7 @@ record RowResult(Suite.Run run, Suite.Row row, Map<String, Double> values, Strin
   }
 
   String describeTarget() {
-    return row.target().describe(metric(), run.rivals());
+    return row.target().describe(metric(), run.rated());
   }
 
   private double threshold() {
@@ -78,7 +78,7 @@ record RowResult(Suite.Run run, Suite.Row row, Map<String, Double> values, Strin
 
   private Map<Rival, Double> rivals() {
     var rivals = new EnumMap<Rival, Double>(Rival.class);
-    run.rivals().forEach(rival -> rivals.put(rival, values.get(rival.label())));
+    run.rated().forEach(rival -> rivals.put(rival, values.get(rival.label())));
     return rivals;
   }
 

@@ -19,6 +19,8 @@ final class Suite {
   private static final String DURABLE = "Durable topics";
 
   private static final List<Rival> PEERS = List.of(Rival.GO, Rival.RUST);
+  private static final List<Rival> NATS = List.of(Rival.NATS);
+  private static final List<Rival> WITH_ZENOH = List.of(Rival.NATS, Rival.ZENOH);
   private static final Target AS_FAST = Target.ratio(1);
 
   /** The time that a system takes in a quick run, most of it to start. */
@@ -56,6 +58,10 @@ final class Suite {
     /** Returns the command that repeats this run. */
     String command() {
       return "kaiku bench " + String.join(" ", arguments());
+    }
+
+    List<Rival> rated() {
+      return rivals.stream().filter(Rival::isRated).toList();
     }
 
     int seconds() {
@@ -100,8 +106,31 @@ final class Suite {
         wan(),
         memory(),
         busThroughput(128, "128", "128 B"),
+        busThroughput(1 << 10, "1k", "1 KiB"),
         busThroughput(16 << 10, "16k", "16 KiB"),
         busLatency(),
+        fleet("far", "1 KiB over 80 ms", "--bytes 1024 --round-trip-ms 80", 1, WITH_ZENOH),
+        fleet(
+            "far-random",
+            "1 KiB over 80 ms, incompressible",
+            "--bytes 1024 --round-trip-ms 80 --incompressible",
+            1,
+            NATS),
+        fleet("topics", "512 B on 200 topics", "--bytes 512 --topics 200", 1.2, WITH_ZENOH),
+        fleet(
+            "topics-random",
+            "512 B on 200 topics, incompressible",
+            "--bytes 512 --topics 200 --incompressible",
+            1.2,
+            NATS),
+        fleet("awaiting", "512 B, awaited by 32 threads", "--bytes 512 --awaiting 32", 1, NATS),
+        fleet(
+            "sites",
+            "512 B to three data centres",
+            "--bytes 512 --data-centres 3 --subscribers 5",
+            1,
+            NATS),
+        everydayRate(),
         calls(),
         durable(1, "one copy"),
         durable(3, "three copies"));
@@ -198,6 +227,33 @@ final class Suite {
         List.of(Rival.NATS, Rival.PEKKO),
         expected(45),
         List.of(rows));
+  }
+
+  /**
+   * The window holds several round trips at the rate of any system, and the heap holds the window.
+   */
+  private Run fleet(String name, String title, String traffic, double target, List<Rival> rivals) {
+    String options = traffic.contains("--subscribers") ? traffic : traffic + " --subscribers 1";
+    return new Run(
+        BUS,
+        timed("bus --only throughput --window-mib 64 --subscriber-heap-mib 1024 " + options),
+        rivals,
+        expected(45),
+        List.of(new Row("bus-" + name, title, perSecond(BusWorkload.RATE), Target.ratio(target))));
+  }
+
+  private Run everydayRate() {
+    String title = "3,000 a second on 50 topics, ";
+    return new Run(
+        BUS,
+        timed("bus --subscribers 1 --only latency --topics 50 --rate 3000"),
+        WITH_ZENOH,
+        expected(45),
+        List.of(
+            new Row("bus-everyday-cpu", title + "CPU per event", micros(BusWorkload.CPU), AS_FAST),
+            new Row("bus-everyday-p50", title + "p50", micros(BusWorkload.P50), AS_FAST),
+            new Row(
+                "bus-everyday-p99", title + "p99", micros(BusWorkload.P99), Target.ratio(0.5))));
   }
 
   private static Target busTarget(BusWorkload workload, Metric metric) {

@@ -26,7 +26,7 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "all",
     description =
-        "Compare Kaiku with its rivals and its targets, in about 35 minutes. Writes results.md,"
+        "Compare Kaiku with its rivals and its targets, in about 50 minutes. Writes results.md,"
             + " results.json and ratios.svg. Exits with 1 if a row could not be measured, but not"
             + " for a missed target.")
 final class SuiteCommand implements Callable<Integer> {
@@ -44,8 +44,8 @@ final class SuiteCommand implements Callable<Integer> {
       split = ",",
       paramLabel = "RIVAL",
       description =
-          "Compare only with these of go, rust, floor, nats, pekko, grpc and kafka, and omit the"
-              + " rows that have none of them.")
+          "Compare only with these of go, rust, floor, nats, pekko, zenoh, grpc and kafka, and omit"
+              + " the rows that have none of them.")
   private List<String> against = new ArrayList<>();
 
   @Option(
@@ -105,7 +105,7 @@ final class SuiteCommand implements Callable<Integer> {
                     run.select(
                         row -> only.isEmpty() || only.stream().anyMatch(row::matches),
                         rival -> against.isEmpty() || against.contains(rival.label())))
-            .filter(run -> !run.rows().isEmpty() && !run.rivals().isEmpty())
+            .filter(run -> !run.rows().isEmpty() && !run.rated().isEmpty())
             .toList();
     for (String selector : only) {
       OptionChecks.require(

@@ -44,9 +44,9 @@ class SuiteCommandTest {
   }
 
   @Test
-  void theDefaultRunIsExpectedToTakeAtMost35Minutes() {
+  void theDefaultRunIsExpectedToTakeAtMost50Minutes() {
     assertThat(new Suite(false, directory).runs().stream().mapToInt(Run::seconds).sum())
-        .isLessThanOrEqualTo(35 * 60);
+        .isLessThanOrEqualTo(50 * 60);
   }
 
   @Test

@@ -6,7 +6,8 @@ import java.util.Locale;
 public enum BusSystem {
   KAIKU,
   NATS,
-  PEKKO;
+  PEKKO,
+  ZENOH;
 
   /** Returns the name in options and results. */
   public String label() {

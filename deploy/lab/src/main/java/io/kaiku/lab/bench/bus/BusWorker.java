@@ -38,7 +38,8 @@ public final class BusWorker {
   /**
    * Runs a worker. The arguments are the {@link BusSystem}, the address to join or an empty string,
    * the directory of the {@link TlsCredentials}, the file of the {@link SharedProgress}, the number
-   * of subscribers, and the size, the content, the topics and the streams of the events.
+   * of subscribers, the size, the content, the topics and the streams of the events, and the data
+   * centre or an empty string.
    */
   public static void main(String[] arguments) {
     Logging.initialize();
@@ -54,7 +55,7 @@ public final class BusWorker {
               Integer.parseInt(arguments[8]));
       List<String> topics = BusClient.topicNames(shape.topics());
       BusClient client =
-          connect(BusSystem.valueOf(arguments[0]), arguments[1], credentials, topics);
+          connect(BusSystem.valueOf(arguments[0]), arguments[1], arguments[9], credentials, topics);
       new BusWorker(client, progress, shape).serve();
     } catch (IOException | GeneralSecurityException | InterruptedException | RuntimeException e) {
       String message = e instanceof CommandException ? e.getMessage() : e.toString();
@@ -65,11 +66,16 @@ public final class BusWorker {
   }
 
   private static BusClient connect(
-      BusSystem system, String address, TlsCredentials credentials, List<String> topics)
+      BusSystem system,
+      String address,
+      String dataCentre,
+      TlsCredentials credentials,
+      List<String> topics)
       throws IOException, GeneralSecurityException, InterruptedException {
     return switch (system) {
-      case KAIKU -> new KaikuClient(address, topics);
+      case KAIKU -> new KaikuClient(address, dataCentre, topics);
       case NATS -> new NatsClient(address, credentials, topics);
+      case ZENOH -> throw new IllegalArgumentException("Zenoh has a worker of its own");
       case PEKKO -> new PekkoClient(address, credentials, topics);
     };
   }

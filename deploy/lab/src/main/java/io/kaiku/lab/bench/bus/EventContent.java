@@ -25,7 +25,7 @@ public enum EventContent {
   }
 
   /** Returns the bytes that events copy in turn, which costs every system the same. */
-  byte[] sample() {
+  public byte[] sample() {
     var random = new SplittableRandom(1);
     if (this == RANDOM) {
       var bytes = new byte[SAMPLE_BYTES];

@@ -15,8 +15,11 @@ final class KaikuClient implements BusClient {
   private final List<EventTopic<Bytes>> topics;
 
   /** Starts a bus. The seed is empty for the first one. */
-  KaikuClient(String seed, List<String> names) {
+  KaikuClient(String seed, String dataCentre, List<String> names) {
     var builder = EventBus.builder().listen(CommandPeer.LOOPBACK);
+    if (!dataCentre.isEmpty()) {
+      builder.dataCentre(dataCentre);
+    }
     bus = (seed.isEmpty() ? builder : builder.seeds(seed)).startBlocking();
     topics = names.stream().map(name -> bus.topic(name, Codec.bytes())).toList();
   }

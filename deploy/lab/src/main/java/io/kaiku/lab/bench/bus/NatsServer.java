@@ -7,10 +7,14 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /** A NATS server process that requires TLS and listens on a free loopback port. */
 public final class NatsServer extends ServerProcess {
@@ -47,6 +51,29 @@ public final class NatsServer extends ServerProcess {
   public NatsServer(TlsCredentials credentials, String settings) throws IOException {
     super(command(credentials.directory(), SETTINGS + settings));
     Thread.ofPlatform().daemon().start(this::readLog);
+  }
+
+  /**
+   * Returns the settings of a server whose gateway connects over TLS to those with a lower index.
+   */
+  public static String gateway(int index, List<Integer> ports) {
+    String others =
+        IntStream.range(0, index)
+            .mapToObj(
+                other ->
+                    "{ name: dc" + other + ", url: \"tls://127.0.0.1:" + ports.get(other) + "\" }")
+            .collect(Collectors.joining(", "));
+    return String.format(
+        Locale.ROOT,
+        """
+        gateway {
+          name: dc%d, listen: "127.0.0.1:%d", gateways: [%s]
+          tls { cert_file: "certificate.pem", key_file: "key.pem", ca_file: "certificate.pem", timeout: 30 }
+        }
+        """,
+        index,
+        ports.get(index),
+        others);
   }
 
   private static ProcessBuilder command(Path directory, String settings) throws IOException {
