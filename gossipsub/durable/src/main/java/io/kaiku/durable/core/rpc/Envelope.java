@@ -201,7 +201,8 @@ public record Envelope(String topic, DurableMessage message) {
             .setReplica(request.replica())
             .setIncarnation(request.cursor().incarnation())
             .setChange(request.cursor().change())
-            .setWaitMs(request.waitMs());
+            .setWaitMs(request.waitMs())
+            .setExtraBytes(request.extraBytes());
     request
         .wants()
         .forEach(
@@ -351,7 +352,8 @@ public record Envelope(String topic, DurableMessage message) {
                 body.getReplica(),
                 new Cursor(body.getIncarnation(), number(body.getChange())),
                 wants,
-                number(body.getWaitMs()));
+                number(body.getWaitMs()),
+                body.getExtraBytes());
           }
           case PAGE ->
               new Page(
