@@ -237,7 +237,7 @@ public final class ClientCall {
       while (true) {
         requireNotCancelled();
         ClientMultiplexer multiplexer = mayMultiplex ? replica.multiplexer() : null;
-        if (multiplexer != null && isSmall()) {
+        if (multiplexer != null && isSmall() && multiplexer.admits(request)) {
           if (acquired) {
             acquired = false;
             replica.release(null);

@@ -1,7 +1,9 @@
 package io.kaiku.services.call;
 
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.services.core.CallFrame;
+import io.kaiku.services.core.MultiplexLimit;
 import io.kaiku.services.core.Status;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +27,7 @@ final class ClientMultiplexer {
 
   private final CallChannel shared;
   private final Semaphore window;
+  private final MultiplexLimit limit;
   private final Map<Long, Call> unanswered = new ConcurrentHashMap<>();
 
   /** Keeps the frames in the order in which their contexts were compared. */
@@ -33,16 +36,26 @@ final class ClientMultiplexer {
   private long lastId;
   private volatile boolean closed;
 
-  private ClientMultiplexer(CallChannel shared, int windowBytes) {
+  private ClientMultiplexer(CallChannel shared, int windowBytes, MultiplexLimit limit) {
+    this.limit = limit;
     this.shared = shared;
     this.window = new Semaphore(windowBytes, true);
   }
 
   /** Takes over an idle channel on which the server has offered multiplexing. */
-  static ClientMultiplexer start(CallChannel shared, int windowBytes) {
-    var multiplexer = new ClientMultiplexer(shared, windowBytes);
+  static ClientMultiplexer start(CallChannel shared, int windowBytes, MultiplexLimit limit) {
+    var multiplexer = new ClientMultiplexer(shared, windowBytes, limit);
     Thread.ofVirtual().name("kaiku-call-responses").start(multiplexer::run);
     return multiplexer;
+  }
+
+  /** Returns whether the substream delivers enough to take a request. */
+  boolean admits(CallRequest request) {
+    long bytes = 0;
+    for (Bytes message : request.messages()) {
+      bytes += message.size();
+    }
+    return limit.admits(bytes, unanswered.size());
   }
 
   boolean isClosed() {
@@ -99,6 +112,7 @@ final class ClientMultiplexer {
         shared.abort(violation, ErrorCode.PROTOCOL_VIOLATION);
         return violation;
       }
+      limit.onResponse(frame.messageBytes(), Replica.nowMs());
       call.answered.complete(null);
       call.onFrame(frame, () -> {});
     }

@@ -11,6 +11,7 @@ import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.node.carrier.ByteBudget;
 import io.kaiku.node.carrier.FrameReader;
 import io.kaiku.services.core.CallFrame;
+import io.kaiku.services.core.MultiplexLimit;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Flow;
@@ -32,6 +33,9 @@ final class FramedChannel extends NetworkChannel implements FrameReader.Sink {
   private final int maxMessageBytes;
   private volatile boolean offerDue;
   private volatile boolean offerReceived;
+
+  /** The size of the latest frame. The inbox publishes it to the thread that reads that frame. */
+  private int lastFrameBytes;
 
   FramedChannel(Substream substream, int maxMessageBytes, ByteBudget budget) {
     super(substream);
@@ -64,6 +68,11 @@ final class FramedChannel extends NetworkChannel implements FrameReader.Sink {
     return roundTripNanos >= LONG_PATH_NANOS;
   }
 
+  MultiplexLimit newMultiplexLimit(long nowMs) {
+    return new MultiplexLimit(
+        substream.connection().stats().rttNanos() / 1_000_000, lastFrameBytes, nowMs);
+  }
+
   @Override
   Flow.Subscriber<Bytes> reader() {
     return reader;
@@ -87,6 +96,7 @@ final class FramedChannel extends NetworkChannel implements FrameReader.Sink {
   @Override
   public void onFrame(Bytes encoded) {
     int size = encoded.size();
+    lastFrameBytes = size;
     try {
       CallFrame frame = CallFrame.decode(encoded, limits);
       // With different limits, one oversized message would reset the substream of many calls.

@@ -63,7 +63,8 @@ final class Replica {
         && (current == null || current.isClosed())
         && channel instanceof FramedChannel framed
         && framed.shouldMultiplex()) {
-      multiplexer = ClientMultiplexer.start(channel, limits.windowBytes());
+      multiplexer =
+          ClientMultiplexer.start(channel, limits.windowBytes(), framed.newMultiplexLimit(nowMs()));
       return true;
     }
     return false;
@@ -139,7 +140,7 @@ final class Replica {
     return suspicion.isSuspect(nowMs());
   }
 
-  private static long nowMs() {
+  static long nowMs() {
     return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
   }
 }

@@ -10,6 +10,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.ByteBudget;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.services.core.CallFrame;
+import io.kaiku.services.core.MultiplexLimit;
 import io.kaiku.services.core.Status;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -51,7 +52,8 @@ class MultiplexerTest {
           Counters.none(),
           (delayMs, task) -> () -> {});
   private final CallChannel shared = endpoint.connectLocally(PEER);
-  private final ClientMultiplexer client = ClientMultiplexer.start(shared, WINDOW);
+  private final ClientMultiplexer client =
+      ClientMultiplexer.start(shared, WINDOW, new MultiplexLimit(80, 0, 0));
 
   private void handle(ServerCall call) throws CallFailure {
     mostRunning.accumulateAndGet(running.incrementAndGet(), Math::max);
@@ -206,7 +208,8 @@ class MultiplexerTest {
 
   @Test
   void aCancelledCallOccupiesTheWindowOfAServerThatDoesNotRead() throws CallFailure {
-    ClientMultiplexer stalled = ClientMultiplexer.start(new LocalChannel(), 1);
+    ClientMultiplexer stalled =
+        ClientMultiplexer.start(new LocalChannel(), 1, new MultiplexLimit(80, 0, 0));
     CallChannel call = Objects.requireNonNull(stalled.tryOpen(1, Deadline.NONE));
     call.enqueue(request("unread", 0, 0, Map.of()));
     call.abort(CANCELLED, ErrorCode.NO_ERROR);
