@@ -30,7 +30,7 @@ public record TlsCredentials(Path directory) {
             "-alias",
             ALIAS,
             "-keyalg",
-            "EC",
+            "RSA", // Zenoh cannot read the EC keys of keytool.
             "-dname",
             "CN=kaiku-bench",
             "-ext",
