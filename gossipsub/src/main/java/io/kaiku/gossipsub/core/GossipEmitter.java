@@ -59,14 +59,15 @@ final class GossipEmitter {
     List<GossipMessage> found = new ArrayList<>();
     for (Bytes id : wanted.subList(0, allowed)) {
       for (Entry entry = context.cache.get(id); entry != null; entry = entry.nextWithSameId) {
-        if (context.topics.configOf(entry.message.topic()).access().maySubscribe(from.id)
-            && from.understands(entry.message)
+        if (context.topics.configOf(entry.topic).access().maySubscribe(from.id)
+            && (from.streams || !entry.isBatch)
             && entry.increment(from.id) <= limits.maxRetransmissions()) {
-          if (from.kaiku) {
+          GossipMessage message = entry.load();
+          if (message != null && from.kaiku) {
             context.out.send(
-                from.id, Rpc.ofMessage(entry.message, entry.id, Priority.FORWARD, entry.served));
-          } else {
-            found.add(entry.message);
+                from.id, Rpc.ofMessage(message, entry.id, Priority.FORWARD, entry.served));
+          } else if (message != null) {
+            found.add(message);
           }
         }
       }

@@ -1,5 +1,7 @@
 package io.kaiku.gossipsub.core;
 
+import io.kaiku.gossipsub.core.ordering.CachedBatch;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.Extension.Served;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
@@ -10,6 +12,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +33,8 @@ final class MessageCache {
   /** A message with its source and time of arrival. */
   static final class Entry {
     final Bytes id;
-    final GossipMessage message;
+    final String topic;
+    final boolean isBatch;
     final PeerId from;
     final long receivedMs;
     Served served;
@@ -44,15 +48,51 @@ final class MessageCache {
     /** The peers that have sent a batch which is forwarded once it is accepted; otherwise null. */
     @Nullable List<PeerId> unvalidatedFrom;
 
+    private final int size;
+
+    // One of these two is null.
+    private @Nullable GossipMessage message;
+    private @Nullable CachedBatch shared;
+
     private int window;
     private @Nullable Map<Object, Integer> counts;
 
     Entry(Bytes id, GossipMessage message, PeerId from, Served served, long receivedMs) {
       this.id = id;
       this.message = message;
+      this.topic = message.topic();
+      this.isBatch = message.isBatch();
+      this.size = message.encodedSize();
       this.from = from;
       this.served = served;
       this.receivedMs = receivedMs;
+    }
+
+    /** Returns a message that has not been {@linkplain #share shared}. */
+    GossipMessage message() {
+      return Objects.requireNonNull(message);
+    }
+
+    /** Returns the message, or null if it was shared and has been evicted. */
+    @Nullable GossipMessage load() {
+      Batch batch = shared == null ? null : shared.read();
+      return batch == null ? message : batch.message();
+    }
+
+    /**
+     * Refers to a batch in the repair cache from now on, so that garbage collections need not copy
+     * it for five seconds.
+     */
+    void share(CachedBatch batch) {
+      shared = batch;
+      message = null;
+    }
+
+    /** Ends the sharing, because the message is sent again. */
+    Entry restore(GossipMessage original) {
+      shared = null;
+      message = original;
+      return this;
     }
 
     /**
@@ -67,7 +107,7 @@ final class MessageCache {
     }
 
     private long cost() {
-      return (long) message.encodedSize() + ENTRY_OVERHEAD_BYTES;
+      return (long) size + ENTRY_OVERHEAD_BYTES;
     }
   }
 
@@ -103,7 +143,7 @@ final class MessageCache {
 
   @Nullable Entry get(String topic, Bytes id) {
     Entry entry = byId.get(id);
-    while (entry != null && !entry.message.topic().equals(topic)) {
+    while (entry != null && !entry.topic.equals(topic)) {
       entry = entry.nextWithSameId;
     }
     return entry;
@@ -137,9 +177,8 @@ final class MessageCache {
     Map<String, Recent> byTopic = new LinkedHashMap<>();
     for (Entry entry : oldestFirst) {
       int age = window - entry.window;
-      if (age < newestWindows && !entry.message.isBatch()) {
-        Recent recent =
-            byTopic.computeIfAbsent(entry.message.topic(), first -> new Recent(newestWindows));
+      if (age < newestWindows && !entry.isBatch) {
+        Recent recent = byTopic.computeIfAbsent(entry.topic, first -> new Recent(newestWindows));
         recent.ids.add(entry.id);
         recent.counts[age]++;
       }

@@ -97,10 +97,10 @@ final class MessageForwarder {
    */
   List<Neighbour> publish(LocalTopic topic, Entry entry, List<Neighbour> firstHop) {
     List<Neighbour> targets = new ArrayList<>(firstHop);
-    targets.removeIf(peer -> !peer.understands(entry.message));
+    targets.removeIf(peer -> !peer.understands(entry.message()));
     // The list starts with the publisher's mark, and travels with the message to every subscriber.
     boolean hidesPublisher =
-        entry.message.from() == null && !context.config.gossip().floodPublish();
+        entry.message().from() == null && !context.config.gossip().floodPublish();
     entry.served = hidesPublisher ? Served.EMPTY : servedList(Served.EMPTY, targets);
     if (topic.delegates == null || hidesPublisher) {
       push(entry, entry.served, targets, Priority.PUBLISH);
@@ -118,9 +118,12 @@ final class MessageForwarder {
             topic.peers,
             peer ->
                 peer.remote
-                    && peer.understands(entry.message)
+                    && peer.understands(entry.message())
                     && isEligible(topic, peer)
                     && !targets.contains(peer)));
+    if (context.cache.size() > 0) {
+      context.onPushed(entry);
+    }
     return targets;
   }
 
@@ -154,8 +157,8 @@ final class MessageForwarder {
     Predicate<Neighbour> needsMessage =
         peer ->
             !sources.contains(peer.id)
-                && !peer.id.bytes().equals(entry.message.from())
-                && peer.understands(entry.message)
+                && !peer.id.bytes().equals(entry.message().from())
+                && peer.understands(entry.message())
                 && isEligible(topic, peer);
     List<Neighbour> pushed = new ArrayList<>();
     List<Neighbour> announced = new ArrayList<>();
@@ -213,6 +216,7 @@ final class MessageForwarder {
     if (entersDataCentre && !fromPublisher) {
       reportReached(entry, dataCentre);
     }
+    context.onPushed(entry);
   }
 
   /**
@@ -258,7 +262,7 @@ final class MessageForwarder {
 
   /** Sends IDONTWANT for a newly received large message to the mesh peers that would push it. */
   void sendIDontWant(LocalTopic topic, Entry entry, Neighbour from) {
-    if (entry.message.data().size() < context.config.gossip().largeMessageBytes()) {
+    if (entry.message().data().size() < context.config.gossip().largeMessageBytes()) {
       return;
     }
     Rpc rpc = Rpc.idontwant(List.of(entry.id));
@@ -266,7 +270,7 @@ final class MessageForwarder {
       Neighbour peer = member.peer;
       if (peer != from
           && peer.minorVersion >= 2
-          && peer.understands(entry.message)
+          && peer.understands(entry.message())
           && (!peer.kaiku
               || isPushed(
                   member.inboundPush,
@@ -317,7 +321,7 @@ final class MessageForwarder {
   }
 
   private void updateDelegate(Neighbour delegate, Entry entry, int reached) {
-    LocalTopic topic = context.topics.get(entry.message.topic());
+    LocalTopic topic = context.topics.get(entry.topic);
     if (topic != null && !entry.served.contains(reached)) {
       if (topic.delegates == null) {
         topic.delegates = new DataCentreForwarderSelector(context.config.timing().heartbeatMs());
@@ -387,10 +391,12 @@ final class MessageForwarder {
     for (Neighbour peer : targets) {
       if (peer.kaiku) {
         forKaiku =
-            forKaiku == null ? Rpc.ofMessage(entry.message, entry.id, priority, served) : forKaiku;
+            forKaiku == null
+                ? Rpc.ofMessage(entry.message(), entry.id, priority, served)
+                : forKaiku;
         context.out.send(peer.id, forKaiku);
       } else {
-        plain = plain == null ? Rpc.ofMessage(entry.message, entry.id, priority) : plain;
+        plain = plain == null ? Rpc.ofMessage(entry.message(), entry.id, priority) : plain;
         context.out.send(peer.id, plain);
       }
     }
@@ -423,8 +429,7 @@ final class MessageForwarder {
   private void reportReached(Entry entry, String reached) {
     Neighbour before = context.peers.get(entry.from);
     if (entry.from.equals(context.self)) {
-      if (context.retained.dataCentreAcks.onAck(
-          entry.message.topic(), entry.id, reached, context.nowMs)) {
+      if (context.retained.dataCentreAcks.onAck(entry.topic, entry.id, reached, context.nowMs)) {
         context.retained.publishes().onReached(entry.id, reached);
       }
     } else if (before != null && before.kaiku) {

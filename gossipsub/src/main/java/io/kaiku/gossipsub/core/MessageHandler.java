@@ -147,7 +147,7 @@ final class MessageHandler {
       return shed(from, id, message, DropReason.THROTTLED);
     }
     var entry = new Entry(id, message.detached(), from.id, served, context.nowMs);
-    if (message.isBatch() && !isWellFormed(entry.message)) {
+    if (message.isBatch() && !isWellFormed(entry.message())) {
       context.scorer.markInvalidDelivery(from, topic, FORGERY_WEIGHT);
       return DropReason.MALFORMED_BATCH;
     }
@@ -180,7 +180,7 @@ final class MessageHandler {
     }
     context.out.emit(
         new GossipsubEvent.Validate(
-            pending.ticket(), id, entry.message, from.id, signed, validated));
+            pending.ticket(), id, entry.message(), from.id, signed, validated));
     forwarder.sendIDontWant(topic, entry, from);
     return null;
   }
@@ -349,7 +349,7 @@ final class MessageHandler {
   private void accept(LocalTopic topic, Entry entry, List<PeerId> sources, boolean pulled) {
     context.cache.put(entry);
     deliver(topic, entry, sources, pulled);
-    if (entry.message.isBatch() && topic.config.validated()) {
+    if (entry.message().isBatch() && topic.config.validated()) {
       entry.unvalidatedFrom = sources;
     } else {
       forwarder.forward(topic, entry, context.peers.get(entry.from), sources);
@@ -358,18 +358,18 @@ final class MessageHandler {
 
   /** Passes a message on towards the local subscribers, and credits the peers that sent it. */
   private void deliver(LocalTopic topic, Entry entry, List<PeerId> sources, boolean pulled) {
-    if (entry.message.isBatch()) {
-      ordering.onBatch(entry.message.validBatch(), entry.from);
+    if (entry.message().isBatch()) {
+      ordering.onBatch(entry.message().validBatch(), entry.from);
     } else if (topic.config.allowsBatches()) {
-      ordering.onPlainMessage(entry.id, entry.message, entry.from);
+      ordering.onPlainMessage(entry.id, entry.message(), entry.from);
     } else {
-      context.out.emit(new GossipsubEvent.Delivered(entry.id, entry.message, entry.from));
+      context.out.emit(new GossipsubEvent.Delivered(entry.id, entry.message(), entry.from));
     }
-    seen.recordSeqno(topic.name, entry.message, topic.seen.newest());
+    seen.recordSeqno(topic.name, entry.message(), topic.seen.newest());
     Neighbour first = context.peers.get(entry.from);
     if (first != null) {
       context.scorer.markFirstDelivery(first, topic);
-      choker.onFirstDelivery(topic, first, entry.message.data().size(), pulled);
+      choker.onFirstDelivery(topic, first, entry.message().data().size(), pulled);
     }
     for (PeerId source : sources) {
       Neighbour peer = context.peers.get(source);

@@ -285,9 +285,9 @@ final class Publisher {
       return;
     }
     List<Neighbour> targets = topic.held.isEmpty() ? forwarder.firstHop(topic) : List.of();
-    if (entry.message.isBatch()) {
+    if (entry.message().isBatch()) {
       context.out.emit(
-          new GossipsubEvent.Dispatched(entry.message.validBatch(), targets.isEmpty()));
+          new GossipsubEvent.Dispatched(entry.message().validBatch(), targets.isEmpty()));
     }
     if (targets.isEmpty()) {
       hold(topic, new HeldMessage(publication, entry, context.nowMs));
@@ -311,7 +311,9 @@ final class Publisher {
     }
     if (isForeign(message)) {
       Entry cached = context.cache.get(topic.name, id);
-      if (cached != null && !Objects.equals(cached.message.signature(), message.signature())) {
+      if (cached != null
+          && (cached.isBatch
+              || !Objects.equals(cached.message().signature(), message.signature()))) {
         // Sending the cached message again would bill it at the size of the new one.
         tracker.reject(publication, "another message has the same sequence number");
         return null;
@@ -378,7 +380,7 @@ final class Publisher {
   private Entry entryForResend(LocalTopic topic, Bytes id, GossipMessage message) {
     context.topics.markChanged(topic);
     Entry cached = context.cache.get(topic.name, id);
-    return cached != null ? cached : cache(topic, id, message);
+    return cached != null ? cached.restore(message) : cache(topic, id, message);
   }
 
   /**
@@ -398,7 +400,7 @@ final class Publisher {
   private void track(Publication publication, Entry entry, List<Neighbour> targets) {
     Map<String, Long> dataCentreTimeouts =
         context.retained.dataCentreAcks.onSent(
-            entry.message.topic(), entry.id, targets, context.network, context.nowMs);
+            entry.topic, entry.id, targets, context.network, context.nowMs);
     tracker.onSent(
         publication,
         entry.id,
@@ -438,7 +440,7 @@ final class Publisher {
   private void hold(LocalTopic topic, HeldMessage held) {
     topic.held.add(held);
     topicsWithHeld.add(topic);
-    heldBytes += held.entry.message.encodedSize();
+    heldBytes += held.entry.message().encodedSize();
     completeHeld(topic);
     while (heldBytes > context.config.limits().maxPendingBytes()) {
       evictOldest(topicsWithHeld.iterator().next());
@@ -489,7 +491,7 @@ final class Publisher {
   }
 
   private void reportUnclaimed(HeldMessage held) {
-    GossipMessage message = held.entry.message;
+    GossipMessage message = held.entry.message();
     if (!message.isStored()) {
       context.out.emit(new GossipsubEvent.Unclaimed(message.topic(), message.publishedEvents()));
     }
@@ -497,7 +499,7 @@ final class Publisher {
 
   private HeldMessage removeOldest(LocalTopic topic) {
     HeldMessage oldest = topic.held.remove();
-    heldBytes -= oldest.entry.message.encodedSize();
+    heldBytes -= oldest.entry.message().encodedSize();
     if (topic.held.isEmpty()) {
       topicsWithHeld.remove(topic);
     }

@@ -4,6 +4,8 @@ import io.kaiku.gossipsub.core.Gossipsub.RetainedState;
 import io.kaiku.gossipsub.core.GossipsubEvent.DropReason;
 import io.kaiku.gossipsub.core.LocalTopics.LocalTopic;
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
+import io.kaiku.gossipsub.core.ordering.CachedBatch;
+import io.kaiku.gossipsub.core.ordering.OrderingConfig;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.id.PeerId;
@@ -79,6 +81,22 @@ final class RouterContext {
             ? Math.max(topic.maxDataBytes(), Batch.MAX_BYTES) + Batch.OVERHEAD_BYTES
             : topic.maxDataBytes();
     return message.data().size() > maxBytes ? DropReason.TOO_LARGE : null;
+  }
+
+  /**
+   * Lets a batch that has been pushed share the repair cache, if that retains it at least as long.
+   */
+  void onPushed(MessageCache.Entry entry) {
+    OrderingConfig ordering = config.ordering();
+    if (entry.isBatch
+        && ordering.cacheBytes() >= config.limits().maxCacheBytes()
+        && ordering.retentionMs()
+            >= config.gossip().historyLength() * config.timing().heartbeatMs()) {
+      CachedBatch cached = retained.ordering.find(entry.message().validBatch());
+      if (cached != null) {
+        entry.share(cached);
+      }
+    }
   }
 
   /** Emits {@link GossipsubEvent.Dropped} if the count is positive. */

@@ -80,7 +80,7 @@ final class ValidationQueue {
   @Nullable Pending add(MessageCache.Entry entry, boolean pulled, int topicLimit) {
     PeerId from = entry.from;
     Bytes id = entry.id;
-    GossipMessage message = entry.message;
+    GossipMessage message = entry.message();
     List<Pending> variants = byId.getOrDefault(id, List.of());
     int size = message.encodedSize();
     if (byTicket.size() >= maxMessages

@@ -33,7 +33,7 @@ class MessageCacheTest {
     assertThat(cache.recent(3).get("even").newest(2)).containsExactly(id(8));
     assertThat(cache.size()).isEqualTo(5);
     assertThat(cache.get(id(3))).isNull();
-    assertThat(cache.get(id(4)).message).isEqualTo(message("even", 4, 10));
+    assertThat(cache.get(id(4)).message()).isEqualTo(message("even", 4, 10));
   }
 
   @Test

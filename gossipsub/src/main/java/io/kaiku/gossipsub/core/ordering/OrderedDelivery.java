@@ -59,6 +59,18 @@ public final class OrderedDelivery {
           new StreamTable(
               config, self, (stream, withSource) -> onForget.onForget(stream, withSource));
     }
+
+    /** Returns the cached form of a batch that has been delivered, or null. */
+    public @Nullable CachedBatch find(Batch batch) {
+      OrderedStream stream = streams.get(batch.stream());
+      CachedBatch cached =
+          stream == null || batch.first() >= stream.next ? null : stream.cachedFrom(batch.first());
+      return cached != null
+              && cached.first == batch.first()
+              && cached.size == batch.message().encodedSize()
+          ? cached
+          : null;
+    }
   }
 
   /**
