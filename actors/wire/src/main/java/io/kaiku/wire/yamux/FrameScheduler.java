@@ -154,6 +154,12 @@ final class FrameScheduler {
     int wanted =
         stream.window.wantedGrowth(
             nowNanos, session.rttNanos(), session.config.windows().maxStreamWindow());
+    int surplus = wanted > 0 ? 0 : stream.window.surplus(nowNanos, session.rttNanos());
+    if (surplus > 0) {
+      session.memory.releaseGrowth(surplus);
+      session.memory.releaseUnused(session.unreadBytes, session.queuedBytes);
+      return stream.window.update(nowNanos, -surplus);
+    }
     int growth = session.memory.grow(wanted, session.unreadBytes, session.queuedBytes);
     if (growth == 0 && wanted > stream.window.size()) {
       // The budget may still allow the window to double.

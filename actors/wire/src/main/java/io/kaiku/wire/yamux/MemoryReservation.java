@@ -64,7 +64,7 @@ public final class MemoryReservation {
     return bytes;
   }
 
-  /** Removes the window growth of a substream that has ended. */
+  /** Removes the window growth of a substream that has ended or shrunk. */
   void releaseGrowth(int bytes) {
     grown -= bytes;
   }

@@ -13,7 +13,11 @@ package io.kaiku.wire.yamux;
  * <p>The window doubles when half of it is consumed within two round trips, which shows that the
  * window limits throughput and not the network or the application. If that half arrived in a burst
  * much shorter than a round trip, the path has more capacity still, and the window grows by as much
- * as the burst is shorter. It never shrinks.
+ * as the burst is shorter.
+ *
+ * <p>A window that is far larger than its traffic needs shrinks as it is used, by crediting only
+ * half of what was consumed. Otherwise one burst on a long-lived substream would hold the budget of
+ * the others for good.
  */
 final class ReceiveWindow {
   private static final int MIN_STEP = 128 * 1024;
@@ -27,6 +31,8 @@ final class ReceiveWindow {
 
   /** The pause between two Data frames that ends a burst. */
   private static final long BURST_GAP_NANOS = 5_000_000L;
+
+  private static final long MIN_IDLE_STEP_NANOS = 100_000_000L;
 
   private int size = YamuxConfig.INITIAL_WINDOW;
   private int credit = YamuxConfig.INITIAL_WINDOW;
@@ -79,8 +85,8 @@ final class ReceiveWindow {
   }
 
   /**
-   * Credits the consumed bytes and enlarges the window by {@code growth}. Returns the delta to send
-   * in the window update.
+   * Credits the consumed bytes and adds {@code growth} to the window. Returns the delta to send in
+   * the window update.
    */
   int update(long nowNanos, int growth) {
     int granted = uncredited() + growth;
@@ -101,6 +107,12 @@ final class ReceiveWindow {
     epochBytes = 0;
     epochNanos = nowNanos;
     return windowLimited ? (int) Math.min(size * growthFactor(rttNanos), maxSize) - size : 0;
+  }
+
+  /** Returns how much the window should shrink with the next update. */
+  int surplus(long nowNanos, long rttNanos) {
+    boolean isSlow = nowNanos - updatedNanos > Math.max(MIN_IDLE_STEP_NANOS, 2 * rttNanos);
+    return isSlow && credit >= size - size / 4 ? Math.min(grown(), uncredited() / 2) : 0;
   }
 
   /** Returns the factor that makes the window twice the product of the burst's rate and the RTT. */

@@ -21,17 +21,19 @@ class YamuxTuningTest {
     final SessionPair pair;
     YamuxStream reader;
     long read;
+    final YamuxStream writer;
+    boolean floods = true;
 
     private Bulk(YamuxConfig config, SessionPair.Link link, boolean readsAtOnce) {
       pair =
           new SessionPair(
-              config, link, Bulk::write, (event, side) -> read(event, side, readsAtOnce));
-      YamuxStream writer = pair.client.open();
+              config, link, this::write, (event, side) -> read(event, side, readsAtOnce));
+      writer = pair.client.open();
       SessionPair.fill(writer, BLOCK);
     }
 
-    private static void write(YamuxEvent event, SessionPair.Side side) {
-      if (event instanceof YamuxEvent.Writable(YamuxStream stream)) {
+    private void write(YamuxEvent event, SessionPair.Side side) {
+      if (floods && event instanceof YamuxEvent.Writable(YamuxStream stream)) {
         SessionPair.fill(stream, BLOCK);
       }
     }
@@ -102,6 +104,30 @@ class YamuxTuningTest {
     bulk.pair.runFor(100 * SessionPair.MILLISECOND);
 
     assertThat(bulk.reader.window.size()).isBetween(2 * MIB, 8 * MIB);
+  }
+
+  @Test
+  void aSubstreamThatHasBecomeQuietLeavesTheBudgetToOthers() {
+    var config =
+        new YamuxConfig(
+            YamuxConfig.Sending.defaults(),
+            new YamuxConfig.Windows(32 * MIB, 16L * MIB),
+            YamuxConfig.Limits.defaults());
+    Bulk bulk = new Bulk(config, new SessionPair.Link(HALF_OF_63_MS, 4_000L * MIB), true);
+    bulk.pair.runFor(SessionPair.SECOND);
+    assertThat(bulk.reader.window.grown()).isEqualTo(16 * MIB);
+
+    bulk.floods = false;
+    for (int i = 0; i < 600; i++) {
+      bulk.pair.runFor(200 * SessionPair.MILLISECOND);
+      bulk.writer.write(BLOCK);
+    }
+    bulk.pair.runFor(SessionPair.SECOND);
+    bulk.floods = true;
+    SessionPair.fill(bulk.pair.client.open(), BLOCK);
+    bulk.pair.runFor(SessionPair.SECOND);
+
+    assertThat(bulk.reader.window.grown()).isGreaterThan(15 * MIB);
   }
 
   @Test
