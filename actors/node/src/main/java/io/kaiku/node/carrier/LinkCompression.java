@@ -41,8 +41,8 @@ final class LinkCompression<M> {
         LoggerFactory.getLogger(LinkCarrier.class)
             .warn(
                 "traffic between data centres is not compressed, because zstd-jni cannot be loaded;"
-                    + " it must be on the class path, and needs a java.io.tmpdir that is writable"
-                    + " and not mounted noexec: {}",
+                    + " it must be on the class path, and needs a directory in ZstdTempFolder or"
+                    + " java.io.tmpdir that is writable and not mounted noexec: {}",
                 e.toString());
         return false;
       }

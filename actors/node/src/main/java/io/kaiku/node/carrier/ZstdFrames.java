@@ -5,6 +5,8 @@ import com.github.luben.zstd.ZstdException;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.BitSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +23,12 @@ final class ZstdFrames {
 
   /** The room for the length prefix, the zero byte and the original size. */
   private static final int HEADER_BYTES = 11;
+
+  /** Bounds the work that a sender can cause with each byte. A smaller message is padded. */
+  private static final int MAX_RATIO = 64;
+
+  private static final int SKIPPABLE_FRAME = 0x184d2a50;
+  private static final int SKIPPABLE_HEADER_BYTES = 8;
 
   private static final int SAMPLE_BYTES = 256;
 
@@ -59,11 +67,24 @@ final class ZstdFrames {
     if (end > size - size / 16) {
       return null;
     }
+    end = pad(target, end, Math.ceilDiv(size, MAX_RATIO) - (end - HEADER_BYTES));
     int marker = HEADER_BYTES - Varint.size(size) - 1;
     int start = marker - Varint.size(end - marker);
     Varint.put(size, target, marker + 1);
     Varint.put(end - marker, target, start);
-    return Bytes.wrap(target, start, end - start);
+    return Bytes.wrap(target, start, end - start).compact();
+  }
+
+  private static int pad(byte[] target, int end, int bytes) {
+    if (bytes <= 0) {
+      return end;
+    }
+    ByteBuffer.wrap(target, end, target.length - end)
+        .order(ByteOrder.LITTLE_ENDIAN)
+        .putInt(SKIPPABLE_FRAME)
+        .putInt(bytes)
+        .put(new byte[bytes]);
+    return end + SKIPPABLE_HEADER_BYTES + bytes;
   }
 
   /**
@@ -86,14 +107,15 @@ final class ZstdFrames {
   /** Returns the size that a compressed message declares, without allocating anything. */
   static int originalSize(Bytes message, int maxBytes) throws MalformedException {
     long size = Varint.get(message, 1);
-    if (size < message.size() || size > maxBytes) {
+    long limit = Math.min(maxBytes, (long) MAX_RATIO * message.size());
+    if (size < message.size() || size > limit) {
       throw new MalformedException(
           "a compressed message of "
               + message.size()
               + " bytes declares "
               + size
               + "; the limit is "
-              + maxBytes);
+              + limit);
     }
     return (int) size;
   }

@@ -76,6 +76,16 @@ class ZstdFramesTest {
   }
 
   @Test
+  void aMessageCannotExpandMoreThan64Times() throws MalformedException {
+    Bytes zeros = Bytes.wrap(new byte[LIMIT]);
+    Bytes padded = compress(zeros);
+
+    assertThat(restore(padded)).isEqualTo(zeros);
+    assertThatThrownBy(() -> restore(padded.slice(0, 100)))
+        .hasMessageContaining("the limit is 6400");
+  }
+
+  @Test
   void smallAndRandomMessagesStayAsTheyAre() {
     byte[] random = new byte[10_000];
     new SplittableRandom(1).nextBytes(random);
