@@ -13,6 +13,7 @@ import io.kaiku.gossipsub.core.rpc.StreamControl;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,7 +39,7 @@ final class OrderingAdapter implements RouterView {
   private final Map<PeerId, List<Announcement>> heads = new LinkedHashMap<>();
 
   /** The repairs of the current step, which are not in the send queues yet. */
-  private long unqueuedRepairBytes;
+  private final Map<PeerId, Long> unqueuedRepairBytes = new HashMap<>(2);
 
   private boolean tickScheduled;
   private boolean repairsScheduled;
@@ -60,7 +61,7 @@ final class OrderingAdapter implements RouterView {
 
   /** Sends the heads of this step, in as few RPCs as the receiver's size limit allows. */
   void flush() {
-    unqueuedRepairBytes = 0;
+    unqueuedRepairBytes.clear();
     if (!heads.isEmpty()) {
       heads.forEach(this::flush);
       heads.clear();
@@ -96,7 +97,7 @@ final class OrderingAdapter implements RouterView {
           enqueue(to, mismatch, mismatch.slots().size() * SLOT_BYTES);
       case StreamControl.Repair repair -> {
         Rpc rpc = Rpc.ofRepair(repair);
-        unqueuedRepairBytes += context.network.queueCost(rpc.size());
+        unqueuedRepairBytes.merge(to, (long) context.network.queueCost(rpc.size()), Long::sum);
         context.out.send(to, rpc);
       }
       case StreamControl.Fetch request ->
@@ -186,7 +187,8 @@ final class OrderingAdapter implements RouterView {
 
   @Override
   public long queuedRepairBytes(PeerId peer) {
-    return unqueuedRepairBytes + context.network.queuedBytes(peer, StreamControl.Repair.QUEUE_KEY);
+    return unqueuedRepairBytes.getOrDefault(peer, 0L)
+        + context.network.queuedBytes(peer, StreamControl.Repair.QUEUE_KEY);
   }
 
   @Override
