@@ -151,9 +151,9 @@ public final class BatchPublisher {
     TopicConfig config = pubSub.publishConfig(topic);
     if (!config.publishesBatches() || violationOf(config, event) != null) {
       return new SingleEvent(
-          null, publish(topic, event, Bytes.EMPTY, PublishWindow.ALWAYS_ADMIT, trace));
+          null, publish(topic, event, Bytes.EMPTY, PublishWindow.NEVER_BLOCK, trace));
     }
-    PublishException refusal = window.acquire(topic, event.size(), PublishWindow.ALWAYS_ADMIT);
+    PublishException refusal = window.acquire(topic, event.size(), PublishWindow.NEVER_BLOCK);
     if (refusal != null) {
       return new SingleEvent(null, CompletableFuture.failedFuture(refusal));
     }
@@ -328,8 +328,6 @@ public final class BatchPublisher {
         wasSent = batch.sent;
         batch.sent |= sent;
       }
-      // A virtual thread that waits for the window inside a monitor would pin its carrier on JDK
-      // 21.
       if (sent && !wasSent) {
         window.onSent(topic, batch.events, batch.bytes);
       }

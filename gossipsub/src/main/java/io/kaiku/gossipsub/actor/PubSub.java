@@ -319,7 +319,7 @@ public final class PubSub {
 
   /** Publishes a message without blocking, and asks the {@link Tracer} to trace it. */
   public CompletionStage<PublishResult> publishTraced(String topic, Bytes data) {
-    return publishQueue.publish(createMessage(topic, data, true), PublishWindow.ALWAYS_ADMIT);
+    return publishQueue.publish(createMessage(topic, data, true), PublishWindow.NEVER_BLOCK);
   }
 
   /**

@@ -49,56 +49,61 @@ final class PublishQueue {
 
   /** Queues a plain message; see {@link PubSub#publish}. */
   CompletionStage<PublishResult> publish(GossipMessage message, long maxBlockMs) {
-    return publishAll(List.of(message), maxBlockMs).getFirst();
+    var request = new Request(message, new CompletableFuture<>());
+    PublishWindow.Waiter waiter =
+        window.acquireInTurn(
+            message.topic(),
+            message.data().size(),
+            outcome -> {
+              if (outcome == null) {
+                enqueue(request);
+              } else {
+                fail(request, outcome);
+              }
+            });
+    PublishException refusal =
+        waiter == null || maxBlockMs < 0 ? null : window.await(waiter, maxBlockMs);
+    return refusal == null
+        ? request.result.minimalCompletionStage()
+        : CompletableFuture.failedFuture(refusal);
   }
 
   /** Queues plain messages consecutively, without blocking. */
   List<CompletionStage<PublishResult>> publishAll(List<GossipMessage> messages) {
-    return publishAll(messages, PublishWindow.ALWAYS_ADMIT);
-  }
-
-  private List<CompletionStage<PublishResult>> publishAll(
-      List<GossipMessage> messages, long maxBlockMs) {
-    List<Request> admitted = new ArrayList<>(messages.size());
-    List<CompletionStage<PublishResult>> results = new ArrayList<>(messages.size());
-    for (GossipMessage message : messages) {
-      int size = message.data().size();
-      PublishException refusal = window.acquire(message.topic(), size, maxBlockMs);
-      if (refusal == null) {
-        var request = new Request(message, new CompletableFuture<>());
-        admitted.add(request);
-        results.add(
-            request
-                .result
-                .whenComplete((result, failure) -> window.release(1, size))
-                .minimalCompletionStage());
-      } else {
-        results.add(CompletableFuture.failedFuture(refusal));
-      }
+    synchronized (window) {
+      return messages.stream().map(message -> publish(message, PublishWindow.NEVER_BLOCK)).toList();
     }
-    enqueue(admitted);
-    return results;
   }
 
   /** Queues a batch, whose events have passed a window of their own. */
   CompletionStage<PublishResult> publishBatch(GossipMessage batch) {
     var request = new Request(batch, new CompletableFuture<>());
-    enqueue(List.of(request));
+    enqueue(request);
     return request.result;
   }
 
-  private void enqueue(List<Request> admitted) {
+  private void enqueue(Request request) {
     synchronized (this) {
-      for (Request request : admitted) {
-        if (closed) {
-          fail(request, new PublishException.Stopping(request.message.topic()));
-        } else {
-          requests.put(++lastToken, request);
-          unsubmitted.add(request.message);
-        }
+      if (closed) {
+        fail(request, new PublishException.Stopping(request.message.topic()));
+        return;
       }
+      requests.put(++lastToken, request);
+      unsubmitted.add(request.message);
     }
     wakeRouter.run();
+  }
+
+  /** Ends a request. The monitor of the window is never taken inside that of this queue. */
+  private @Nullable Request remove(long token) {
+    Request request;
+    synchronized (this) {
+      request = requests.remove(token);
+    }
+    if (request != null && !request.message.isBatch()) {
+      window.release(1, request.message.data().size());
+    }
+    return request;
   }
 
   /** Returns the messages that were queued since the last call, or null if there are none. */
@@ -133,8 +138,8 @@ final class PublishQueue {
    *
    * @param onEvents receives the number of events that it has published
    */
-  synchronized boolean complete(long token, PublishResult result, IntConsumer onEvents) {
-    Request request = requests.remove(token);
+  boolean complete(long token, PublishResult result, IntConsumer onEvents) {
+    Request request = remove(token);
     if (request != null) {
       onEvents.accept(request.message.publishedEvents());
       executor.execute(() -> request.result.complete(result));
@@ -143,8 +148,8 @@ final class PublishQueue {
   }
 
   /** Fails a publish with an exception for its topic, unless it already has a result. */
-  synchronized void fail(long token, Function<String, PublishException> failure) {
-    Request request = requests.remove(token);
+  void fail(long token, Function<String, PublishException> failure) {
+    Request request = remove(token);
     if (request != null) {
       fail(request, failure.apply(request.message.topic()));
     }
@@ -170,12 +175,10 @@ final class PublishQueue {
   /** Closes the queue, fails the publishes in it, and returns the number of their events. */
   int abort() {
     close();
-    synchronized (this) {
-      unsubmitted.clear();
-      int events =
-          requests.values().stream().mapToInt(request -> request.message.publishedEvents()).sum();
-      List.copyOf(requests.keySet()).forEach(token -> fail(token, PublishException.Stopping::new));
-      return events;
-    }
+    List<Publish> unfinished = pollAll();
+    unfinished.forEach(publish -> fail(publish.firstToken(), PublishException.Stopping::new));
+    return unfinished.stream()
+        .mapToInt(publish -> publish.messages().getFirst().publishedEvents())
+        .sum();
   }
 }

@@ -3,14 +3,16 @@ package io.kaiku.gossipsub.actor;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,9 +21,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PublishWindow {
   /**
-   * In place of a time to wait: the event is admitted at once, and the caller bounds their number.
+   * In place of a time to wait: the call returns at once, and the caller bounds the events in
+   * progress by their number.
    */
-  public static final long ALWAYS_ADMIT = -1;
+  public static final long NEVER_BLOCK = -1;
 
   /** A topic is quiet while fewer of its events are waiting. */
   private static final int QUIET_EVENTS = 64;
@@ -36,9 +39,9 @@ public final class PublishWindow {
   private final long maxBytes;
   private final Executor executor;
 
-  // Not a monitor, which would pin the carrier of a blocked virtual thread on JDK 21.
-  private final ReentrantLock lock = new ReentrantLock();
-  private final Condition released = lock.newCondition();
+  /** The callers beyond the limit, in arrival order. They wait outside the monitor. */
+  private final SequencedSet<Waiter> waiters = new LinkedHashSet<>();
+
   private final List<CompletableFuture<Void>> idleListeners = new ArrayList<>();
 
   /** The events of each topic that are not on their way; null unless the window is adaptive. */
@@ -48,6 +51,26 @@ public final class PublishWindow {
   private int events;
   private long bytes;
   private boolean closed;
+
+  /** An event beyond the limit. */
+  static final class Waiter {
+    private final String topic;
+    private final int size;
+    private final CountDownLatch done = new CountDownLatch(1);
+    private Consumer<@Nullable PublishException> onOutcome = outcome -> {};
+    private @Nullable PublishException refusal;
+
+    private Waiter(String topic, int size) {
+      this.topic = topic;
+      this.size = size;
+    }
+
+    private void finish(@Nullable PublishException outcome) {
+      refusal = outcome;
+      onOutcome.accept(outcome);
+      done.countDown();
+    }
+  }
 
   private static final class Backlog {
     int events;
@@ -84,35 +107,77 @@ public final class PublishWindow {
   /**
    * Admits an event.
    *
-   * @param maxBlockMs how long to wait for room, or {@link #ALWAYS_ADMIT}
+   * @param maxBlockMs how long to wait for room, or {@link #NEVER_BLOCK} to admit it regardless
    * @return null, or the reason why the event was not admitted
    */
   public @Nullable PublishException acquire(String topic, int size, long maxBlockMs) {
-    lock.lock();
-    try {
-      long remainingNanos = TimeUnit.MILLISECONDS.toNanos(maxBlockMs);
-      while (maxBlockMs >= 0 && !closed && events > 0 && !fits(topic, size)) {
-        if (remainingNanos <= 0) {
-          return new PublishException.QueueFull(maxEvents, maxBytes, maxBlockMs);
-        }
-        remainingNanos = released.awaitNanos(remainingNanos);
-      }
+    Waiter waiter = admitOrWait(topic, size, maxBlockMs < 0);
+    return waiter == null ? null : await(waiter, maxBlockMs);
+  }
+
+  /**
+   * Admits an event behind those that are waiting, without blocking.
+   *
+   * @param onOutcome receives null or the reason for a refusal, under the monitor and so in order
+   * @return what {@link #await} takes, or null if the event was admitted at once
+   */
+  synchronized @Nullable Waiter acquireInTurn(
+      String topic, int size, Consumer<@Nullable PublishException> onOutcome) {
+    Waiter waiter = admitOrWait(topic, size, false);
+    if (waiter == null) {
+      onOutcome.accept(null);
+    } else {
+      waiter.onOutcome = onOutcome;
       if (closed) {
-        return new PublishException.Stopping(topic);
+        onOutcome.accept(new PublishException.Stopping(topic));
       }
-      events++;
-      bytes += size;
-      addWaiting(topic, 1, size);
+    }
+    return waiter;
+  }
+
+  private synchronized @Nullable Waiter admitOrWait(String topic, int size, boolean always) {
+    // In an adaptive window, a quiet topic passes those that wait.
+    if (!closed && (always || ((backlogs != null || waiters.isEmpty()) && fits(topic, size)))) {
+      admit(topic, size);
       return null;
+    }
+    var waiter = new Waiter(topic, size);
+    if (closed) {
+      waiter.finish(new PublishException.Stopping(topic));
+    } else {
+      waiters.add(waiter);
+    }
+    return waiter;
+  }
+
+  /** Blocks until an event is admitted, or refuses it after a time. Returns null or the refusal. */
+  @Nullable PublishException await(Waiter waiter, long maxBlockMs) {
+    try {
+      if (waiter.done.await(maxBlockMs, TimeUnit.MILLISECONDS)) {
+        return waiter.refusal;
+      }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      return new PublishException.QueueFull(maxEvents, maxBytes, maxBlockMs);
-    } finally {
-      lock.unlock();
     }
+    update(
+        () -> {
+          if (waiters.remove(waiter)) {
+            waiter.finish(new PublishException.QueueFull(maxEvents, maxBytes, maxBlockMs));
+          }
+        });
+    return waiter.refusal;
+  }
+
+  private void admit(String topic, int size) {
+    events++;
+    bytes += size;
+    addWaiting(topic, 1, size);
   }
 
   private boolean fits(String topic, int size) {
+    if (events == 0) {
+      return true;
+    }
     if (backlogs == null) {
       return events < maxEvents && bytes + size <= maxBytes;
     }
@@ -163,17 +228,33 @@ public final class PublishWindow {
     return idle;
   }
 
-  private void update(Runnable change) {
-    lock.lock();
-    try {
-      change.run();
-      released.signalAll();
-      if (events == 0) {
-        idleListeners.forEach(idle -> executor.execute(() -> idle.complete(null)));
-        idleListeners.clear();
-      }
-    } finally {
-      lock.unlock();
+  private synchronized void update(Runnable change) {
+    change.run();
+    if (!waiters.isEmpty()) {
+      takeDue()
+          .forEach(
+              waiter -> waiter.finish(closed ? new PublishException.Stopping(waiter.topic) : null));
     }
+    if (events == 0) {
+      idleListeners.forEach(idle -> executor.execute(() -> idle.complete(null)));
+      idleListeners.clear();
+    }
+  }
+
+  /** Removes the waiters that fit, which it admits, or all if the window is closed. */
+  private List<Waiter> takeDue() {
+    List<Waiter> due = new ArrayList<>();
+    for (Waiter waiter : waiters) {
+      if (closed) {
+        due.add(waiter);
+      } else if (fits(waiter.topic, waiter.size)) {
+        admit(waiter.topic, waiter.size);
+        due.add(waiter);
+      } else if (backlogs == null) {
+        break;
+      }
+    }
+    due.forEach(waiters::remove);
+    return due;
   }
 }

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Test;
 class PublishQueueTest {
   private static final PublishResult RESULT =
       new PublishResult("t", Bytes.EMPTY, List.of(), List.of(), List.of());
+  private static final long NO_BLOCKING = -1;
 
   private final AtomicInteger wakes = new AtomicInteger();
   private final PublishQueue queue =
@@ -52,18 +53,19 @@ class PublishQueueTest {
   }
 
   @Test
-  void aPublishThatMustNotBlockPassesTheLimitAndCountsAgainstIt() {
+  void admitsNonBlockingPublishesInOrderAsRoomAppears() {
     fill();
+    var fourth = publish("d", NO_BLOCKING);
+    var fifth = publish("e", NO_BLOCKING);
+    assertThat(queue.poll()).isNull();
     wakes.set(0);
-    var fourth = publish("d", PublishWindow.ALWAYS_ADMIT);
+
+    queue.complete(2, RESULT, events -> {});
     assertThat(wakes).hasValue(1);
     assertThat(queue.poll()).isEqualTo(new Publish(4, message("d")));
-
-    queue.complete(1, RESULT, events -> {});
-    assertFailed(publish("e", 0), PublishException.QueueFull.class);
     queue.complete(4, RESULT, events -> {});
-    assertThat(fourth).isCompletedWithValue(RESULT);
-    assertThat(publish("e", 0)).isNotDone();
+    queue.complete(5, RESULT, events -> {});
+    assertThat(List.of(fourth.join(), fifth.join())).containsOnly(RESULT);
   }
 
   @Test
@@ -75,9 +77,7 @@ class PublishQueueTest {
       Thread.onSpinWait();
     }
     queue.complete(1, RESULT, events -> {});
-    while (!queue.complete(4, RESULT, events -> {})) {
-      Thread.onSpinWait();
-    }
+    queue.complete(4, RESULT, events -> {});
     assertThat(result.join()).isEqualTo(RESULT);
     caller.join();
   }
@@ -126,12 +126,10 @@ class PublishQueueTest {
   @Test
   void closeFailsBlockedPublishesAndAbortFailsTheRest() {
     var admitted = publish("a", 0);
-    var blocked =
-        CompletableFuture.supplyAsync(
-            () -> publish("x".repeat(70_000), 600_000).exceptionNow(), Thread::startVirtualThread);
+    var blocked = publish("x".repeat(70_000), NO_BLOCKING);
 
     queue.close();
-    assertThat(blocked.join()).isInstanceOf(PublishException.Stopping.class);
+    assertFailed(blocked, PublishException.Stopping.class);
     assertFailed(publish("c", 0), PublishException.Stopping.class);
     assertThat(admitted).isNotDone();
 

@@ -67,7 +67,7 @@ public final class OrderedPublisher<R> {
                   topic.name(),
                   event,
                   optional,
-                  blocking ? manager.maxBlockMs() : PublishWindow.ALWAYS_ADMIT,
+                  blocking ? manager.maxBlockMs() : PublishWindow.NEVER_BLOCK,
                   traced);
       if (completion != null && completion.batch.equals(batch)) {
         return completion.newFuture();
