@@ -23,6 +23,7 @@ public record ServicesSettings(
     Map<String, Map<String, List<String>>> access,
     Map<String, Map<String, List<String>>> groups) {
   private static final int DEFAULT_CALLS_PER_PEER = 128;
+  private static final int DEFAULT_CALLS = 16_384;
 
   /** Parses and checks the settings. An invalid one causes an {@link IllegalArgumentException}. */
   public static ServicesSettings parse(Config services) {
@@ -41,7 +42,8 @@ public record ServicesSettings(
                     services.getBytes("max-buffered-bytes"),
                     1 << 20,
                     Long.MAX_VALUE)),
-            !isCallLimitSet(services));
+            // Multiplexed calls count beside the caller's substreams, so they need spare capacity.
+            !isCallLimitSet(services) && services.getLong("max-calls") >= DEFAULT_CALLS);
     var settings =
         new ServicesSettings(
             inRange("timeout", services.getDuration("timeout").toMillis(), 1, Long.MAX_VALUE),

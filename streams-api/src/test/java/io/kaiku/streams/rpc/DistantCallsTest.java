@@ -47,6 +47,7 @@ class DistantCallsTest {
     "'', '', true",
     "max-calls-per-peer = 128, '', false",
     "'', max-calls-per-peer = 128, false",
+    "max-calls = 8192, max-calls = 8192, false",
     "'', max-message-bytes = 1KiB, false"
   })
   void multiplexingNeedsTheDefaultLimitAndEqualMessageSizes(
