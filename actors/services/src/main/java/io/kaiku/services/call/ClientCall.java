@@ -171,8 +171,7 @@ public final class ClientCall {
           throw failure;
         }
         // A replica gets a second turn if it may only have closed an idle substream, or if its
-        // queue
-        // is full. In the latter case, the call waits here for a permit.
+        // queue is full. In the latter case, the call waits here for a permit.
         if (multiplexed && failed.code() == Status.RESOURCE_EXHAUSTED) {
           mayMultiplex = false;
         } else if (!(unavailable && failed.notTaken() && triedOnce.add(replica.peer))) {

@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -97,7 +98,7 @@ public final class Endpoint {
       waiting.release(bytes);
     }
 
-    /** Runs a multiplexed call in its turn. It must end with {@link #onHandlerFinished}. */
+    /** Runs a multiplexed call in its turn. It must begin with {@link #onStarted}. */
     void schedule(Runnable call) {
       if (handlers.startOrQueue(call)) {
         THREADS.newThread(call).start();
@@ -109,8 +110,19 @@ public final class Endpoint {
       return handlers.remove(call);
     }
 
-    void onHandlerFinished() {
-      Runnable next = handlers.onFinished();
+    /** Watches a running call for its cancellation, and returns the action that ends its turn. */
+    Runnable onStarted(ServerCall call) {
+      var awaited = new AtomicBoolean(true);
+      call.onCancelled(
+          () -> {
+            if (awaited.getAndSet(false)) {
+              start(handlers.onAbandoned());
+            }
+          });
+      return () -> start(handlers.onFinished(!awaited.getAndSet(false)));
+    }
+
+    private static void start(@Nullable Runnable next) {
       if (next != null) {
         THREADS.newThread(next).start();
       }
@@ -427,11 +439,13 @@ public final class Endpoint {
         refuseIfIdle(busy());
         return false;
       }
+      ServerCall call = caller.newCall(channel, first, context);
+      Runnable endTurn = caller.onStarted(call);
       boolean reusable;
       try {
-        reusable = handle(caller.newCall(channel, first, context));
+        reusable = handle(call);
       } finally {
-        caller.onHandlerFinished();
+        endTurn.run();
       }
       if (!reusable) {
         awaitClose();

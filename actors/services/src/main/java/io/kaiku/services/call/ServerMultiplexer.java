@@ -143,20 +143,23 @@ final class ServerMultiplexer {
 
     @Override
     public void run() {
+      Runnable endTurn = caller.onStarted(call);
       try {
         try {
-          awaitSharedRoom();
+          shared.awaitRoom(Deadline.NONE);
         } finally {
           caller.release(bytes);
         }
         caller.handleMultiplexed(call);
+        // Keeping the turn bounds a caller's unread responses over all of its substreams.
+        shared.awaitRoom(Deadline.NONE);
       } catch (CallFailure refusal) {
         respond(refusal.status());
       } catch (RuntimeException | Error e) {
         respond(Status.of(Status.INTERNAL, "the handler has failed"));
         throw e;
       } finally {
-        caller.onHandlerFinished();
+        endTurn.run();
         remove();
       }
     }

@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A multiplexed call waits, in the order of arrival, until fewer handlers run than the limit. A
  * call with its own substream has already waited at the caller. It starts at once, up to twice the
- * limit, because handlers can outlast their callers' deadlines.
+ * limit, because handlers can outlast their callers' deadlines. Such abandoned handlers count only
+ * against twice the limit.
  *
  * @param <T> a multiplexed call
  */
@@ -17,6 +18,7 @@ public final class HandlerQueue<T> {
   private final int limit;
   private final SequencedSet<T> waiting = new LinkedHashSet<>();
   private int running;
+  private int abandoned;
 
   /** Creates the queue of a caller that has no calls. */
   public HandlerQueue(int limit) {
@@ -34,7 +36,7 @@ public final class HandlerQueue<T> {
 
   /** Counts a multiplexed call as running, or queues it and returns false. */
   public synchronized boolean startOrQueue(T call) {
-    if (running >= limit) {
+    if (isFull()) {
       waiting.add(call);
       return false;
     }
@@ -47,12 +49,30 @@ public final class HandlerQueue<T> {
     return waiting.remove(call);
   }
 
+  /** Records that a running call was cancelled. Returns the call that starts instead, or null. */
+  public synchronized @Nullable T onAbandoned() {
+    abandoned++;
+    return startNext();
+  }
+
   /** Records the end of a handler. Returns the call that now counts as running, or null. */
-  public synchronized @Nullable T onFinished() {
-    if (running <= limit && !waiting.isEmpty()) {
-      return waiting.removeFirst();
-    }
+  public synchronized @Nullable T onFinished(boolean wasAbandoned) {
     running--;
-    return null;
+    if (wasAbandoned) {
+      abandoned--;
+    }
+    return startNext();
+  }
+
+  private boolean isFull() {
+    return running - abandoned >= limit || running >= 2 * limit;
+  }
+
+  private @Nullable T startNext() {
+    if (isFull() || waiting.isEmpty()) {
+      return null;
+    }
+    running++;
+    return waiting.removeFirst();
   }
 }

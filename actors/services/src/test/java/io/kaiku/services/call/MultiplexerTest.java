@@ -20,6 +20,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
@@ -39,7 +40,7 @@ class MultiplexerTest {
   private final ByteBudget budget = new ByteBudget(LIMITS.maxBufferedBytes());
   private final BlockingQueue<ServerCall> started = new LinkedBlockingQueue<>();
   private final CompletableFuture<Void> unblock = new CompletableFuture<>();
-  private final AtomicInteger running = new AtomicInteger();
+  private final List<ServerCall> running = new CopyOnWriteArrayList<>();
   private final AtomicInteger mostRunning = new AtomicInteger();
   private volatile boolean permitted = true;
   private final Endpoint endpoint =
@@ -56,17 +57,24 @@ class MultiplexerTest {
       ClientMultiplexer.start(shared, WINDOW, new MultiplexLimit(80, 0, 0));
 
   private void handle(ServerCall call) throws CallFailure {
-    mostRunning.accumulateAndGet(running.incrementAndGet(), Math::max);
+    running.add(call);
+    mostRunning.accumulateAndGet(
+        (int) running.stream().filter(each -> !each.isCancelled()).count(), Math::max);
     started.add(call);
     try {
       if (call.method().equals("block")) {
         call.await(unblock);
+      } else if (call.method().equals("hang")) {
+        unblock.join();
+      } else if (call.method().equals("download")) {
+        call.reply(Bytes.wrap(new byte[CallChannel.MAX_QUEUED_BYTES]));
+        return;
       } else if (call.method().equals("stream")) {
         call.send(Bytes.EMPTY);
       }
       call.reply(Bytes.utf8(call.method() + call.headers()));
     } finally {
-      running.decrementAndGet();
+      running.remove(call);
     }
   }
 
@@ -147,6 +155,32 @@ class MultiplexerTest {
     assertThat(statusOf(last)).isEqualTo(Status.OK);
     assertRefused(expired, Status.DEADLINE_EXCEEDED);
     assertThat(started).extracting(ServerCall::method).containsExactly("first", "last");
+  }
+
+  @Test
+  void aHandlerThatOutlastsItsCallDelaysNoOther() throws Exception {
+    block();
+    CallChannel hanging = send("hang");
+    started.take();
+    CallChannel waiting = send("waiting");
+
+    hanging.abort(CANCELLED, ErrorCode.NO_ERROR);
+
+    assertThat(statusOf(waiting)).isEqualTo(Status.OK);
+  }
+
+  @Test
+  void anUnreadResponseDelaysTheCallsOnOtherSubstreams() throws Exception {
+    block();
+    CallChannel unread = endpoint.connectLocally(PEER);
+    unread.enqueue(request("download", 0, 0, Map.of()).withId(1));
+    started.take();
+    CallChannel waiting = send("waiting");
+    awaitArrival();
+
+    assertThatThrownBy(() -> waiting.read(Deadline.inMs(20))).hasMessageContaining("deadline");
+    assertThat(statusOf(unread)).isEqualTo(Status.OK);
+    assertThat(statusOf(waiting)).isEqualTo(Status.OK);
   }
 
   @Test

@@ -15,15 +15,16 @@ class HandlerQueuePropertyTest {
     var queue = new HandlerQueue<Integer>(limit);
     var waiting = new ArrayDeque<Integer>();
     int running = 0;
+    int abandoned = 0;
     for (int call = 0; call < 2_000; call++) {
-      int operation = random.nextInt(5);
+      int operation = random.nextInt(6);
       if (operation == 0) {
         assertThat(queue.tryStart()).isEqualTo(running < 2 * limit);
         running = Math.min(running + 1, 2 * limit);
       } else if (operation == 1) {
         if (queue.startOrQueue(call)) {
           running++;
-          assertThat(running).isLessThanOrEqualTo(limit);
+          assertThat(running - abandoned).isLessThanOrEqualTo(limit);
         } else {
           waiting.add(call);
         }
@@ -31,15 +32,25 @@ class HandlerQueuePropertyTest {
         int recent = call - random.nextInt(8);
         assertThat(queue.remove(recent)).isEqualTo(waiting.remove(recent));
       } else if (running > 0) {
-        Integer next = queue.onFinished();
-        if (next == null) {
-          running--;
+        boolean isAbandoned = random.nextInt(running) < abandoned;
+        Integer next;
+        if (operation == 3 && !isAbandoned) {
+          abandoned++;
+          next = queue.onAbandoned();
         } else {
+          running--;
+          abandoned -= isAbandoned ? 1 : 0;
+          next = queue.onFinished(isAbandoned);
+        }
+        if (next != null) {
+          running++;
           assertThat(next).isEqualTo(waiting.poll());
-          assertThat(running).isEqualTo(limit);
+          assertThat(running - abandoned).isLessThanOrEqualTo(limit);
         }
       }
-      assertThat(waiting.isEmpty() || running >= limit).isTrue();
+      assertThat(running).isLessThanOrEqualTo(2 * limit);
+      assertThat(waiting.isEmpty() || running - abandoned >= limit || running == 2 * limit)
+          .isTrue();
     }
   }
 }
