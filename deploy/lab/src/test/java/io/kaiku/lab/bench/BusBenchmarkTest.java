@@ -36,6 +36,29 @@ class BusBenchmarkTest {
   }
 
   @Test
+  void eventsReachTwoDataCentresAlsoThroughGateways(@TempDir Path directory) throws IOException {
+    String command =
+        "bench bus --against nats --only throughput --bytes 512 --data-centres 2 --subscribers 3"
+            + " --seconds 3 --warm-up 1 --jvm-option=-XX:TieredStopAtLevel=1 --json";
+    try (var bench = new LabProcess(directory, command.split(" "))) {
+      assertThat(new JsonMapper().readTree(bench.output()).findValuesAsText("missed"))
+          .containsExactly("0", "0");
+    }
+  }
+
+  @Test
+  void batchedJsonCrossesTheProxyWithAThirdOfItsBytes(@TempDir Path directory) throws IOException {
+    String command =
+        "bench bus --only throughput --bytes 1024 --subscribers 1 --round-trip-ms 10 --seconds 3"
+            + " --warm-up 2 --window-mib 1 --json";
+    try (var bench = new LabProcess(directory, command.split(" "))) {
+      assertThat(
+              new JsonMapper().readTree(bench.output()).findValue("proxyBytesPerEvent").asDouble())
+          .isBetween(100.0, 1024 / 3.0);
+    }
+  }
+
+  @Test
   void eventsOfManyTopicsAndThreadsPassTheProxy(@TempDir Path directory) throws IOException {
     String command =
         "bench bus --bytes 512 --subscribers 1 --seconds 3 --warm-up 1 --topics 20"

@@ -15,7 +15,7 @@ public final class ZenohWorker {
 
   private static final String PROGRAM = "zenoh-worker";
   private static final List<String> FILES =
-      List.of("Cargo.toml", "Cargo.lock", "main.rs", "load.rs", "progress.rs");
+      List.of("Cargo.toml", "Cargo.lock", "main.rs", "lib.rs", "load.rs", "progress.rs");
 
   private ZenohWorker() {}
 
@@ -35,7 +35,16 @@ public final class ZenohWorker {
       Files.write(staging.resolve(file), read(file));
     }
     var cargo =
-        new ProcessBuilder("cargo", "install", "--quiet", "--locked", "--path", ".", "--root", ".");
+        new ProcessBuilder(
+            "cargo",
+            "install",
+            "--quiet",
+            "--locked",
+            "--all-features",
+            "--path",
+            ".",
+            "--root",
+            ".");
     ExternalTool.run(
         cargo.directory(staging.toFile()),
         "build the Zenoh worker",

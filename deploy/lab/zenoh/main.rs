@@ -1,9 +1,6 @@
 //! The counterpart of `BusWorker` for Zenoh. It has the same arguments, commands and event format.
 //! The workers are Zenoh peers, which connect to the publisher over TLS without a router.
 
-mod load;
-mod progress;
-
 use std::net::TcpListener;
 use std::sync::Arc;
 
@@ -11,8 +8,8 @@ use serde_json::{Value, json};
 use zenoh::qos::CongestionControl;
 use zenoh::{Config, Result, Session, Wait};
 
-use load::{Generator, Recorder};
-use progress::Progress;
+use zenoh_worker::load::{Generator, Publisher, Recorder};
+use zenoh_worker::progress::Progress;
 
 fn main() {
     if let Err(error) = serve() {
@@ -62,10 +59,8 @@ fn serve() -> Result<()> {
                 json!({"event": "subscribed"})
             }
             ["probe", window] => {
-                // By default, Zenoh drops an event if its link is congested.
                 let publishers = names()
-                    .map(|name| session.declare_publisher(name))
-                    .map(|builder| builder.congestion_control(CongestionControl::Block).wait())
+                    .map(|name| declare(&session, name))
                     .collect::<Result<_>>()?;
                 let sample = std::fs::read(content)?;
                 let new =
@@ -87,6 +82,15 @@ fn serve() -> Result<()> {
         println!("{response}");
     }
     session.close().wait()
+}
+
+/// By default, Zenoh would drop an event if its link is congested.
+fn declare(session: &Session, topic: String) -> Result<Publisher> {
+    let publisher = session
+        .declare_publisher(topic)
+        .congestion_control(CongestionControl::Block)
+        .wait()?;
+    Ok(Box::new(move |payload| publisher.put(payload).wait()))
 }
 
 /// Listens if there is no seed. Scouting is off, so all traffic stays on the given connections.

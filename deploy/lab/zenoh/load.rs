@@ -7,9 +7,13 @@ use std::time::{Duration, Instant};
 
 use rustix::time::{ClockId, clock_gettime};
 use serde_json::{Value, json};
-use zenoh::{Result, Wait, pubsub::Publisher};
 
 use crate::progress::Progress;
+
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
+
+/// Publishes a payload on one topic.
+pub type Publisher = Box<dyn Fn(Vec<u8>) -> Result<()>>;
 
 const SEQUENCE_BITS: u32 = 48;
 const PROBE: u64 = 0;
@@ -22,7 +26,7 @@ fn now_nanos() -> u64 {
 
 /// Publishes on topics at random, at most one credit window ahead of the slowest subscriber.
 pub struct Generator {
-    publishers: Vec<Publisher<'static>>,
+    publishers: Vec<Publisher>,
     sequences: Vec<u64>,
     progress: Arc<Progress>,
     content: Vec<u8>,
@@ -34,7 +38,7 @@ pub struct Generator {
 
 impl Generator {
     pub fn new(
-        publishers: Vec<Publisher<'static>>,
+        publishers: Vec<Publisher>,
         progress: Arc<Progress>,
         content: Vec<u8>,
         bytes: usize,
@@ -99,7 +103,7 @@ impl Generator {
         if timed {
             payload[8..16].copy_from_slice(&now_nanos().to_be_bytes());
         }
-        self.publishers[stream].put(payload).wait()
+        self.publishers[stream](payload)
     }
 
     fn drain(&self) -> Result<Value> {
