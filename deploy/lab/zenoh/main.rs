@@ -12,6 +12,7 @@ use zenoh_worker::load::{Generator, Publisher, Recorder};
 use zenoh_worker::progress::Progress;
 
 fn main() {
+    zenoh::init_log_from_env_or("error");
     if let Err(error) = serve() {
         let message = error.to_string();
         println!("{}", json!({"event": "error", "message": message}));

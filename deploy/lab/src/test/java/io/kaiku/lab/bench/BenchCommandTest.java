@@ -15,7 +15,7 @@ class BenchCommandTest {
       delimiter = '|',
       value = {
         "all --only bu             | --only bu matches none of the rows handshake-quic,",
-        "all --against js          | --against accepts go, rust, floor, nats, pekko, grpc, kafka,",
+        "all --against js          | --against accepts go, rust, floor, nats, pekko, zenoh, grpc,",
         "all --only rpc --against go | --against has no rival of the rows that --only rpc selects",
         "noise --mib 0             | --mib must be from 1 to 65536, not 0",
         "noise --mib 1 --rounds 101| --rounds must be from 1 to 100, not 101",
@@ -25,7 +25,7 @@ class BenchCommandTest {
         "start --rounds -1         | --rounds must be from 1 to 100, not -1",
         "gossip --against perl     | --against accepts go, rust, js, not perl",
         "quic --against js         | --against accepts go, rust, floor, not js",
-        "bus --only throughput --against go     | --against accepts nats, pekko, not go",
+        "bus --only throughput --against go     | --against accepts nats, pekko, zenoh, not go",
         "bus --only rate           | --only must be throughput or latency, not rate",
         "bus --only throughput --bytes 128,15   | --bytes must be from 16 to 131072, not 15",
         "bus --only throughput --subscribers 17 | --subscribers must be from 1 to 16, not 17",

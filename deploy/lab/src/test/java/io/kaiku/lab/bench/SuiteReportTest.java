@@ -33,9 +33,9 @@ class SuiteReportTest {
     // The memory target does not depend on the rivals.
     "memory, 150, 75, 90, 0.50, 0.5, MET",
     "memory, 151, 302, 400, 2.00, 2.013, MISSED",
-    // The bus needs 1.5 times the rate of NATS and twice that of Pekko.
-    "bus-128, 150, 100, 50, 1.50, 1.5, MET",
-    "bus-128, 170, 100, 90, 1.70, 1.8, MISSED",
+    // The bus needs four times the rate of NATS and twice that of Pekko.
+    "bus-128, 400, 100, 50, 4.00, 4, MET",
+    "bus-128, 450, 100, 250, 1.80, 2, MISSED",
     "bus-p99, 600, 300, 1800, 0.50, 0.5, MET",
     "bus-p99, 600, 300, 1000, 0.50, 0.6, MISSED"
   })
@@ -76,9 +76,9 @@ class SuiteReportTest {
             | --------------------------------------- | ---- | ----: | --------: | ----------: | ----: | ------- | ------ |
             | Resident memory, 1,000 idle connections | MiB  |   297 |        62 |        45.3 |  0.15 | 150 MiB | missed |
 
-            | Event bus       | unit       |     Kaiku |    NATS |   Pekko | ratio | target                | result |
-            | --------------- | ---------- | --------: | ------: | ------: | ----: | --------------------- | ------ |
-            | Events of 128 B | per second | 1,260,000 | 303,000 | 102,000 |  4.14 | 1.5 × NATS, 2 × Pekko | met    |\
+            | Event bus       | unit       |     Kaiku |    NATS |   Pekko | ratio | target              | result |
+            | --------------- | ---------- | --------: | ------: | ------: | ----: | ------------------- | ------ |
+            | Events of 128 B | per second | 1,260,000 | 303,000 | 102,000 |  4.14 | 4 × NATS, 2 × Pekko | met    |\
             """);
   }
 

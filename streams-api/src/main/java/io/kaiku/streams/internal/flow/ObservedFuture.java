@@ -89,6 +89,11 @@ public class ObservedFuture<T> extends CompletableFuture<T> {
     return super.isCompletedExceptionally();
   }
 
+  /** Returns whether a caller has attached a dependent stage or queried the result. */
+  public final boolean isObserved() {
+    return observed;
+  }
+
   /** Returns whether completing this future may do more than wake a thread. */
   public final boolean mayHaveCallbacks() {
     // Stages such as thenCompose add a dependent without creating a stage through this future.
