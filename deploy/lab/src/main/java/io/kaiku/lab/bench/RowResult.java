@@ -13,8 +13,8 @@ import java.util.Objects;
  * The outcome of one row of the {@link Suite}.
  *
  * @param values by contender
- * @param error empty if Kaiku and every rival have a value. Otherwise the row has no ratio, because
- *     the missing rival might be the best.
+ * @param error empty if Kaiku and every rated rival have a value. Otherwise the row has no ratio,
+ *     because the missing rival might be the best.
  */
 record RowResult(Suite.Run run, Suite.Row row, Map<String, Double> values, String error) {
   enum Status {
@@ -31,7 +31,7 @@ record RowResult(Suite.Run run, Suite.Row row, Map<String, Double> values, Strin
     var values = new LinkedHashMap<>(figures.byContender(row.metric().name()));
     values.values().removeIf(value -> !(value > 0 && Double.isFinite(value)));
     var missing = new ArrayList<>(List.of(Contender.KAIKU));
-    run.rivals().forEach(rival -> missing.add(rival.label()));
+    run.rated().forEach(rival -> missing.add(rival.label()));
     missing.removeAll(values.keySet());
     if (missing.isEmpty()) {
       return new RowResult(run, row, values, "");

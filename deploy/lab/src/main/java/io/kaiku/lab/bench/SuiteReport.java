@@ -59,7 +59,9 @@ record SuiteReport(SuiteConditions conditions, List<RowResult> results) {
     blocks.add(conditions.describe());
     blocks.add(summary() + " The ratio is to the best rival, and above 1 if Kaiku is better.");
     if (results.stream().anyMatch(result -> result.run().rivals().contains(Rival.ZENOH))) {
-      blocks.add("Zenoh is shown for reference, and does not count in the ratios.");
+      blocks.add(
+          "Zenoh is shown for reference, and does not count in the ratios. Its cell is empty if it"
+              + " was not measured, or its run failed.");
     }
     sections().forEach((section, rows) -> blocks.add(table(section, rows)));
     if (count(Status.FAILED) > 0) {
