@@ -20,6 +20,7 @@
     <module>dht-kademlia</module>
     <module>gossipsub</module>
     <module>gossipsub/durable</module>
+    <module>gossipsub/overlay</module>
     <module>gossipsub/uplink</module>
     <module>streams-api</module>
     <module>streams-api/testkit</module>

@@ -26,7 +26,6 @@
     <module>node</module>
     <module>discovery</module>
     <module>nat</module>
-    <module>overlay</module>
     <module>services</module>
     <module>relocations/peers</module>
     <module>relocations/reach</module>

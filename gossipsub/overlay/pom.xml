@@ -4,9 +4,9 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>io.kaiku</groupId>
-    <artifactId>kaiku-actors</artifactId>
+    <artifactId>kaiku-parent</artifactId>
     <version>${revision}</version>
-    <relativePath>../pom.xml</relativePath>
+    <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>kaiku-overlay</artifactId>
 
