@@ -320,7 +320,7 @@
         <version>1.87</version>
       </dependency>
       <dependency>
-        <!-- kaiku-webrtc uses internal classes of this version: see deploy/docs/design/webrtc.md. -->
+        <!-- kaiku-webrtc uses internal classes of this version: see deploy/docs/internals/webrtc.md. -->
         <groupId>com.github.auties00</groupId>
         <artifactId>sctp</artifactId>
         <version>1.0.0</version>

@@ -9,7 +9,7 @@ check_clone() {
   export JAVA_HOME=${java%/bin/java} # as for the release, because a manifest names the JDK that Maven ran on
   logged git clone -q "file://$root" kaiku \
     && follow README.md './deploy/kaiku demo' --seconds 3 \
-    && follow deploy/docs/getting-started.md 'mvn install -DskipTests' -B \
+    && follow deploy/docs/guide/getting-started.md 'mvn install -DskipTests' -B \
     && release='' work=$PWD copy plain plain && (cd plain && logged package_hosts && run_plain) || return
   for jar in "$repository"/io/kaiku/*/*/*.jar; do
     released=$release/${jar#"$repository/"}

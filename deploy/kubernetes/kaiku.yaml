@@ -1,4 +1,4 @@
-# A data centre of three nodes. Create its Secret first: see deploy/docs/deployment.md.
+# A data centre of three nodes. Create its Secret first: see deploy/docs/guide/deployment.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
 # Three keepers of durable topics in three zones, which join the nodes of kaiku.yaml. ./start-keepers creates their keys and
-# applies this file: see deploy/docs/deployment.md.
+# applies this file: see deploy/docs/guide/deployment.md.
 apiVersion: v1
 kind: Service
 metadata:

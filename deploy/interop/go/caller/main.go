@@ -1,4 +1,4 @@
-// Command caller signals one call to a persona, as deploy/docs/protocols.md specifies it, with Go's own HPKE.
+// Command caller signals one call to a persona, as deploy/docs/reference/protocols.md specifies it, with Go's own HPKE.
 //
 // Usage: caller CARD CHANNEL. The channel is stdin, with one message per line in hex, and stdout, with JSON events.
 package main

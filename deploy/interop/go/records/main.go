@@ -1,4 +1,4 @@
-// Command records is a client of /kaiku/records/1.0.0, as deploy/docs/protocols.md specifies it, on go-libp2p's envelopes.
+// Command records is a client of /kaiku/records/1.0.0, as deploy/docs/reference/protocols.md specifies it, on go-libp2p's envelopes.
 //
 // Usage: records SERVER OWNER/NAME VALUE. It verifies and prints the entries of the record, and then stores the value in a
 // record of its own. It prints one JSON event per line.

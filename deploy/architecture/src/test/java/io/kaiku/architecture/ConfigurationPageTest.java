@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
  */
 class ConfigurationPageTest {
   private static final Manual MANUAL = Manual.read(Path.of("../..").toAbsolutePath().normalize());
-  private static final Path PAGE = MANUAL.root().resolve("deploy/docs/configuration.md");
+  private static final Path PAGE = MANUAL.root().resolve("deploy/docs/reference/configuration.md");
   private static final String MARKER = "<!-- The rest of this page is generated. -->\n";
 
   private final ConfigurationPage reference =

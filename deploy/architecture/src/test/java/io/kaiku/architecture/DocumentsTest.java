@@ -52,7 +52,8 @@ class DocumentsTest {
     var snippets = new Snippets(MANUAL, scratch);
     List<String> stale = new ArrayList<>();
     for (MarkdownPage page : MANUAL.pages()) {
-      if (Path.of("deploy/docs").equals(page.path().getParent())) {
+      if (page.path().startsWith("deploy/docs")
+          && !page.path().startsWith("deploy/docs/internals")) {
         String expected = ImportsSection.updated(MANUAL, snippets, page);
         if (Boolean.getBoolean("imports.update")) {
           Files.writeString(MANUAL.root().resolve(page.path()), expected);

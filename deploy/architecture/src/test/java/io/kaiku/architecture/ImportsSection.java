@@ -60,7 +60,7 @@ final class ImportsSection {
             """
 
             The Java examples are excerpts of %s.
-            They use these imports, and [the Javadoc](README.md#javadoc) describes Kaiku's types.
+            They use these imports, and [the Javadoc](../README.md#javadoc) describes Kaiku's types.
 
             ```java
             %s

@@ -23,7 +23,7 @@ class VersionTest {
 
   /** The pages that describe earlier releases. */
   private static final List<Path> HISTORY =
-      List.of(Path.of("CHANGELOG.md"), Path.of("deploy/docs/upgrading.md"));
+      List.of(Path.of("CHANGELOG.md"), Path.of("deploy/docs/reference/upgrading.md"));
 
   /** Matches Maven coordinates, image tags, file names, properties and identify's agent version. */
   private static final Pattern MENTION =
@@ -44,7 +44,7 @@ class VersionTest {
     assertThat(otherVersions(MANUAL, "0.0.0"))
         .anyMatch(mention -> mention.startsWith("deploy/compose/.env"))
         .anyMatch(mention -> mention.startsWith("deploy/kubernetes/kaiku.yaml"))
-        .anyMatch(mention -> mention.startsWith("deploy/docs/getting-started.md"))
+        .anyMatch(mention -> mention.startsWith("deploy/docs/guide/getting-started.md"))
         .anyMatch(mention -> mention.startsWith("identify/src/main/resources/reference.conf"));
   }
 

@@ -191,7 +191,7 @@ class AdminServerTest {
   @Test
   void theDocumentedMetricsMatchTheExportedOnes() throws Exception {
     var documented =
-        names(Files.readString(Path.of("../docs/monitoring.md")), "`(kaiku_\\w+)`[,| ]");
+        names(Files.readString(Path.of("../docs/reference/monitoring.md")), "`(kaiku_\\w+)`[,| ]");
     assertThat(documented).hasSizeGreaterThan(10);
     var address = live.peer().addresses().getFirst().toString().split("/");
     try (var client = new Socket(address[2], Integer.parseInt(address[4]))) {
