@@ -2,6 +2,7 @@ package io.kaiku.discovery.core;
 
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.limit.TokenBucket;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -35,11 +36,8 @@ public final class DiscoveredPeers {
   /** The number of most recently announced addresses that are kept per peer. */
   static final int MAX_ADDRESSES = 16;
 
-  /** The back-off after the first dial. It doubles with every further dial. */
-  static final long MIN_BACKOFF_MS = 5_000;
-
-  /** The longest back-off, which a peer that always rejects the connection reaches. */
-  static final long MAX_BACKOFF_MS = 3_600_000;
+  /** The delay between dials. A peer that always rejects the connection reaches the maximum. */
+  static final Backoff BACKOFF = new Backoff(5_000, 3_600_000);
 
   /**
    * The time after which a connection counts as stable. A peer whose connection was stable is
@@ -187,7 +185,7 @@ public final class DiscoveredPeers {
         (peer, candidate) -> {
           boolean isDue =
               candidate.attempts == 0
-                  || nowMs - candidate.dialedMs >= backoffMs(candidate.attempts);
+                  || nowMs - candidate.dialedMs >= BACKOFF.delayMs(candidate.attempts - 1);
           if (isDue && !isConnected(peer) && !isDialing(candidate, nowMs)) {
             candidates.add(peer);
           }
@@ -222,9 +220,5 @@ public final class DiscoveredPeers {
 
   private boolean isConnected(PeerId peer) {
     return connectedSinceMs.containsKey(peer);
-  }
-
-  private static long backoffMs(int attempts) {
-    return Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS << Math.min(attempts - 1, 20));
   }
 }

@@ -71,9 +71,9 @@ class DiscoveredPeersTest {
     }
 
     assertThat(dialsMs).hasSizeLessThan(36);
-    assertThat(dialsMs.get(1) - dialsMs.get(0)).isEqualTo(DiscoveredPeers.MIN_BACKOFF_MS);
+    assertThat(dialsMs.get(1) - dialsMs.get(0)).isEqualTo(DiscoveredPeers.BACKOFF.minMs());
     assertThat(dialsMs.getLast() - dialsMs.get(dialsMs.size() - 2))
-        .isEqualTo(DiscoveredPeers.MAX_BACKOFF_MS);
+        .isEqualTo(DiscoveredPeers.BACKOFF.maxMs());
   }
 
   @Test

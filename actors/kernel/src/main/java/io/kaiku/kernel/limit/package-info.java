@@ -1,5 +1,5 @@
 /**
- * Rate limiters that take the current time as an argument, and saturating arithmetic.
+ * Rate limiters that take the current time as an argument, back-off, and saturating arithmetic.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

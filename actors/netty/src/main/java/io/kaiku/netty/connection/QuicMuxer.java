@@ -1,6 +1,7 @@
 package io.kaiku.netty.connection;
 
 import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.End;
 import io.kaiku.netty.engine.ChannelOperations;
@@ -49,7 +50,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
    */
   private static final long MAX_INTERVAL_MS = 3_300;
 
-  private static final long MAX_POLL_MS = 50;
+  private static final Backoff POLL_INTERVAL = new Backoff(1, 50);
 
   /** Bytes that each stream may queue even when the memory budget is exhausted. */
   private static final int GUARANTEED_QUEUE_BYTES = 16 * 1024;
@@ -171,7 +172,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       pinging = true;
       packetsAtPing = packetsReceived();
       mapping.probe(channel);
-      pollForPingAck(1);
+      pollForPingAck(POLL_INTERVAL.minMs());
     }
   }
 
@@ -440,7 +441,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     if (!channel.isOpen() || (QuicInternals.isAllAcknowledged(channel) && !announceClose())) {
       closeChannel();
     } else {
-      long nextMs = Math.min(2 * delayMs, MAX_POLL_MS);
+      long nextMs = POLL_INTERVAL.nextMs(delayMs);
       var unused = raw.schedule(delayMs, () -> closeWhenAcknowledged(nextMs));
     }
   }
@@ -502,7 +503,7 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
                   pinging = false;
                   owner.onPingAck(rttNanos);
                 } else {
-                  pollForPingAck(Math.min(2 * delayMs, MAX_POLL_MS));
+                  pollForPingAck(POLL_INTERVAL.nextMs(delayMs));
                 }
               }
             });

@@ -10,6 +10,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.limit.TokenBucket;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -42,10 +43,8 @@ final class RepairClient {
   /** The least time for which a peer waits for another in its data centre to fetch a range. */
   private static final long LOCAL_WAIT_MS = 1_000;
 
-  /**
-   * The pause after all neighbours have been asked in vain. It doubles with the next two rounds.
-   */
-  private static final long ROUND_PAUSE_MS = 500;
+  /** The pause after all neighbours have been asked in vain. */
+  private static final Backoff ROUND_PAUSE = new Backoff(500, 2_000);
 
   private static final int MAX_STEPS_PER_TICK = 1_024;
   private static final int DIALS_PER_SECOND = 2;
@@ -372,7 +371,7 @@ final class RepairClient {
     }
     if (recovery.awaited.isEmpty() && recovery.tried.containsAll(candidates)) {
       recovery.tried.clear();
-      long pauseMs = jittered(ROUND_PAUSE_MS << Math.min(2, recovery.rounds++));
+      long pauseMs = jittered(ROUND_PAUSE.delayMs(recovery.rounds++));
       recovery.dueMs =
           Math.min(clockMs + pauseMs, recovery.progressMs + context.config.retentionMs());
       if (!recovery.dialed && !candidates.contains(recovery.id.author()) && dials.take(clockMs)) {

@@ -1,6 +1,7 @@
 package io.kaiku.uplink.core;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
@@ -28,8 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class UplinkClient
     implements Machine<UplinkClient.Command, Void, UplinkClient.Timer, UplinkClient.Event> {
-  private static final long MIN_BACKOFF_MS = 250;
-  private static final long MAX_BACKOFF_MS = 10_000;
+  private static final Backoff BACKOFF = new Backoff(250, 10_000);
 
   /** The limit for dialing and admission together. */
   private static final long OPEN_TIMEOUT_MS = 30_000;
@@ -314,10 +314,10 @@ public final class UplinkClient
 
   private void close(
       Relay relay, boolean refused, String reason, long nowMs, Outbox<Void, Timer, Event> out) {
-    if (relay.state == State.OPEN && nowMs - relay.stateMs >= MAX_BACKOFF_MS) {
+    if (relay.state == State.OPEN && nowMs - relay.stateMs >= BACKOFF.maxMs()) {
       relay.failures = 0;
     }
-    long backoffMs = Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS << Math.min(relay.failures++, 10));
+    long backoffMs = BACKOFF.delayMs(relay.failures++);
     var unused = requeue(relay);
     relay.unanswered.values().forEach(publication -> publication.sentTo.clear(relay.index));
     relay.unanswered.clear();

@@ -4,6 +4,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.PeerState;
@@ -317,8 +318,7 @@ public final class SeedDialer {
     }
 
     private long backoffMs(int attempts) {
-      return Math.min(
-          config.seedMaxBackoffMs(), config.seedMinBackoffMs() << Math.min(attempts, 20));
+      return new Backoff(config.seedMinBackoffMs(), config.seedMaxBackoffMs()).delayMs(attempts);
     }
 
     /**

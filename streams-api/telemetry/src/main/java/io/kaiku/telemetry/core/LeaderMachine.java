@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.disk.Disk;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.telemetry.core.TelemetryCommand.Resume;
@@ -35,8 +36,7 @@ public final class LeaderMachine extends TelemetryMachine {
   /** The number of closed periods that may wait for the helper. */
   static final int MAX_WAITING_PERIODS = 8;
 
-  private static final long MIN_BACKOFF_MS = 1_000;
-  private static final int MAX_DOUBLINGS = 6;
+  private static final Backoff BACKOFF = new Backoff(1_000, 64_000);
 
   private final Map<Bytes, LedTask> tasks = new LinkedHashMap<>();
   private final Map<Long, LedTask> inFlight = new LinkedHashMap<>();
@@ -256,12 +256,12 @@ public final class LeaderMachine extends TelemetryMachine {
         String reason, Outbox<TelemetryMessage, TelemetryCommand, TelemetryEvent> out) {
       aggregation = null;
       backOff(reason, out);
-      restarts = Math.min(restarts + 1, MAX_DOUBLINGS);
+      restarts++;
     }
 
     void backOff(String reason, Outbox<TelemetryMessage, TelemetryCommand, TelemetryEvent> out) {
-      out.after(MIN_BACKOFF_MS << Math.max(failures, restarts), new Resume(config));
-      failures = Math.min(failures + 1, MAX_DOUBLINGS);
+      out.after(BACKOFF.delayMs(Math.max(failures, restarts)), new Resume(config));
+      failures++;
       problem = reason;
       out.emit(new Problem(config, reason));
       emitState(out);

@@ -3,6 +3,7 @@ package io.kaiku.discovery.mdns.core;
 import io.kaiku.discovery.core.DiscoveredPeers;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
@@ -21,16 +22,16 @@ public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.
   /** The TTL of the records in the local peer's responses. */
   public static final int TTL_SECONDS = 120;
 
-  /** The interval after the first query. It doubles with every further query. */
-  static final long MIN_QUERY_INTERVAL_MS = 1_000;
-
-  /** The longest query interval. Three responses can be lost before a peer expires. */
-  static final long MAX_QUERY_INTERVAL_MS = 1_000L * TTL_SECONDS / 4;
+  /**
+   * The interval between queries. At its longest, three responses can be lost before a peer
+   * expires.
+   */
+  static final Backoff QUERY_INTERVAL = new Backoff(1_000, 1_000L * TTL_SECONDS / 4);
 
   /**
    * The longest time for which the queries of other peers can suppress the local peer's own query.
    */
-  static final long MAX_SUPPRESSION_MS = 10 * MAX_QUERY_INTERVAL_MS;
+  static final long MAX_SUPPRESSION_MS = 10 * QUERY_INTERVAL.maxMs();
 
   /** The minimum interval between responses (RFC 6762, section 6). */
   static final long MIN_RESPONSE_INTERVAL_MS = 1_000;
@@ -80,7 +81,7 @@ public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.
 
   private boolean ticking;
   private boolean responsePending;
-  private long queryIntervalMs = MIN_QUERY_INTERVAL_MS;
+  private long queryIntervalMs = QUERY_INTERVAL.minMs();
   private long nextQueryMs;
   private long lastQueryMs;
   private long lastRemoteQueryMs;
@@ -114,7 +115,7 @@ public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.
     switch (command) {
       case Command.LinkAdded() -> {
         discovered.resetBackoff();
-        queryIntervalMs = MIN_QUERY_INTERVAL_MS;
+        queryIntervalMs = QUERY_INTERVAL.minMs();
         nextQueryMs = nowMs;
         lastQueryMs = nowMs - MAX_SUPPRESSION_MS;
         if (!ticking) {
@@ -162,7 +163,7 @@ public final class Mdns implements Machine<Mdns.Command, Void, Mdns.Timer, Mdns.
       scheduleResponse(nowMs, out);
     }
     nextQueryMs = nowMs + queryIntervalMs + random.nextLong(queryIntervalMs / 4);
-    queryIntervalMs = Math.min(2 * queryIntervalMs, MAX_QUERY_INTERVAL_MS);
+    queryIntervalMs = QUERY_INTERVAL.nextMs(queryIntervalMs);
   }
 
   /** Schedules a response after a random delay, to avoid collisions (RFC 6762, section 6). */

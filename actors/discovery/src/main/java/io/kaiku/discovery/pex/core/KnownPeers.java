@@ -164,7 +164,7 @@ final class KnownPeers {
       if (isWanted && state.tryDial(budgets, nowMs)) {
         chosen.add(state.id());
         connections.merge(state.dataCentre(), 1, Integer::sum);
-        state.nextDialMs = nowMs + state.backoffMs();
+        state.nextDialMs = nowMs + PeerExchangeConfig.BACKOFF.delayMs(state.failures);
         state.failures++;
       }
     }
@@ -259,12 +259,6 @@ final class KnownPeers {
       return everConnected
           ? budgets.tryRedial(addresses, nowMs)
           : budgets.tryDial(source, addresses, nowMs);
-    }
-
-    long backoffMs() {
-      return Math.min(
-          PeerExchangeConfig.MAX_BACKOFF_MS,
-          PeerExchangeConfig.MIN_BACKOFF_MS << Math.min(failures, 20));
     }
   }
 }

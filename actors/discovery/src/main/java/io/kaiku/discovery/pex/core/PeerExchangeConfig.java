@@ -1,5 +1,7 @@
 package io.kaiku.discovery.pex.core;
 
+import io.kaiku.kernel.limit.Backoff;
+
 /**
  * The parameters of {@link PeerExchange}.
  *
@@ -34,11 +36,8 @@ public record PeerExchangeConfig(int targetDegree, int maxKnown) {
    */
   static final long DIAL_GRACE_MS = 5_000;
 
-  /** The back-off after the first failed dial. It doubles with every further failure. */
-  static final long MIN_BACKOFF_MS = 2_000;
-
-  /** The longest back-off between dials of one peer. */
-  static final long MAX_BACKOFF_MS = 300_000;
+  /** The delay between failed dials of one peer. */
+  static final Backoff BACKOFF = new Backoff(2_000, 300_000);
 
   /** The maximum number of dials per tick. */
   static final int DIALS_PER_TICK = 4;

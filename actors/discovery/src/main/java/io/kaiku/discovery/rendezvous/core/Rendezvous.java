@@ -10,6 +10,7 @@ import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Status;
 import io.kaiku.discovery.rendezvous.core.RendezvousRpc.Unregister;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
@@ -38,16 +39,10 @@ public final class Rendezvous
   public static final int PAGE_SIZE = 100;
 
   /**
-   * The initial interval between requests to a point. It doubles while they fail or find no new
-   * peer.
+   * The interval between requests to a point. It doubles while they fail or find no new peer. A
+   * long interval misses little, because a new peer discovers the existing ones itself.
    */
-  static final long MIN_BACKOFF_MS = 5_000;
-
-  /**
-   * The longest interval between requests to a rendezvous point. A long interval misses little,
-   * because a new peer discovers the existing ones itself.
-   */
-  static final long MAX_BACKOFF_MS = 60_000;
+  static final Backoff BACKOFF = new Backoff(5_000, 60_000);
 
   private static final long TICK_MS = 1_000;
   private static final long EXPIRY_INTERVAL_MS = 60_000;
@@ -118,7 +113,7 @@ public final class Rendezvous
     boolean failing;
     long renewMs;
     long discoverMs;
-    long backoffMs = MIN_BACKOFF_MS;
+    long backoffMs = BACKOFF.minMs();
     Bytes cookie = Bytes.EMPTY;
 
     Point(PeerId peer, long nowMs) {
@@ -286,7 +281,7 @@ public final class Rendezvous
         for (Register registration : page) {
           isNew |= onRegistration(point, registration, nowMs, out);
         }
-        point.backoffMs = isNew ? MIN_BACKOFF_MS : Math.min(2 * point.backoffMs, MAX_BACKOFF_MS);
+        point.backoffMs = isNew ? BACKOFF.minMs() : BACKOFF.nextMs(point.backoffMs);
         point.discoverMs = page.size() >= PAGE_SIZE ? nowMs : nowMs + point.backoffMs;
       }
       case DiscoverResponse(Status status, var page, Bytes cookie)
@@ -345,7 +340,7 @@ public final class Rendezvous
       finishShutdownIfIdle(out);
     } else if (point != null) {
       point.exchange = 0;
-      point.backoffMs = Math.min(2 * point.backoffMs, MAX_BACKOFF_MS);
+      point.backoffMs = BACKOFF.nextMs(point.backoffMs);
       point.renewMs = point.renewMs - nowMs > 0 ? point.renewMs : nowMs + point.backoffMs;
       point.discoverMs = nowMs + point.backoffMs;
       if (!point.failing) {

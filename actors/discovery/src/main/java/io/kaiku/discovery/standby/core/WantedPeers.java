@@ -3,6 +3,7 @@ package io.kaiku.discovery.standby.core;
 import io.kaiku.discovery.standby.core.SelfHealing.Event;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.limit.TokenBucket;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.LinkedHashMap;
@@ -17,8 +18,7 @@ import java.util.function.Predicate;
  * back-off, and protected from pruning.
  */
 final class WantedPeers {
-  private static final long MIN_BACKOFF_MS = 2_000;
-  static final long MAX_BACKOFF_MS = 30_000;
+  static final Backoff BACKOFF = new Backoff(2_000, 30_000);
 
   /** The rate limit on all dials, because adverts can name any address. */
   static final int DIAL_BURST = 32;
@@ -55,7 +55,7 @@ final class WantedPeers {
     if ((made == null || nowMs >= made.nextMs) && dials.take(nowMs)) {
       made = attempts.computeIfAbsent(peer, absent -> new Attempts());
       made.hasFailed |= made.count > 0; // The previous connection, if any, did not last.
-      made.nextMs = nowMs + Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS << Math.min(made.count++, 8));
+      made.nextMs = nowMs + BACKOFF.delayMs(made.count++);
       out.emit(new Event.Dialing(peer, addresses));
       out.dial(peer);
     }

@@ -4,6 +4,7 @@ import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Component;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
@@ -33,7 +34,7 @@ public final class PortMapper
 
   private static final long MIN_DELAY_MS = 2_000;
   private static final long MAX_REFRESH_MS = 30_000;
-  private static final long MAX_BACKOFF_MS = 120_000;
+  private static final Backoff BACKOFF = new Backoff(MIN_DELAY_MS, 120_000);
 
   /** A mapping that the gateway has granted. The external address is an IP address and a port. */
   public record Lease(Multiaddr external, long seconds) {}
@@ -112,7 +113,7 @@ public final class PortMapper
       out.emit(mapped);
     }
     OptionalLong shortest = result.leases.values().stream().mapToLong(Lease::seconds).min();
-    backoffMs = shortest.isPresent() ? MIN_DELAY_MS : Math.min(2 * backoffMs, MAX_BACKOFF_MS);
+    backoffMs = shortest.isPresent() ? MIN_DELAY_MS : BACKOFF.nextMs(backoffMs);
     out.after(
         shortest.isPresent()
             ? Math.clamp(500 * shortest.getAsLong(), MIN_DELAY_MS, MAX_REFRESH_MS)

@@ -6,6 +6,7 @@ import io.kaiku.kernel.belief.Beliefs.Question;
 import io.kaiku.kernel.belief.Beliefs.Subject;
 import io.kaiku.kernel.belief.Odds;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
@@ -37,8 +38,7 @@ public final class AutoRelay
    */
   private static final long RECONNECT_MS = 500;
 
-  private static final long INITIAL_BACKOFF_MS = 5_000;
-  private static final long MAX_BACKOFF_MS = 300_000;
+  private static final Backoff BACKOFF = new Backoff(5_000, 300_000);
   private static final long MIN_RENEWAL_MS = 5_000;
   private static final long MAX_RENEWAL_MS = 1_800_000;
   private static final int MAX_DIALS_PER_SEARCH = 3;
@@ -117,7 +117,7 @@ public final class AutoRelay
     long stepId;
 
     long requestedMs;
-    long backoffMs = INITIAL_BACKOFF_MS;
+    long backoffMs = BACKOFF.minMs();
 
     Relay(PeerId peer) {
       this.peer = peer;
@@ -140,7 +140,7 @@ public final class AutoRelay
   private final CircuitAddresses addresses = new CircuitAddresses();
   private SetTarget wanted = new SetTarget(List.of(), 0);
   private long lastStepId;
-  private long searchIntervalMs = INITIAL_BACKOFF_MS;
+  private long searchIntervalMs = BACKOFF.minMs();
   private long lastSearchMs;
   private boolean isSearchScheduled;
 
@@ -218,7 +218,7 @@ public final class AutoRelay
         .forEach(this::release);
     if (missing() > 0 && !isSearchScheduled) {
       isSearchScheduled = true;
-      out.after(INITIAL_BACKOFF_MS, new SearchTimer());
+      out.after(BACKOFF.minMs(), new SearchTimer());
     }
   }
 
@@ -251,7 +251,7 @@ public final class AutoRelay
     isSearchScheduled = false;
     if (missing() > 0 && nowMs - lastSearchMs >= searchIntervalMs) {
       lastSearchMs = nowMs;
-      searchIntervalMs = Math.min(searchIntervalMs + INITIAL_BACKOFF_MS, MAX_BACKOFF_MS);
+      searchIntervalMs = Math.min(searchIntervalMs + BACKOFF.minMs(), BACKOFF.maxMs());
       if (peers.values().stream().anyMatch(state -> anyExternal(state.remoteAddresses))) {
         out.emit(new FindCandidates());
       }
@@ -305,7 +305,7 @@ public final class AutoRelay
     if (response instanceof RelayMessage.Reserved reserved) {
       relay.isPending = false;
       relay.isReserved = true;
-      relay.backoffMs = INITIAL_BACKOFF_MS;
+      relay.backoffMs = BACKOFF.minMs();
       beliefs.succeeded(successModel(relay), nowMs - relay.requestedMs, nowMs);
       PeerChanged state = peers.get(relay.peer);
       addresses.put(
@@ -324,7 +324,7 @@ public final class AutoRelay
     out.emit(new ReservationFailed(relay.peer, reason));
     relay.isBackingOff = true;
     schedule(relay, relay.backoffMs);
-    relay.backoffMs = Math.min(2 * relay.backoffMs, MAX_BACKOFF_MS);
+    relay.backoffMs = BACKOFF.nextMs(relay.backoffMs);
   }
 
   private void onDisconnected(Relay relay) {
@@ -347,8 +347,8 @@ public final class AutoRelay
   private void shortenBackoffs() {
     for (Relay relay : relays.values()) {
       if (relay.isBackingOff && connected.contains(relay.peer)) {
-        relay.backoffMs = INITIAL_BACKOFF_MS;
-        schedule(relay, INITIAL_BACKOFF_MS);
+        relay.backoffMs = BACKOFF.minMs();
+        schedule(relay, BACKOFF.minMs());
       }
     }
   }
@@ -358,7 +358,7 @@ public final class AutoRelay
     relay.stepId = ++lastStepId;
     if (relay.isReserved) {
       relay.isReserved = false;
-      searchIntervalMs = INITIAL_BACKOFF_MS;
+      searchIntervalMs = BACKOFF.minMs();
       addresses.remove(relay.peer);
       out.emit(new ReservationLost(relay.peer, addresses.all()));
     }

@@ -1,6 +1,7 @@
 package io.kaiku.node.carrier.core;
 
 import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.net.End;
 import java.util.ArrayList;
 import java.util.List;
@@ -93,8 +94,7 @@ public final class StreamRecovery<F> {
    */
   private static final int MAX_FAILURES = 6;
 
-  private static final long MIN_BACKOFF_MS = 100;
-  private static final long MAX_BACKOFF_MS = 5_000;
+  private static final Backoff BACKOFF = new Backoff(100, 5_000);
 
   /**
    * The minimum lifetime of a substream that counts as stable. When a stable substream ends, the
@@ -290,9 +290,7 @@ public final class StreamRecovery<F> {
 
   /** Returns the back-off delay before the next attempt to open a substream. */
   public long retryDelayMs() {
-    return isUnreachable()
-        ? MAX_BACKOFF_MS
-        : Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS << (failures - 1));
+    return isUnreachable() ? BACKOFF.maxMs() : BACKOFF.delayMs(failures - 1);
   }
 
   /**

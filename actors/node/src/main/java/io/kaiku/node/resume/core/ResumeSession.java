@@ -3,6 +3,7 @@ package io.kaiku.node.resume.core;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.End;
 import java.util.ArrayDeque;
@@ -32,8 +33,7 @@ public final class ResumeSession<C> {
   /** How long the first frame of a carrier, and the response to OPEN, may take. */
   public static final long OPEN_TIMEOUT_MS = 10_000;
 
-  private static final long MIN_RETRY_MS = 250;
-  private static final long MAX_RETRY_MS = 2_000;
+  private static final Backoff BACKOFF = new Backoff(250, 2_000);
 
   /** Performs the effects of a session. Only {@link #consumed} may be called from these methods. */
   public interface Host<C> {
@@ -294,7 +294,7 @@ public final class ResumeSession<C> {
               : "no response within " + OPEN_TIMEOUT_MS + " ms";
       abandon(new End(End.By.NETWORK, ErrorCode.NO_ERROR, detail), nowMs);
     } else if (needsCarrier() && nowMs >= retryAtMs) {
-      retryDelayMs = Math.clamp(2 * retryDelayMs, MIN_RETRY_MS, MAX_RETRY_MS);
+      retryDelayMs = BACKOFF.nextMs(retryDelayMs);
       retryAtMs = nowMs + retryDelayMs;
       host.connect();
     }
