@@ -18,6 +18,7 @@
     <module>bom</module>
     <module>kernel</module>
     <module>simkit</module>
+    <module>harness</module>
     <module>wire</module>
     <module>swarm</module>
     <module>netty</module>

@@ -138,6 +138,12 @@
       <artifactId>reactive-streams-tck-flow</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-harness</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

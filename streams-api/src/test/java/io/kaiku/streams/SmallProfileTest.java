@@ -3,6 +3,7 @@ package io.kaiku.streams;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Jvm;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
@@ -12,7 +13,6 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -138,16 +138,10 @@ class SmallProfileTest {
 
   private static Process start(Peer seed) throws IOException {
     return new ProcessBuilder(
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-            "-Xmx48m",
-            "-XX:+UseSerialGC",
-            "-XX:TieredStopAtLevel=1",
-            "-XX:+ExitOnOutOfMemoryError",
-            "--enable-native-access=ALL-UNNAMED",
-            "-cp",
-            System.getProperty("java.class.path"),
-            SmallPeer.class.getName(),
-            seed.addresses().getFirst().toString())
+            Jvm.command(
+                Jvm.shortLived("-Xmx48m", "-XX:+ExitOnOutOfMemoryError"),
+                SmallPeer.class,
+                seed.addresses().getFirst().toString()))
         .redirectErrorStream(true)
         .start();
   }

@@ -2,6 +2,7 @@ package io.kaiku.netty;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
@@ -19,7 +20,6 @@ import io.kaiku.netty.testing.CountingGate;
 import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.LeakRecorder;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import io.netty.buffer.ByteBufAllocator;
 import java.io.File;
 import java.util.ArrayList;

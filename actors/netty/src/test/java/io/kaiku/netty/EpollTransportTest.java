@@ -2,6 +2,7 @@ package io.kaiku.netty;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.net.Dial;
@@ -9,7 +10,6 @@ import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import java.net.Inet4Address;
 import org.junit.jupiter.api.Test;
 

@@ -12,6 +12,7 @@ import static io.kaiku.netty.testing.RawYamuxPeer.frame;
 import static io.kaiku.netty.testing.RawYamuxPeer.line;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
@@ -28,7 +29,6 @@ import io.kaiku.netty.testing.LeakRecorder;
 import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.RawYamuxPeer;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -3,6 +3,7 @@ package io.kaiku.netty;
 import static io.kaiku.netty.testing.RawYamuxPeer.line;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
@@ -13,7 +14,6 @@ import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -2,6 +2,7 @@ package io.kaiku.netty;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
@@ -19,7 +20,6 @@ import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.UdpProxy;
-import io.kaiku.netty.testing.Wait;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.DatagramPacket;

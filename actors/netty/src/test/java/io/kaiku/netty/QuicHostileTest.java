@@ -2,6 +2,7 @@ package io.kaiku.netty;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
@@ -22,7 +23,6 @@ import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.QuicFrameForger;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.UdpProxy;
-import io.kaiku.netty.testing.Wait;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;

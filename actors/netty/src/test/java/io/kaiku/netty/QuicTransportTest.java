@@ -2,6 +2,7 @@ package io.kaiku.netty;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.net.Connection;
@@ -17,7 +18,6 @@ import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.LeakRecorder;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.UdpProxy;
-import io.kaiku.netty.testing.Wait;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;

@@ -3,6 +3,7 @@ package io.kaiku.netty;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.id.Identity;
@@ -24,7 +25,6 @@ import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.LeakRecorder;
 import io.kaiku.netty.testing.RawYamuxPeer;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -2,13 +2,13 @@ package io.kaiku.netty;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Listener;
 import io.kaiku.netty.config.NettyConfig.Security;
 import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

@@ -3,6 +3,7 @@ package io.kaiku.netty;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
@@ -21,7 +22,6 @@ import io.kaiku.netty.testing.CountingGate;
 import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.HostPair;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -2,6 +2,7 @@ package io.kaiku.netty;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.net.Transport;
@@ -11,7 +12,6 @@ import io.kaiku.netty.config.NettyConfig.WebSocketConfig;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.testing.LeakRecorder;
 import io.kaiku.netty.testing.NettyConfigs;
-import io.kaiku.netty.testing.Wait;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Function;

@@ -2,6 +2,7 @@ package io.kaiku.webrtc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.net.Transport;
@@ -10,7 +11,6 @@ import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
 import io.kaiku.netty.testing.NettyConfigs;
-import io.kaiku.netty.testing.Wait;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;

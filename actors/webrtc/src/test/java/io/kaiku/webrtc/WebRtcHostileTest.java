@@ -2,6 +2,7 @@ package io.kaiku.webrtc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.net.Connection;
@@ -18,7 +19,6 @@ import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.UdpProxy;
-import io.kaiku.netty.testing.Wait;
 import io.kaiku.webrtc.core.IceChecks;
 import io.kaiku.webrtc.core.Mutations;
 import io.kaiku.webrtc.dtls.DtlsCredentials;

@@ -2,6 +2,7 @@ package io.kaiku.webrtc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.error.ErrorCode;
@@ -17,7 +18,6 @@ import io.kaiku.netty.TransportContract;
 import io.kaiku.netty.testing.CountingGate;
 import io.kaiku.netty.testing.HostPair;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

@@ -2,6 +2,7 @@ package io.kaiku.webtransport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
@@ -26,7 +27,6 @@ import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.LeakRecorder;
 import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import io.kaiku.wire.SecurityProtocol.Handshake;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.noise.ChaChaPoly;

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Jvm;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
@@ -30,7 +31,7 @@ class TypedInputTest {
         KaikuProcess.start(
             "sub", "t", "--json", "--count", "5", "--listen", KaikuProcess.LOOPBACK)) {
       var log = directory.resolve("log");
-      var java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+      var java = Jvm.executable();
       var classPath = System.getProperty("java.class.path");
       var pub =
           new ProcessBuilder("sh", "-c", PUBLISH, "sh", java, classPath, sub.address())

@@ -66,6 +66,7 @@ final class ArchitectureRules {
   static Map<String, List<String>> allowedDependencies() {
     Map<String, List<String>> allowed = new LinkedHashMap<>();
     allowed.put("kernel", List.of());
+    allowed.put("harness", List.of());
     allowed.put("simkit", List.of("kernel"));
     allowed.put("wire", List.of("kernel"));
     allowed.put("swarm", List.of("kernel"));
@@ -122,7 +123,15 @@ final class ArchitectureRules {
     allowed.put("records", List.of("streams", "kademlia", "node", "swarm", "kernel"));
     allowed.put(
         "app",
-        List.of("persona", "telemetry", "records", "streams", "node.config", "reach", "kernel"));
+        List.of(
+            "persona",
+            "telemetry",
+            "records",
+            "streams",
+            "node.config",
+            "reach",
+            "harness",
+            "kernel"));
     allowed.put("app.bridge", List.of("app", "kafka", "streams", "kernel"));
     allowed.put("app.perf.dialer", List.of("app", "identify", "node", "kernel"));
     allowed.put(
@@ -136,6 +145,7 @@ final class ArchitectureRules {
             "node",
             "wire",
             "simkit",
+            "harness",
             "kernel"));
     allowed.put("examples", List.of("kafka", "leaf", "streams", "node.traffic", "kernel"));
     return allowed;

@@ -68,8 +68,8 @@ public final class Compat {
     }
     // Keys are random, so the files are written only once.
     if (!Files.exists(release.files())) {
-      try (ChildProcess child =
-          ChildProcess.probe(build, StoredFiles.class, release.files().toString())) {
+      try (ProbeProcess child =
+          ProbeProcess.probe(build, StoredFiles.class, release.files().toString())) {
         child.finish();
       }
     }

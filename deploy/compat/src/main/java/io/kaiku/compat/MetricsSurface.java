@@ -42,8 +42,8 @@ record MetricsSurface(Duration timeout) implements Surface {
 
   private List<String> observe(Build build, Predicate<List<String>> complete) throws Exception {
     try (var data = new WorkDirectory();
-        ChildProcess child =
-            ChildProcess.probe(build, RegisteredMetrics.class, data.path().toString())) {
+        ProbeProcess child =
+            ProbeProcess.probe(build, RegisteredMetrics.class, data.path().toString())) {
       child.await("ready");
       child.await("metric", complete, timeout);
       child.finish();

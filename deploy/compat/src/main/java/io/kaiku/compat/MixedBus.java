@@ -21,10 +21,10 @@ final class MixedBus {
   /** Returns one line for each event that was lost or duplicated. All peers use the settings. */
   static List<String> faults(Build current, Build release, String settings) throws Exception {
     String size = String.valueOf(2 * BusMembers.DATA_CENTRES.size());
-    try (ChildProcess old =
-            ChildProcess.probe(release, BusMembers.class, RELEASED, size, settings);
-        ChildProcess now =
-            ChildProcess.probe(
+    try (ProbeProcess old =
+            ProbeProcess.probe(release, BusMembers.class, RELEASED, size, settings);
+        ProbeProcess now =
+            ProbeProcess.probe(
                 current, BusMembers.class, CURRENT, size, settings, old.await("address"))) {
       old.await("ready");
       now.await("ready");

@@ -26,7 +26,7 @@ final class MixedFleet implements AutoCloseable {
 
   private final Path directory;
   private final String settings;
-  private final SortedMap<String, ChildProcess> replicas = new TreeMap<>();
+  private final SortedMap<String, ProbeProcess> replicas = new TreeMap<>();
   private final List<String> published = new ArrayList<>();
   private final List<String> faults = new ArrayList<>();
   private int rounds;
@@ -62,22 +62,22 @@ final class MixedFleet implements AutoCloseable {
 
   /** Starts a replica, after it has stopped any running one with that name. */
   private void start(String name, Build build) throws Exception {
-    try (ChildProcess previous = replicas.remove(name)) {
+    try (ProbeProcess previous = replicas.remove(name)) {
       if (previous != null) {
         previous.finish();
       }
     }
     List<String> arguments =
         new ArrayList<>(List.of(name, directory.resolve(name).toString(), settings));
-    for (ChildProcess seed : replicas.values()) {
+    for (ProbeProcess seed : replicas.values()) {
       arguments.add(seed.await("address"));
     }
     replicas.put(
-        name, ChildProcess.probe(build, FleetMember.class, arguments.toArray(String[]::new)));
+        name, ProbeProcess.probe(build, FleetMember.class, arguments.toArray(String[]::new)));
   }
 
   private void check(String phase) throws Exception {
-    for (ChildProcess replica : replicas.values()) {
+    for (ProbeProcess replica : replicas.values()) {
       replica.await("ready");
     }
     // Buckets move to a new replica within a few rounds.
@@ -90,7 +90,7 @@ final class MixedFleet implements AutoCloseable {
     }
     List<String> events = publishRound();
     for (var entry : replicas.entrySet()) {
-      ChildProcess replica = entry.getValue();
+      ProbeProcess replica = entry.getValue();
       execute(replica, "call " + phase);
       compare(
           phase + ", calls of " + entry.getKey(),
@@ -156,7 +156,7 @@ final class MixedFleet implements AutoCloseable {
     MixedBus.differences(expected, actual).forEach(fault -> faults.add(what + ": " + fault));
   }
 
-  private static void execute(ChildProcess replica, String command) throws Exception {
+  private static void execute(ProbeProcess replica, String command) throws Exception {
     replica.send(command);
     replica.await("done " + command);
   }
@@ -167,6 +167,6 @@ final class MixedFleet implements AutoCloseable {
 
   @Override
   public void close() {
-    replicas.values().forEach(ChildProcess::close);
+    replicas.values().forEach(ProbeProcess::close);
   }
 }

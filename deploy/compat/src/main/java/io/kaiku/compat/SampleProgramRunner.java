@@ -59,8 +59,8 @@ final class SampleProgramRunner {
   }
 
   private static void run(String... arguments) throws IOException, InterruptedException {
-    try (ChildProcess child =
-        new ChildProcess(arguments[arguments.length - 1], Map.of(), List.of(arguments))) {
+    try (ProbeProcess child =
+        new ProbeProcess(arguments[arguments.length - 1], Map.of(), List.of(arguments))) {
       child.finish();
     }
   }

@@ -37,7 +37,7 @@ record StoredSamples(Path directory) {
    */
   void record(Build release, String database, Path work) throws Exception {
     try (var writer =
-        ChildProcess.probe(release, Samples.class, "write", work.toString(), database)) {
+        ProbeProcess.probe(release, Samples.class, "write", work.toString(), database)) {
       writer.finish();
     }
     // A store creates its reserve of disk space again, which is 16 MiB of noise.
@@ -74,7 +74,7 @@ record StoredSamples(Path directory) {
             "FAKETIME_DONT_FAKE_MONOTONIC", "1",
             "FAKETIME_FORCE_MONOTONIC_FIX", "0");
     try (var reader =
-        ChildProcess.probe(build, clock, Samples.class, "read", work.toString(), database)) {
+        ProbeProcess.probe(build, clock, Samples.class, "read", work.toString(), database)) {
       if (Duration.between(written, Instant.parse(reader.await("time"))).toHours() > 1) {
         throw new IllegalStateException(
             "the reader's clock was not set; install the package libfaketime");

@@ -2,10 +2,10 @@ package io.kaiku.interop;
 
 import static io.kaiku.interop.PeerProcess.is;
 
+import io.kaiku.harness.Jvm;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -44,7 +44,7 @@ public final class NatTraversalCases {
         List.of(
             Interop.deploy().resolve("natlab/lab").toString(),
             "run",
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+            Jvm.executable(),
             "-XX:TieredStopAtLevel=1",
             "-XX:-UsePerfData",
             "-Dkaiku.deploy=" + Interop.deploy(),

@@ -3,16 +3,14 @@ package io.kaiku.interop;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.kaiku.harness.ChildProcess;
+import io.kaiku.harness.Transcript;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -40,21 +38,22 @@ public final class PeerProcess implements AutoCloseable {
 
   private static final JsonMapper JSON = new JsonMapper();
   private static final int LOG_LINES = 40;
-  private static final long STOP_TIMEOUT_SECONDS = 10;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
   /** The listener that the previous case used, which the next case may reuse. */
   private static @Nullable PeerProcess shared;
 
   private final String name;
-  private final Process process;
-  private final List<JsonNode> events = new ArrayList<>();
-  private final Deque<String> log = new ArrayDeque<>();
+  private final ChildProcess child;
+  private final Transcript<JsonNode> events = new Transcript<>();
+  private final Transcript<String> log = new Transcript<>(LOG_LINES);
   private String sharedAs = "";
-  private boolean ended;
 
-  private PeerProcess(String name, Process process) {
+  private PeerProcess(String name, ChildProcess child) {
     this.name = name;
-    this.process = process;
+    this.child = child;
+    events.endWith(child.readOutput(line -> events.add(parse(line))));
+    log.endWith(child.readErrors(log::add));
   }
 
   /** Starts the {@code kaiku} command. */
@@ -99,7 +98,7 @@ public final class PeerProcess implements AutoCloseable {
    */
   static synchronized PeerProcess shared(String name, Supplier<PeerProcess> start) {
     PeerProcess last = shared;
-    if (last != null && last.sharedAs.equals(name) && last.process.isAlive()) {
+    if (last != null && last.sharedAs.equals(name) && last.child.process().isAlive()) {
       return last;
     }
     if (last != null) {
@@ -125,12 +124,7 @@ public final class PeerProcess implements AutoCloseable {
   public static PeerProcess start(String program, List<String> command, String... arguments) {
     var name = program + " " + String.join(" ", arguments);
     try {
-      var peer = new PeerProcess(name, new ProcessBuilder(join(command, arguments)).start());
-      // Platform threads: a blocked pipe read holds its carrier thread and can starve all virtual
-      // threads.
-      Thread.ofPlatform().daemon().start(peer::readEvents);
-      Thread.ofPlatform().daemon().start(peer::readLog);
-      return peer;
+      return new PeerProcess(name, new ChildProcess(new ProcessBuilder(join(command, arguments))));
     } catch (IOException e) {
       throw new UncheckedIOException("cannot start " + name, e);
     }
@@ -182,54 +176,42 @@ public final class PeerProcess implements AutoCloseable {
   }
 
   /** Waits for a recent log line that contains the text, and returns the line from that text on. */
-  public synchronized String awaitLog(String text) {
-    long endNanos = System.nanoTime() + TIMEOUT.toNanos();
-    while (!ended && System.nanoTime() - endNanos < 0) {
-      for (String line : log) {
-        if (line.contains(text)) {
-          return line.substring(line.indexOf(text));
-        }
-      }
-      var unused = eventsFrom(events.size(), Duration.ofMillis(50));
-    }
-    throw failed("has not logged '" + text + "'");
+  public String awaitLog(String text) {
+    return log.awaitFirst(line -> line.contains(text), TIMEOUT)
+        .map(line -> line.substring(line.indexOf(text)))
+        .orElseThrow(() -> failed("has not logged '" + text + "'"));
   }
 
   /** Returns the matching events that have been recorded so far. */
-  public synchronized List<JsonNode> events(Predicate<JsonNode> matcher) {
-    return events.stream().filter(matcher).toList();
+  public List<JsonNode> events(Predicate<JsonNode> matcher) {
+    return events.entries().stream().filter(matcher).toList();
   }
 
   /**
    * Waits until more than {@code seen} events have been recorded, and returns the additional ones.
    * Returns an empty list on timeout or if the process's output has ended.
    */
-  public synchronized List<JsonNode> eventsFrom(int seen, Duration timeout) {
-    long deadlineNanos = System.nanoTime() + timeout.toNanos();
-    long leftMs = timeout.toMillis();
-    try {
-      while (events.size() <= seen && !ended && leftMs > 0) {
-        wait(leftMs);
-        leftMs = (deadlineNanos - System.nanoTime()) / 1_000_000;
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+  public List<JsonNode> eventsFrom(int seen, Duration timeout) {
+    if (!events.await(all -> all.size() > seen, timeout)
+        && Thread.currentThread().isInterrupted()) {
       throw new InteropException(name + ": interrupted");
     }
-    return List.copyOf(events.subList(Math.min(seen, events.size()), events.size()));
+    return events.from(seen);
   }
 
   /**
    * Returns an exception that describes a problem with this peer, with its last event and log
    * lines.
    */
-  public synchronized InteropException failed(String description) {
+  public InteropException failed(String description) {
+    List<JsonNode> last = events.last(1);
+    List<String> logged = log.entries();
     return new InteropException(
         name
-            + (ended ? ", which has exited, " : " ")
+            + (events.hasEnded() ? ", which has exited, " : " ")
             + description
-            + (events.isEmpty() ? "" : "; its last event is " + events.getLast())
-            + (log.isEmpty() ? "" : "; its log ends with: " + String.join(" ⏎ ", log)));
+            + (last.isEmpty() ? "" : "; its last event is " + last.getFirst())
+            + (logged.isEmpty() ? "" : "; its log ends with: " + String.join(" ⏎ ", logged)));
   }
 
   /** Writes a line to the process's standard input. */
@@ -239,9 +221,7 @@ public final class PeerProcess implements AutoCloseable {
 
   void write(byte[] bytes) {
     try {
-      OutputStream stdin = process.getOutputStream();
-      stdin.write(bytes);
-      stdin.flush();
+      child.write(bytes);
     } catch (IOException e) {
       throw failed("has closed its input: " + e.getMessage());
     }
@@ -249,67 +229,33 @@ public final class PeerProcess implements AutoCloseable {
 
   /** Closes the process's standard input. */
   public void endInput() {
-    try {
-      process.getOutputStream().close();
-    } catch (IOException e) {
-      throw failed("has closed its input: " + e.getMessage());
-    }
+    child.closeInput();
   }
 
   /** Waits for the process to exit, and fails unless the exit code is 0. */
   public void awaitSuccess() {
     awaitExit();
-    if (process.exitValue() != 0) {
-      throw failed("exited with code " + process.exitValue());
+    if (child.process().exitValue() != 0) {
+      throw failed("exited with code " + child.process().exitValue());
     }
   }
 
   /** Kills the process with SIGKILL and waits for it to exit, so that its ports are free. */
   public void kill() {
-    process.destroyForcibly();
+    child.process().destroyForcibly();
     awaitExit();
   }
 
   /** Requests termination, and kills the process if it does not exit in time. */
   @Override
   public void close() {
-    process.destroy();
-    try {
-      if (!process.waitFor(STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-        process.destroyForcibly();
-      }
-    } catch (InterruptedException e) {
-      process.destroyForcibly();
-      Thread.currentThread().interrupt();
-    }
+    child.process().destroy();
+    child.awaitExitOrKill(STOP_TIMEOUT);
   }
 
   private void awaitExit() {
-    try {
-      if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
-        throw failed("did not exit in time");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new InteropException(name + ": interrupted");
-    }
-  }
-
-  private void readEvents() {
-    try (var lines = process.inputReader(StandardCharsets.UTF_8)) {
-      for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-        var event = parse(line);
-        synchronized (this) {
-          events.add(event);
-          notifyAll();
-        }
-      }
-    } catch (IOException e) {
-      appendLog("stdout: " + e.getMessage());
-    }
-    synchronized (this) {
-      ended = true;
-      notifyAll();
+    if (!child.awaitExit(TIMEOUT)) {
+      throw failed("did not exit in time");
     }
   }
 
@@ -317,25 +263,8 @@ public final class PeerProcess implements AutoCloseable {
     try {
       return JSON.readTree(line);
     } catch (JsonProcessingException e) {
-      appendLog("not JSON: " + line);
+      log.add("not JSON: " + line);
       return JSON.createObjectNode();
-    }
-  }
-
-  private void readLog() {
-    try (var lines = process.errorReader(StandardCharsets.UTF_8)) {
-      for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-        appendLog(line);
-      }
-    } catch (IOException e) {
-      appendLog("stderr: " + e.getMessage());
-    }
-  }
-
-  private synchronized void appendLog(String line) {
-    log.add(line);
-    if (log.size() > LOG_LINES) {
-      log.remove();
     }
   }
 }

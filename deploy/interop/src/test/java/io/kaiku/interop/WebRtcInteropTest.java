@@ -4,6 +4,7 @@ import static io.kaiku.interop.ListenerBenchmark.request;
 import static io.kaiku.interop.PeerProcess.is;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
@@ -17,7 +18,6 @@ import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.NettyConfigs;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

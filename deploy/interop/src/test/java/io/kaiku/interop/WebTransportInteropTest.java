@@ -4,6 +4,7 @@ import static io.kaiku.interop.PeerProcess.is;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
@@ -20,7 +21,6 @@ import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.TransportHost;
 import io.kaiku.netty.testing.UdpProxy;
-import io.kaiku.netty.testing.Wait;
 import io.kaiku.webtransport.WebTransportProvider;
 import java.io.IOException;
 import java.time.Duration;

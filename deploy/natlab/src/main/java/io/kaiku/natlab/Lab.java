@@ -3,6 +3,7 @@ package io.kaiku.natlab;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.harness.Jvm;
 import io.kaiku.interop.PeerProcess;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -117,7 +118,7 @@ public final class Lab {
   /** Returns the command that runs a main class in a namespace, with the given JVM options. */
   static List<String> javaCommand(String namespace, List<String> options, Class<?> main) {
     List<String> command = new ArrayList<>(List.of("ip", "netns", "exec", namespace));
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.add(Jvm.executable());
     command.addAll(options);
     command.addAll(List.of("-XX:-UsePerfData", "--enable-native-access=ALL-UNNAMED"));
     String cache = System.getProperty("kaiku.aot-cache", "");

@@ -1,6 +1,7 @@
 package io.kaiku.natlab;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.harness.Jvm;
 import io.kaiku.interop.PeerProcess;
 import io.kaiku.leaf.Leaf;
 import java.io.File;
@@ -122,7 +123,8 @@ final class LeafCase implements Callable<Integer> {
             "--data-dir",
             directory.resolve("gateway").toString())) {
       new Output(gateway).next("ready");
-      List<String> command = new ArrayList<>(List.of("ip", "netns", "exec", HOST, java()));
+      List<String> command =
+          new ArrayList<>(List.of("ip", "netns", "exec", HOST, Jvm.executable()));
       command.addAll(List.of("-Xmx16m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
       command.addAll(List.of("-XX:+ExitOnOutOfMemoryError", "-XX:-UsePerfData"));
       command.addAll(List.of("-cp", leafClassPath(), LeafDevice.class.getName()));
@@ -320,11 +322,9 @@ final class LeafCase implements Callable<Integer> {
   private static PeerProcess inCore(Class<?> main, String... arguments) {
     List<String> inHost = Lab.javaCommand(HOST, Lab.SMALL_JVM, main);
     return PeerProcess.start(
-        main.getSimpleName(), inHost.subList(inHost.indexOf(java()), inHost.size()), arguments);
-  }
-
-  private static String java() {
-    return Path.of(System.getProperty("java.home"), "bin", "java").toString();
+        main.getSimpleName(),
+        inHost.subList(inHost.indexOf(Jvm.executable()), inHost.size()),
+        arguments);
   }
 
   /** Returns the jars that Maven resolves for a user of the leaf, and that of the device. */

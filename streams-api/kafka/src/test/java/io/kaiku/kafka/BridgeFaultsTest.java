@@ -3,6 +3,8 @@ package io.kaiku.kafka;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.ChildProcess;
+import io.kaiku.harness.Jvm;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.Message;
@@ -73,15 +75,16 @@ class BridgeFaultsTest extends BridgeFixture {
     try (EventBus overTcp = builder.startBlocking()) {
       keeper = overTcp;
       String[] arguments = {name, kafka.address, keeper.peer().addresses().getFirst().toString()};
-      Process bridge = ChildProcess.start(BridgeFaultsTest.class, arguments);
+      var command = Jvm.command(Jvm.shortLived("-Xmx512m"), BridgeFaultsTest.class, arguments);
+      ChildProcess bridge = ChildProcess.inBackground(command);
       try {
         kafka.read(copy(), records -> records.size() >= 500);
-        ChildProcess.kill(bridge);
-        bridge = ChildProcess.start(BridgeFaultsTest.class, arguments);
+        bridge.kill();
+        bridge = ChildProcess.inBackground(command);
 
         assertCopiedThereAndBack();
       } finally {
-        ChildProcess.kill(bridge);
+        bridge.kill();
       }
     }
   }

@@ -2,11 +2,12 @@ package io.kaiku.kafka;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.ChildProcess;
+import io.kaiku.harness.Jvm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.Security;
-import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -19,13 +20,18 @@ final class ImageRuntime {
   private ImageRuntime() {}
 
   /** Starts a process that logs in by SASL and sends one record. */
-  static Process send(String broker, String topic, String value) throws IOException {
+  static ChildProcess send(String broker, String topic, String value) throws IOException {
     Matcher modules =
         Pattern.compile("--add-modules[\\s\\\\]+(\\S+)")
             .matcher(Files.readString(Path.of("../../deploy/images/Dockerfile")));
     assertThat(modules.find()).isTrue();
-    return ChildProcess.start(
-        List.of("--limit-modules", modules.group(1)), ImageRuntime.class, broker, topic, value);
+    return ChildProcess.inBackground(
+        Jvm.command(
+            Jvm.shortLived("-Xmx512m", "--limit-modules", modules.group(1)),
+            ImageRuntime.class,
+            broker,
+            topic,
+            value));
   }
 
   public static void main(String[] arguments) throws Exception {

@@ -9,6 +9,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.read.ListAppender;
+import io.kaiku.harness.ChildProcess;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.EventBus;
@@ -61,12 +62,12 @@ class KafkaBridgeTest extends BridgeFixture {
   void theRuntimeOfTheImageCanLogInBySasl() throws IOException {
     kafka.create(name, 1, Map.of());
 
-    Process client = ImageRuntime.send(kafka.saslAddress, name, "1");
+    ChildProcess client = ImageRuntime.send(kafka.saslAddress, name, "1");
 
     try {
-      assertThat(Await.result(client.onExit()).exitValue()).isZero();
+      assertThat(Await.result(client.process().onExit()).exitValue()).isZero();
     } finally {
-      ChildProcess.kill(client);
+      client.kill();
     }
     assertThat(awaitRecords(1)).extracting(BridgeFixture::valueOf).containsExactly("1");
   }

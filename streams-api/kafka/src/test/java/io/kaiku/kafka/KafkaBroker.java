@@ -2,6 +2,8 @@ package io.kaiku.kafka;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.ChildProcess;
+import io.kaiku.harness.Jvm;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -67,7 +69,7 @@ final class KafkaBroker implements AutoCloseable {
 
   private final int port;
   private final Path settings;
-  private Process process;
+  private ChildProcess process;
 
   KafkaBroker(Path directory) throws IOException {
     port = freePort(20_000 + (int) (ProcessHandle.current().pid() % 10_000));
@@ -111,19 +113,21 @@ final class KafkaBroker implements AutoCloseable {
   }
 
   void kill() {
-    ChildProcess.kill(process);
+    process.kill();
   }
 
   void restart() {
     process = start();
   }
 
-  private Process start() {
-    Process started = ChildProcess.start(KafkaBroker.class, settings.toString());
+  private ChildProcess start() {
+    ChildProcess started =
+        ChildProcess.inBackground(
+            Jvm.command(Jvm.shortLived("-Xmx512m"), KafkaBroker.class, settings.toString()));
     Await.until(
         "the broker listens",
         () -> {
-          assertThat(started.isAlive()).as("the broker runs").isTrue();
+          assertThat(started.process().isAlive()).as("the broker runs").isTrue();
           try (var socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
             return socket.isConnected();
           } catch (IOException refused) {

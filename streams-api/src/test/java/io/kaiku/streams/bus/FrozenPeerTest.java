@@ -2,12 +2,13 @@ package io.kaiku.streams.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Jvm;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
-import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Tag;
@@ -79,13 +80,7 @@ class FrozenPeerTest {
 
   private static Process startSubscriber(String seed) throws IOException {
     return new ProcessBuilder(
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-            "-Xmx128m",
-            "-XX:TieredStopAtLevel=1",
-            "-cp",
-            System.getProperty("java.class.path"),
-            SubscriberMain.class.getName(),
-            seed)
+            Jvm.command(List.of("-Xmx128m", "-XX:TieredStopAtLevel=1"), SubscriberMain.class, seed))
         .redirectError(Redirect.INHERIT)
         .start();
   }

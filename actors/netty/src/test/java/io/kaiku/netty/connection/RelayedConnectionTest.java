@@ -2,6 +2,7 @@ package io.kaiku.netty.connection;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.net.Connection;
@@ -17,7 +18,6 @@ import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.testing.AdmissionGate;
 import io.kaiku.netty.testing.HostPair;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterAll;

@@ -2,11 +2,11 @@ package io.kaiku.netty.dns;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.config.DnsConfig;
 import io.kaiku.netty.engine.IoEngine;
-import io.kaiku.netty.testing.Wait;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.socket.nio.NioDatagramChannel;

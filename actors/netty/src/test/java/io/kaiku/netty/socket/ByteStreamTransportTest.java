@@ -2,6 +2,7 @@ package io.kaiku.netty.socket;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
@@ -15,7 +16,6 @@ import io.kaiku.netty.connection.SharedConnectionState;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.testing.CountingGate;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import io.kaiku.netty.websocket.WebSocketInitializer;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;

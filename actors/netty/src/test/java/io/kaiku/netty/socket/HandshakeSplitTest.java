@@ -2,6 +2,7 @@ package io.kaiku.netty.socket;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
@@ -25,7 +26,6 @@ import io.kaiku.netty.testing.AdmissionGate;
 import io.kaiku.netty.testing.ChunkPublisher;
 import io.kaiku.netty.testing.HashingSubscriber;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import io.kaiku.netty.websocket.Encapsulation;
 import io.kaiku.netty.websocket.WebSocketInitializer;
 import io.kaiku.wire.pnet.NetworkKey;

@@ -2,6 +2,7 @@ package io.kaiku.netty.socket;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Transport;
@@ -14,7 +15,6 @@ import io.kaiku.netty.connection.Libp2pQuic;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.testing.AdmissionGate;
 import io.kaiku.netty.testing.TransportHost;
-import io.kaiku.netty.testing.Wait;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;

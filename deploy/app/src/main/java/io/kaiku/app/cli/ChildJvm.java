@@ -1,7 +1,7 @@
 package io.kaiku.app.cli;
 
+import io.kaiku.harness.Jvm;
 import java.lang.management.ManagementFactory;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -22,7 +22,7 @@ public final class ChildJvm {
    */
   public static List<String> command(List<String> options, List<String> arguments) {
     var command = new ArrayList<String>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.add(Jvm.executable());
     ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
         .filter(option -> !option.startsWith("-agentlib:") && !option.startsWith("-javaagent:"))
         .forEach(command::add);

@@ -5,12 +5,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
-import java.io.BufferedWriter;
+import io.kaiku.harness.ChildProcess;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import java.lang.ProcessBuilder.Redirect;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 
 /**
@@ -19,7 +19,7 @@ import java.util.function.BiConsumer;
  */
 final class DemoPeerProcess {
   private static final JsonMapper JSON = new JsonMapper();
-  private static final long EXIT_TIMEOUT_S = 10;
+  private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(10);
 
   /**
    * The base of the exit codes for signals: a process that is killed by a signal exits with this
@@ -41,17 +41,14 @@ final class DemoPeerProcess {
   /** The most recently reported statistics. */
   volatile DemoStats stats = DemoStats.ZERO;
 
-  private final Process process;
-  private final BufferedWriter input;
-
+  private final ChildProcess child;
   private final BiConsumer<DemoPeerProcess, JsonNode> faultRequests;
 
   private DemoPeerProcess(
-      String name, Process process, BiConsumer<DemoPeerProcess, JsonNode> faultRequests) {
+      String name, ChildProcess child, BiConsumer<DemoPeerProcess, JsonNode> faultRequests) {
     this.name = name;
     this.faultRequests = faultRequests;
-    this.process = process;
-    this.input = process.outputWriter(StandardCharsets.UTF_8);
+    this.child = child;
   }
 
   /**
@@ -62,17 +59,25 @@ final class DemoPeerProcess {
   static DemoPeerProcess start(
       String name, List<String> command, BiConsumer<DemoPeerProcess, JsonNode> faultRequests)
       throws IOException {
-    var process =
-        new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
-    var member = new DemoPeerProcess(name, process, faultRequests);
-    // A platform thread: a blocked pipe read holds its carrier thread and can starve all virtual
-    // threads.
-    Thread.ofPlatform().daemon().name("demo-" + name).start(member::read);
+    var child = new ChildProcess(new ProcessBuilder(command).redirectError(Redirect.INHERIT));
+    var member = new DemoPeerProcess(name, child, faultRequests);
+    var unused =
+        child
+            .readOutput(member::onLine)
+            .whenComplete(
+                (done, failure) ->
+                    member.fail(
+                        failure == null
+                            ? member.exitMessage()
+                            : "cannot read the output of the peer "
+                                + name
+                                + ": "
+                                + failure.getMessage()));
     return member;
   }
 
   boolean isAlive() {
-    return process.isAlive();
+    return child.process().isAlive();
   }
 
   /**
@@ -80,22 +85,20 @@ final class DemoPeerProcess {
    * receives.
    */
   boolean wasSignalled() {
-    return !process.isAlive() && process.exitValue() > SIGNALLED;
+    return !child.process().isAlive() && child.process().exitValue() > SIGNALLED;
   }
 
   /** Kills the process to simulate a crash. */
   void kill() {
-    process.destroyForcibly();
+    child.process().destroyForcibly();
   }
 
   /** Sends a command, which has no effect if the process has exited. */
   void send(String command) {
     try {
-      input.write(command);
-      input.newLine();
-      input.flush();
+      child.send(command);
     } catch (IOException e) {
-      process.destroy();
+      child.process().destroy();
     }
   }
 
@@ -106,35 +109,19 @@ final class DemoPeerProcess {
 
   /** Closes the process's stdin, which makes it shut down gracefully. */
   void closeStdin() {
-    try {
-      input.close();
-    } catch (IOException e) {
-      process.destroy();
-    }
+    child.closeInput();
   }
 
   /** Waits for the process to exit, and kills it after a timeout. */
   void awaitExit() {
-    try {
-      if (!process.waitFor(EXIT_TIMEOUT_S, TimeUnit.SECONDS)) {
-        process.destroyForcibly();
-      }
-    } catch (InterruptedException e) {
-      process.destroyForcibly();
-      Thread.currentThread().interrupt();
-    }
+    child.awaitExitOrKill(EXIT_TIMEOUT);
   }
 
-  private void read() {
-    try (var lines = process.inputReader(StandardCharsets.UTF_8)) {
-      for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-        onEvent(JSON.readTree(line));
-      }
-      fail(exitMessage());
+  private void onLine(String line) {
+    try {
+      onEvent(JSON.readTree(line));
     } catch (JsonProcessingException e) {
       fail("the peer " + name + " printed invalid JSON: " + e.getMessage());
-    } catch (IOException e) {
-      fail("cannot read the output of the peer " + name + ": " + e.getMessage());
     }
   }
 

@@ -5,6 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.kaiku.app.Main;
+import io.kaiku.harness.ChildProcess;
+import io.kaiku.harness.Jvm;
+import io.kaiku.harness.Transcript;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -12,11 +16,9 @@ import java.io.UncheckedIOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.ArrayList;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
 /** Runs the {@code kaiku} command line as a child process and captures its output. */
@@ -29,19 +31,18 @@ public final class KaikuProcess implements AutoCloseable {
    */
   private static final String LAUNCHER = System.getProperty("test.launcher", "");
 
-  private static final List<String> JVM_OPTIONS =
-      List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1");
-  private static final long TIMEOUT_S = 120;
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final JsonMapper JSON = new JsonMapper();
 
   private final List<String> arguments;
-  private final Process process;
-  private final Lines out = new Lines();
-  private final Lines err = new Lines();
+  private final ChildProcess child;
+  private final Transcript<String> out = new Transcript<>();
+  private final Transcript<String> err = new Transcript<>();
 
-  private KaikuProcess(List<String> arguments, Process process) {
+  private KaikuProcess(List<String> arguments, ChildProcess child) {
     this.arguments = arguments;
-    this.process = process;
+    this.child = child;
+    err.endWith(child.readErrors(err::add));
   }
 
   /**
@@ -50,7 +51,7 @@ public final class KaikuProcess implements AutoCloseable {
    */
   public static KaikuProcess start(String... arguments) {
     var started = launch(Redirect.PIPE, arguments);
-    readInBackground(started.out, started.process.getInputStream());
+    started.out.endWith(started.child.readOutput(started.out::add));
     return started;
   }
 
@@ -79,29 +80,18 @@ public final class KaikuProcess implements AutoCloseable {
   }
 
   private static KaikuProcess launch(Redirect stdout, String... arguments) {
-    var options = new ArrayList<>(JVM_OPTIONS);
+    var options = Jvm.shortLived("-Xmx256m");
     options.addAll(Arrays.stream(arguments).filter(KaikuProcess::isSetting).toList());
-    var builder = LAUNCHER.isEmpty() ? fromClassPath(options) : fromLauncher(options);
+    var builder =
+        LAUNCHER.isEmpty()
+            ? new ProcessBuilder(Jvm.command(options, Main.class))
+            : fromLauncher(options);
     builder.command().addAll(Arrays.stream(arguments).filter(word -> !isSetting(word)).toList());
     try {
-      var started = new KaikuProcess(List.of(arguments), builder.redirectOutput(stdout).start());
-      readInBackground(started.err, started.process.getErrorStream());
-      return started;
+      return new KaikuProcess(List.of(arguments), new ChildProcess(builder.redirectOutput(stdout)));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-  }
-
-  private static ProcessBuilder fromClassPath(List<String> options) {
-    var command = new ArrayList<String>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(options);
-    command.add("--enable-native-access=ALL-UNNAMED");
-    if (Runtime.version().feature() >= 23) {
-      command.add("--sun-misc-unsafe-memory-access=allow"); // as the launcher does
-    }
-    command.addAll(List.of("-cp", System.getProperty("java.class.path"), "io.kaiku.app.Main"));
-    return new ProcessBuilder(command);
   }
 
   private static ProcessBuilder fromLauncher(List<String> options) {
@@ -110,57 +100,43 @@ public final class KaikuProcess implements AutoCloseable {
     return builder;
   }
 
-  /** Uses a platform thread, because a virtual one that blocks on a pipe holds its carrier. */
-  private static void readInBackground(Lines lines, InputStream pipe) {
-    Thread.ofPlatform().daemon().start(() -> lines.read(pipe));
-  }
-
   private static boolean isSetting(String argument) {
     return argument.startsWith("-D");
   }
 
   public ProcessHandle handle() {
-    return process.toHandle();
+    return child.process().toHandle();
   }
 
   public InputStream bytes() {
-    return process.getInputStream();
+    return child.process().getInputStream();
   }
 
   public OutputStream input() {
-    return process.getOutputStream();
+    return child.process().getOutputStream();
   }
 
   public void write(byte[] bytes) {
     try {
-      input().write(bytes);
-      input().flush();
+      child.write(bytes);
     } catch (IOException e) {
       throw new UncheckedIOException(this + " does not read its stdin", e);
     }
   }
 
   public void closeStdin() {
-    try {
-      input().close();
-    } catch (IOException e) {
-      throw new UncheckedIOException(this + " does not read its stdin", e);
-    }
+    child.closeInput();
   }
 
   /** Waits for the process to exit and returns its exit code. */
   public int exitCode() {
-    try {
-      assertThat(process.waitFor(TIMEOUT_S, TimeUnit.SECONDS)).as("exit of %s", this).isTrue();
-    } catch (InterruptedException e) {
-      throw new AssertionError(e);
-    }
-    return process.exitValue();
+    assertThat(child.awaitExit(TIMEOUT)).as("exit of %s", this).isTrue();
+    return child.process().exitValue();
   }
 
   /** Waits for stdout to close and returns its lines. */
   public List<String> lines() {
-    return out.all();
+    return all(out);
   }
 
   /** Waits for stdout to close and returns its lines as JSON. */
@@ -177,22 +153,22 @@ public final class KaikuProcess implements AutoCloseable {
 
   /** Waits for stderr to close and returns its content. */
   public String stderr() {
-    return String.join("\n", err.all());
+    return String.join("\n", all(err));
   }
 
   /** Waits for a line on stdout. */
   public String awaitLine(Predicate<String> condition) {
-    return out.await(this, condition);
+    return first(out, condition);
   }
 
   /** Waits for a line on stderr. */
   public String awaitStderrLine(Predicate<String> condition) {
-    return err.await(this, condition);
+    return first(err, condition);
   }
 
   /** Waits for an event. */
   public JsonNode await(Predicate<JsonNode> condition) {
-    return json(out.await(this, line -> condition.test(json(line))));
+    return json(first(out, line -> condition.test(json(line))));
   }
 
   /** Waits for an event of this kind. */
@@ -219,70 +195,23 @@ public final class KaikuProcess implements AutoCloseable {
 
   @Override
   public void close() {
-    process.destroyForcibly();
+    child.kill();
   }
 
   @Override
   public String toString() {
-    return "kaiku " + String.join(" ", arguments) + "\n" + err;
+    return "kaiku " + String.join(" ", arguments) + "\n" + String.join("\n", err.entries());
   }
 
-  /** Collects the lines of one output stream. */
-  private static final class Lines {
-    private final List<String> lines = new ArrayList<>();
-    private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private List<String> all(Transcript<String> lines) {
+    assertThat(lines.awaitEnd(TIMEOUT)).as("end of the output of %s", this).isTrue();
+    return lines.entries();
+  }
 
-    void read(InputStream in) {
-      try (var reader = new java.io.InputStreamReader(in, StandardCharsets.UTF_8);
-          var buffered = new java.io.BufferedReader(reader)) {
-        for (var line = buffered.readLine(); line != null; line = buffered.readLine()) {
-          add(line);
-        }
-        ended.complete(null);
-      } catch (IOException e) {
-        ended.completeExceptionally(e);
-      }
-      wake();
-    }
-
-    private synchronized void add(String line) {
-      lines.add(line);
-      notifyAll();
-    }
-
-    private synchronized void wake() {
-      notifyAll();
-    }
-
-    List<String> all() {
-      ended.orTimeout(TIMEOUT_S, TimeUnit.SECONDS).join();
-      synchronized (this) {
-        return List.copyOf(lines);
-      }
-    }
-
-    synchronized String await(KaikuProcess process, Predicate<String> condition) {
-      long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_S);
-      while (true) {
-        var found = lines.stream().filter(condition).findFirst();
-        if (found.isPresent()) {
-          return found.get();
-        }
-        long leftMs = TimeUnit.NANOSECONDS.toMillis(end - System.nanoTime());
-        if (ended.isDone() || leftMs <= 0) {
-          throw new AssertionError("no matching line from " + process + " in " + lines);
-        }
-        try {
-          wait(leftMs);
-        } catch (InterruptedException e) {
-          throw new AssertionError(e);
-        }
-      }
-    }
-
-    @Override
-    public synchronized String toString() {
-      return String.join("\n", lines);
-    }
+  private String first(Transcript<String> lines, Predicate<String> condition) {
+    return lines
+        .awaitFirst(condition, TIMEOUT)
+        .orElseThrow(
+            () -> new AssertionError("no matching line from " + this + " in " + lines.entries()));
   }
 }

@@ -236,7 +236,8 @@ final class BusRun {
     cpuSeconds.put(
         "subscribers", subscribers().stream().mapToDouble(WorkerProcess::cpuSeconds).sum());
     if (!brokers.isEmpty()) {
-      cpuSeconds.put("broker", brokers.stream().mapToDouble(NatsServer::cpuSeconds).sum());
+      cpuSeconds.put(
+          "broker", brokers.stream().mapToDouble(broker -> broker.child().cpuSeconds()).sum());
     }
     return new Sample(System.nanoTime(), progress.slowest(), proxyBytes.sum(), cpuSeconds);
   }

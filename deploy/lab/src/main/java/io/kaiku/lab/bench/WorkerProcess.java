@@ -6,15 +6,16 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.harness.ChildProcess;
+import io.kaiku.harness.Jvm;
 import java.io.BufferedReader;
-import java.io.BufferedWriter;
 import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,20 +26,15 @@ final class WorkerProcess implements AutoCloseable {
   private static final JsonMapper JSON = new JsonMapper();
   private static final long READY_TIMEOUT_S = 60;
   private static final long RESPONSE_TIMEOUT_S = 900;
-  private static final long EXIT_TIMEOUT_S = 10;
+  private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(10);
 
-  private final Process process;
+  private final ChildProcess child;
   private final BufferedReader output;
-  private final BufferedWriter input;
-  private final Thread hook;
   private final JsonNode ready;
 
-  private WorkerProcess(Process process, long readyTimeoutS) {
-    this.process = process;
-    this.output = process.inputReader(StandardCharsets.UTF_8);
-    this.input = process.outputWriter(StandardCharsets.UTF_8);
-    this.hook = new Thread(process::destroyForcibly, "kaiku-bench-end");
-    Runtime.getRuntime().addShutdownHook(hook);
+  private WorkerProcess(ChildProcess child, long readyTimeoutS) {
+    this.child = child;
+    this.output = child.process().inputReader(StandardCharsets.UTF_8);
     this.ready = next(readyTimeoutS);
   }
 
@@ -59,25 +55,18 @@ final class WorkerProcess implements AutoCloseable {
       throws IOException {
     var command = new ArrayList<>(prefix);
     command.addAll(program);
-    var process =
-        new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
+    var child = new ChildProcess(new ProcessBuilder(command).redirectError(Redirect.INHERIT));
     try {
-      return new WorkerProcess(process, readyTimeoutS);
+      return new WorkerProcess(child.killOnShutdown(), readyTimeoutS);
     } catch (CommandException e) {
-      process.destroyForcibly();
+      child.kill();
       throw e;
     }
   }
 
   /** Returns the command of a JVM with its default options, as an application would start it. */
   static List<String> plainJava() {
-    var command = new ArrayList<String>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(List.of("--enable-native-access=ALL-UNNAMED", "-XX:+ExitOnOutOfMemoryError"));
-    if (Runtime.version().feature() >= 23) {
-      command.add("--sun-misc-unsafe-memory-access=allow");
-    }
-    return command;
+    return Jvm.command(List.of("-XX:+ExitOnOutOfMemoryError"));
   }
 
   /** Returns the first JSON line of the process, which signals that it is ready. */
@@ -94,9 +83,7 @@ final class WorkerProcess implements AutoCloseable {
   /** Sends a command. */
   void send(String line) {
     try {
-      input.write(line);
-      input.newLine();
-      input.flush();
+      child.send(line);
     } catch (IOException e) {
       throw exitedEarly(e);
     }
@@ -109,7 +96,7 @@ final class WorkerProcess implements AutoCloseable {
 
   /** Throws if the process has exited. */
   void requireAlive() {
-    if (!process.isAlive()) {
+    if (!child.process().isAlive()) {
       while (true) {
         receive(); // throws the error that the process reported, or else at the end of its output
       }
@@ -117,42 +104,28 @@ final class WorkerProcess implements AutoCloseable {
   }
 
   long pid() {
-    return process.pid();
+    return child.process().pid();
   }
 
   /** Sends SIGTERM, for a process that does not exit when its stdin closes. */
   void terminate() {
-    process.destroy();
+    child.process().destroy();
   }
 
   /** Sends SIGKILL, and waits until the process has exited. */
   void kill() {
-    process.destroyForcibly().onExit().join();
+    child.kill();
   }
 
   /** Returns the CPU time that the process has used so far, in seconds. */
   double cpuSeconds() {
-    return process.info().totalCpuDuration().map(used -> used.toNanos() / 1e9).orElse(Double.NaN);
+    return child.cpuSeconds();
   }
 
   @Override
   public void close() {
-    try {
-      input.close();
-      if (!process.waitFor(EXIT_TIMEOUT_S, TimeUnit.SECONDS)) {
-        process.destroyForcibly();
-      }
-    } catch (IOException e) {
-      process.destroyForcibly();
-    } catch (InterruptedException e) {
-      process.destroyForcibly();
-      Thread.currentThread().interrupt();
-    }
-    try {
-      Runtime.getRuntime().removeShutdownHook(hook);
-    } catch (IllegalStateException e) {
-      process.destroyForcibly(); // the JVM is shutting down
-    }
+    child.closeInput();
+    child.awaitExitOrKill(EXIT_TIMEOUT);
   }
 
   private JsonNode next(long timeoutS) {

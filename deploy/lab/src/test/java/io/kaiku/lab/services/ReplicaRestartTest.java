@@ -2,6 +2,7 @@ package io.kaiku.lab.services;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Jvm;
 import io.kaiku.simkit.GroupHistoryChecker;
 import io.kaiku.simkit.GroupHistoryChecker.Verdict;
 import io.kaiku.streams.bus.EventBus;
@@ -102,17 +103,12 @@ class ReplicaRestartTest {
     String name = "replica-" + replicas.size();
     replicas.add(
         new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Xmx256m",
-                "-XX:+UseSerialGC",
-                "-XX:TieredStopAtLevel=1",
-                "--enable-native-access=ALL-UNNAMED",
-                "-cp",
-                System.getProperty("java.class.path"),
-                BillingReplica.class.getName(),
-                name,
-                shop.peer().addresses().getFirst().toString(),
-                directory.resolve("log").toString())
+                Jvm.command(
+                    Jvm.shortLived("-Xmx256m"),
+                    BillingReplica.class,
+                    name,
+                    shop.peer().addresses().getFirst().toString(),
+                    directory.resolve("log").toString()))
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .redirectError(ProcessBuilder.Redirect.INHERIT)
             .start());

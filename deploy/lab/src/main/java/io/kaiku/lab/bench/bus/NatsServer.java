@@ -3,8 +3,8 @@ package io.kaiku.lab.bench.bus;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.harness.ChildProcess;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -17,7 +17,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** A NATS server process that requires TLS and listens on a free loopback port. */
-public final class NatsServer extends ServerProcess {
+public final class NatsServer implements AutoCloseable {
   public static final String VERSION = "v2.15.3";
 
   private static final String MODULE = "github.com/nats-io/nats-server/v2";
@@ -40,6 +40,7 @@ public final class NatsServer extends ServerProcess {
       tls { cert_file: "certificate.pem", key_file: "key.pem", timeout: 30 }
       """;
 
+  private final ChildProcess child;
   private final CompletableFuture<String> address = new CompletableFuture<>();
 
   /** Starts the server, and builds it first if necessary. */
@@ -49,8 +50,18 @@ public final class NatsServer extends ServerProcess {
 
   /** Starts the server with further settings, whose paths are relative to the credentials. */
   public NatsServer(TlsCredentials credentials, String settings) throws IOException {
-    super(command(credentials.directory(), SETTINGS + settings));
-    Thread.ofPlatform().daemon().start(this::readLog);
+    child =
+        new ChildProcess(command(credentials.directory(), SETTINGS + settings)).killOnShutdown();
+    var unused =
+        child
+            .readOutput(this::onLogLine)
+            .whenComplete(
+                (done, failure) ->
+                    address.completeExceptionally(
+                        new CommandException(
+                            ExitCode.FAILED,
+                            "the NATS server exited; see its output above",
+                            failure)));
   }
 
   /**
@@ -96,26 +107,28 @@ public final class NatsServer extends ServerProcess {
         });
   }
 
+  /** Returns the process. Closing it closes this server. */
+  public ChildProcess child() {
+    return child;
+  }
+
   /** Waits until the server listens, and returns its URL. */
   public String url() {
     return "tls://" + CommandFutures.await(address, "starting the NATS server", TIMEOUT_S);
   }
 
+  @Override
+  public void close() {
+    child.kill();
+  }
+
   /** Finds the address in the log, and copies warnings and errors to stderr. */
-  private void readLog() {
-    try (var log = process.inputReader(StandardCharsets.UTF_8)) {
-      for (String line = log.readLine(); line != null; line = log.readLine()) {
-        Matcher listening = LISTENING.matcher(line);
-        if (listening.find()) {
-          address.complete(listening.group(1));
-        } else if (!ROUTINE.matcher(line).find()) {
-          System.err.println(line);
-        }
-      }
-      address.completeExceptionally(
-          new CommandException(ExitCode.FAILED, "the NATS server exited; see its output above"));
-    } catch (IOException e) {
-      address.completeExceptionally(e);
+  private void onLogLine(String line) {
+    Matcher listening = LISTENING.matcher(line);
+    if (listening.find()) {
+      address.complete(listening.group(1));
+    } else if (!ROUTINE.matcher(line).find()) {
+      System.err.println(line);
     }
   }
 }

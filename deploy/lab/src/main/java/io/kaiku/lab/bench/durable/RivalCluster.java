@@ -3,9 +3,9 @@ package io.kaiku.lab.bench.durable;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
+import io.kaiku.harness.ChildProcess;
 import io.kaiku.lab.bench.bus.ExternalTool;
 import io.kaiku.lab.bench.bus.NatsServer;
-import io.kaiku.lab.bench.bus.ServerProcess;
 import io.kaiku.lab.bench.bus.TlsCredentials;
 import io.kaiku.lab.bench.bus.ToolCache;
 import java.io.File;
@@ -78,7 +78,7 @@ public final class RivalCluster implements AutoCloseable {
       group.initial.rebalance.delay.ms=0
       """;
 
-  private final List<ServerProcess> servers = new ArrayList<>();
+  private final List<ChildProcess> servers = new ArrayList<>();
   private final List<String> addresses = new ArrayList<>();
 
   /** Builds or downloads a system's server, unless the user's cache has it. */
@@ -119,7 +119,7 @@ public final class RivalCluster implements AutoCloseable {
       Path data = directory.resolve("server" + index);
       if (setup.system() == DurableSystem.NATS) {
         var server = new NatsServer(credentials, natsSettings(setup, index, internal, data));
-        servers.add(server);
+        servers.add(server.child());
         addresses.add(server.url());
       } else {
         addresses.add(freeAddress());
@@ -140,10 +140,11 @@ public final class RivalCluster implements AutoCloseable {
             "format Kafka's storage",
             "use a JDK");
         servers.add(
-            new ServerProcess(
-                kafka(java, KAFKA_JVM, "kafka.Kafka", settings.toString())
-                    .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                    .redirectError(ProcessBuilder.Redirect.INHERIT)));
+            new ChildProcess(
+                    kafka(java, KAFKA_JVM, "kafka.Kafka", settings.toString())
+                        .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                        .redirectError(ProcessBuilder.Redirect.INHERIT))
+                .killOnShutdown());
       }
     }
     for (int index = 0; setup.system() == DurableSystem.KAFKA && index < setup.copies(); index++) {
@@ -151,10 +152,10 @@ public final class RivalCluster implements AutoCloseable {
     }
   }
 
-  private static void awaitListening(ServerProcess broker, String address) {
+  private static void awaitListening(ChildProcess broker, String address) {
     int port = Integer.parseInt(address.substring(address.indexOf(':') + 1));
     long startNanos = System.nanoTime();
-    while (broker.isAlive() && System.nanoTime() - startNanos < START_TIMEOUT_NANOS) {
+    while (broker.process().isAlive() && System.nanoTime() - startNanos < START_TIMEOUT_NANOS) {
       try {
         new Socket(InetAddress.getLoopbackAddress(), port).close();
         return;
@@ -239,11 +240,11 @@ public final class RivalCluster implements AutoCloseable {
 
   /** Returns the CPU time that all servers have used so far, in seconds. */
   public double cpuSeconds() {
-    return servers.stream().mapToDouble(ServerProcess::cpuSeconds).sum();
+    return servers.stream().mapToDouble(ChildProcess::cpuSeconds).sum();
   }
 
   @Override
   public void close() {
-    servers.forEach(ServerProcess::close);
+    servers.forEach(ChildProcess::close);
   }
 }

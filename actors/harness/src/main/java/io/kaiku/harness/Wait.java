@@ -1,48 +1,61 @@
-package io.kaiku.netty.testing;
+package io.kaiku.harness;
 
+import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 
 /** Waits for results from other threads, with a timeout that only a broken test reaches. */
 public final class Wait {
-  private static final long LIMIT_SECONDS = 60;
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final long MAX_PAUSE_MS = 20;
 
   private Wait() {}
 
   /** Waits for a future and returns its value. */
   public static <T> T value(CompletionStage<T> future) {
+    return value(future.toCompletableFuture(), TIMEOUT);
+  }
+
+  /** Waits for a future that needs another timeout. */
+  public static <T> T value(Future<T> future, Duration timeout) {
     try {
-      return future.toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
+      return future.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
     } catch (ExecutionException e) {
       throw new AssertionError("the future failed: " + e.getCause(), e.getCause());
     } catch (InterruptedException | TimeoutException e) {
-      throw new AssertionError("no result within " + LIMIT_SECONDS + " s", e);
+      throw new AssertionError("no result within " + timeout.toSeconds() + " s", e);
     }
   }
 
   /** Waits for a future to fail and returns the cause. */
   public static Throwable failure(CompletionStage<?> future) {
     try {
-      Object value = future.toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
+      Object value = future.toCompletableFuture().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
       throw new AssertionError("the future did not fail but returned " + value);
     } catch (ExecutionException e) {
-      return e.getCause();
+      return Objects.requireNonNullElse(e.getCause(), e);
     } catch (InterruptedException | TimeoutException e) {
-      throw new AssertionError("no result within " + LIMIT_SECONDS + " s", e);
+      throw new AssertionError("no result within " + TIMEOUT.toSeconds() + " s", e);
     }
   }
 
   /** Polls until the condition is true. */
   public static void until(String what, BooleanSupplier condition) {
-    long start = System.nanoTime();
+    until(what, TIMEOUT, condition);
+  }
+
+  /** Polls a condition that needs another timeout. */
+  public static void until(String what, Duration timeout, BooleanSupplier condition) {
+    long startNanos = System.nanoTime();
     for (int polls = 1; !condition.getAsBoolean(); polls++) {
-      if (System.nanoTime() - start > TimeUnit.SECONDS.toNanos(LIMIT_SECONDS)) {
-        throw new AssertionError("condition not met within " + LIMIT_SECONDS + " s: " + what);
+      if (System.nanoTime() - startNanos > timeout.toNanos()) {
+        throw new AssertionError("condition not met within " + timeout.toSeconds() + " s: " + what);
       }
       pause(Math.min(polls, MAX_PAUSE_MS));
     }

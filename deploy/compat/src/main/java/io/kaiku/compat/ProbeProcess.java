@@ -1,0 +1,105 @@
+package io.kaiku.compat;
+
+import io.kaiku.harness.ChildProcess;
+import io.kaiku.harness.Jvm;
+import io.kaiku.harness.Transcript;
+import java.io.IOException;
+import java.net.URISyntaxException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/** A JVM that runs a program on the class path of a build, and the lines that it has printed. */
+final class ProbeProcess implements AutoCloseable {
+  private static final Duration TIMEOUT = Duration.ofSeconds(150);
+
+  private final String name;
+  private final ChildProcess child;
+  private final Transcript<String> lines = new Transcript<>();
+
+  /** Starts a program of the package {@code probe}. */
+  static ProbeProcess probe(Build build, Class<?> program, String... arguments)
+      throws IOException, URISyntaxException {
+    return probe(build, Map.of(), program, arguments);
+  }
+
+  /** Starts a program of the package {@code probe} with additional environment variables. */
+  static ProbeProcess probe(
+      Build build, Map<String, String> environment, Class<?> program, String... arguments)
+      throws IOException, URISyntaxException {
+    Path location = Path.of(program.getProtectionDomain().getCodeSource().getLocation().toURI());
+    List<String> command =
+        new ArrayList<>(
+            List.of("-cp", build.with(location).classPathArgument(), program.getName()));
+    command.addAll(List.of(arguments));
+    return new ProbeProcess(program.getSimpleName(), environment, command);
+  }
+
+  /** Starts {@code java} with arguments. The name appears in error messages. */
+  ProbeProcess(String name, Map<String, String> environment, List<String> arguments)
+      throws IOException {
+    List<String> command = Jvm.command(Jvm.shortLived("-Xmx512m", "-Dstdout.encoding=UTF-8"));
+    command.addAll(arguments);
+    this.name = name;
+    var builder = new ProcessBuilder(command).redirectErrorStream(true);
+    builder.environment().putAll(environment);
+    child = new ChildProcess(builder);
+    lines.endWith(child.readOutput(lines::add));
+  }
+
+  /** Returns the rest of each line so far that starts with a word. */
+  List<String> printed(String word) {
+    return lines.entries().stream()
+        .filter(line -> line.equals(word) || line.startsWith(word + " "))
+        .map(line -> line.substring(word.length()).strip())
+        .toList();
+  }
+
+  /**
+   * Waits for the first output line that starts with the given word, and returns the rest of that
+   * line.
+   */
+  String await(String word) throws InterruptedException {
+    if (!await(word, found -> !found.isEmpty(), TIMEOUT)) {
+      throw failure("did not print '" + word + "'");
+    }
+    return printed(word).getFirst();
+  }
+
+  /** Waits until the lines that start with a word meet a condition, and returns whether they do. */
+  boolean await(String word, Predicate<List<String>> condition, Duration timeout)
+      throws InterruptedException {
+    boolean isMet = lines.await(all -> condition.test(printed(word)), timeout);
+    if (Thread.interrupted()) {
+      throw new InterruptedException();
+    }
+    return isMet;
+  }
+
+  void send(String line) throws IOException {
+    child.send(line);
+  }
+
+  /**
+   * Closes the process's standard input, reads all its output, and fails unless the process exits
+   * successfully.
+   */
+  void finish() {
+    child.closeInput();
+    if (!child.awaitExit(TIMEOUT) || !lines.awaitEnd(TIMEOUT) || child.process().exitValue() != 0) {
+      throw failure("did not exit successfully");
+    }
+  }
+
+  private IllegalStateException failure(String what) {
+    return new IllegalStateException(name + " " + what + ":\n" + String.join("\n", lines.last(40)));
+  }
+
+  @Override
+  public void close() {
+    child.kill();
+  }
+}
