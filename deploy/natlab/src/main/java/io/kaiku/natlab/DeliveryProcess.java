@@ -1,5 +1,6 @@
 package io.kaiku.natlab;
 
+import io.kaiku.harness.HistoryFile;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
@@ -102,14 +103,15 @@ public final class DeliveryProcess {
               public void on(Event<Bytes> event) {
                 Bytes payload = event.value();
                 var handled = new Position(payload.beInt(0), payload.beLong(Integer.BYTES));
-                history.append(
-                    new HistoryFile.Entry(handled.publisher, handled.number, digest(payload)));
+                history.buffer(
+                    new DeliveryEntry(handled.publisher, handled.number, digest(payload))
+                        .toString());
                 position = position.max(handled);
               }
 
               @Override
               public void missed(long count) {
-                history.append(new HistoryFile.Entry(HistoryFile.MISSED, count, 0));
+                history.buffer(new DeliveryEntry(DeliveryEntry.MISSED, count, 0).toString());
               }
             });
   }
@@ -129,7 +131,7 @@ public final class DeliveryProcess {
       random.nextBytes(payload);
       ByteBuffer.wrap(payload).putInt(publisher).putLong(number + due.size() + 1);
       due.add(Bytes.wrap(payload));
-      history.append(new HistoryFile.Entry(publisher, nowNanos, digest(due.getLast())));
+      history.buffer(new DeliveryEntry(publisher, nowNanos, digest(due.getLast())).toString());
     }
     // The history is written first, so that it has every event that a killed publisher has sent.
     history.flush();

@@ -91,7 +91,8 @@ final class Histories {
     publishers.add(name);
     HistoryChecker.Publisher publisher = checker.publisher(name);
     service.history.readNew(
-        entry -> {
+        line -> {
+          var entry = DeliveryEntry.parse(line);
           int number = publisher.published(entry.digest());
           accounts.forEach(
               (subscriber, account) -> {
@@ -127,8 +128,9 @@ final class Histories {
   private static void readDeliveries(Service subscriber, Account account) {
     account.earlier.forEach(account.history::joinedAfter);
     subscriber.history.readNew(
-        entry -> {
-          if (entry.publisher() == HistoryFile.MISSED) {
+        line -> {
+          var entry = DeliveryEntry.parse(line);
+          if (entry.publisher() == DeliveryEntry.MISSED) {
             account.history.missed(entry.value());
           } else {
             account.history.delivered(nameOf(entry.publisher()), entry.value(), entry.digest());

@@ -1,6 +1,7 @@
 package io.kaiku.natlab;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.harness.HistoryFile;
 import io.kaiku.natlab.HostLayout.Host;
 import java.nio.file.Path;
 import java.util.List;

@@ -13,7 +13,8 @@ import java.util.function.Consumer;
 
 /**
  * The history of {@link DurableCase}: a ring buffer in a file that all processes map. Its entries
- * have one order across the processes, and each survives a SIGKILL without a system call.
+ * have one order across the processes, and each survives a SIGKILL without a system call. A {@code
+ * HistoryFile} would need three writes for each event, which would slow the peers under test.
  */
 final class SharedHistory {
   private static final VarHandle LONGS =

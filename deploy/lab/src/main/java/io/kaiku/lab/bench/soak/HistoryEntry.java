@@ -7,6 +7,9 @@ package io.kaiku.lab.bench.soak;
  * @param value the fencing token of a handler call, or the number of missed events
  */
 record HistoryEntry(String participant, Kind kind, Traffic traffic, SoakEvent event, long value) {
+  /** The name of the history file in the directory of a run. */
+  static final String FILE = "history";
+
   enum Kind {
     /** Recorded before the event is published, or the call is made. */
     SENT,

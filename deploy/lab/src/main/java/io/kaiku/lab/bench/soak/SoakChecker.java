@@ -1,5 +1,6 @@
 package io.kaiku.lab.bench.soak;
 
+import io.kaiku.harness.HistoryFile;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -22,7 +23,8 @@ import java.util.TreeMap;
 public final class SoakChecker implements Closeable {
   static final int OPEN_ROUNDS = 8;
 
-  private final HistoryLog log;
+  private final HistoryFile.Writer log;
+  private final HistoryFile.Reader reader;
   private final TreeMap<Integer, RoundHistory> open = new TreeMap<>();
   private final Set<Integer> reported = new HashSet<>();
   private final Map<String, Long> closedCounts = new LinkedHashMap<>();
@@ -37,12 +39,13 @@ public final class SoakChecker implements Closeable {
 
   /** Starts to follow the history in a run's directory. */
   public SoakChecker(Path directory) throws IOException {
-    log = new HistoryLog(directory);
+    log = new HistoryFile.Writer(directory.resolve(HistoryEntry.FILE));
+    reader = new HistoryFile.Reader(directory.resolve(HistoryEntry.FILE));
   }
 
   /** Starts the next round, and returns its number. Nothing may be sent during this call. */
-  public int startRound() throws IOException {
-    log.readNew(this::record);
+  public int startRound() {
+    reader.readNew(this::record);
     var history = new RoundHistory(++round, subscribers.keySet());
     if (stalledInRound) {
       history.record(HistoryEntry.of("-", HistoryEntry.Kind.STALLED));
@@ -55,18 +58,18 @@ public final class SoakChecker implements Closeable {
 
   /** Records that a participant is about to be killed. */
   public void killed(String participant) {
-    log.append(HistoryEntry.of(participant, HistoryEntry.Kind.KILLED));
+    log.append(HistoryEntry.of(participant, HistoryEntry.Kind.KILLED).toString());
   }
 
   /** Returns whether every handler has received the events that it is due. */
-  public boolean isSettled() throws IOException {
-    log.readNew(this::record);
+  public boolean isSettled() {
+    reader.readNew(this::record);
     return open.values().stream().noneMatch(RoundHistory::hasOutstanding);
   }
 
   /** Returns the violations that are new, on the assumption that events have had time to arrive. */
-  public List<String> takeViolations() throws IOException {
-    log.readNew(this::record);
+  public List<String> takeViolations() {
+    reader.readNew(this::record);
     List<String> found = new ArrayList<>();
     for (RoundHistory history : List.copyOf(open.values())) {
       List<String> violations = history.violations();
@@ -95,7 +98,8 @@ public final class SoakChecker implements Closeable {
     log.close();
   }
 
-  private void record(HistoryEntry entry) {
+  private void record(String line) {
+    HistoryEntry entry = HistoryEntry.parse(line);
     switch (entry.kind()) {
       case JOINING -> {
         subscribers.put(entry.participant(), round);

@@ -3,6 +3,7 @@ package io.kaiku.lab.bench.soak;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
+import io.kaiku.harness.HistoryFile;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import java.io.BufferedReader;
@@ -56,9 +57,11 @@ public final class SoakWorker {
     var file = new FileOutputStream(directory.resolve(name + ".log").toFile());
     System.setErr(new PrintStream(file, true, StandardCharsets.UTF_8));
     Logging.initialize();
-    var log = new HistoryLog(directory);
-    history = log::append;
-    stalls = new StallDetector(() -> log.append(HistoryEntry.of(name, HistoryEntry.Kind.STALLED)));
+    var log = new HistoryFile.Writer(directory.resolve(HistoryEntry.FILE));
+    history = entry -> log.append(entry.toString());
+    stalls =
+        new StallDetector(
+            () -> log.append(HistoryEntry.of(name, HistoryEntry.Kind.STALLED).toString()));
   }
 
   /**

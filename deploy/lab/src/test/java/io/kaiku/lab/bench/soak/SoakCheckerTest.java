@@ -2,6 +2,7 @@ package io.kaiku.lab.bench.soak;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.HistoryFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -197,9 +198,9 @@ class SoakCheckerTest {
   }
 
   private void append(String entries) throws IOException {
-    try (var log = new HistoryLog(directory)) {
+    try (var log = new HistoryFile.Writer(directory.resolve(HistoryEntry.FILE))) {
       for (String entry : entries.replace("#", Integer.toString(round)).split("[;\n]")) {
-        log.append(HistoryEntry.parse(entry.strip()));
+        log.append(HistoryEntry.parse(entry.strip()).toString());
       }
     }
   }
