@@ -21,7 +21,6 @@ import io.kaiku.streams.internal.AssumedNames;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.internal.peer.PeerAccess;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.streams.overlay.OverlayMonitor;
 import io.kaiku.streams.topic.Handed;
@@ -91,16 +90,12 @@ public final class Peer implements AutoCloseable {
   private static final Attributes RUN_EVEN_IF_CANCELLED =
       Attributes.apply(Attributes.nestedMaterializationCancellationPolicyPropagateToNested());
 
-  static {
-    PeerAccess.install(
-        peer -> ((Peer) peer).runtime, peer -> ((Peer) peer).assumedNames, PeerSubstream::new);
-  }
-
+  // PeerAccess reads these two fields by name.
   private final PeerRuntime runtime;
+  private final AssumedNames assumedNames;
 
   private final PeerHandle handle;
   private final ReloadableSettings settings;
-  private final AssumedNames assumedNames;
   private final SortedMap<String, Dht> dhts = new TreeMap<>();
   private final PeerFinder finder;
   private final PeerConnector connector;

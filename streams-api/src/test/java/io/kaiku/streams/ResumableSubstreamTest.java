@@ -11,7 +11,7 @@ import io.kaiku.node.resume.ResumableStreams;
 import io.kaiku.node.resume.core.ResumeFrame;
 import io.kaiku.node.resume.core.ResumeSession;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.streams.testing.Poll;
 import java.util.ArrayList;

@@ -16,8 +16,8 @@ import io.kaiku.node.resume.ResumeSettings;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.Registration;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ApiFutures;
-import io.kaiku.streams.internal.peer.PeerAccess;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -144,7 +144,7 @@ final class CallTable implements CarrierNetwork {
     ApiFutures.runCallback(
         () -> {
           try {
-            handler.accept(call, PeerAccess.wrap(substream, PeerSubstream.class));
+            handler.accept(call, PeerAccess.wrap(substream));
           } catch (RuntimeException | Error thrown) {
             LOG.warn("a handler of {} threw; the substream is reset", substream.protocol(), thrown);
             substream.reset(ErrorCode.NO_ERROR);
@@ -465,7 +465,7 @@ final class CallTable implements CarrierNetwork {
               ? CompletableFuture.failedStage(new IOException(ENDED))
               : streams.open(persona, protocol);
       return ApiFutures.translated(
-          opened.thenApply(substream -> PeerAccess.wrap(substream, PeerSubstream.class)),
+          opened.thenApply(PeerAccess::wrap),
           cause -> new KaikuException.SubstreamFailed(persona, List.of(protocol), cause));
     }
 

@@ -20,7 +20,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.RemotePeer;
-import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.internal.access.PeerAccess;
 import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;

@@ -9,7 +9,7 @@ import io.kaiku.records.core.RecordEvent;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.RecordException;
-import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import java.time.Duration;
 import java.time.Instant;

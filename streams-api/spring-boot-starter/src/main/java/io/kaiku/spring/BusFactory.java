@@ -3,7 +3,7 @@ package io.kaiku.spring;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.internal.AssumedNames;
-import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.internal.access.PeerAccess;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

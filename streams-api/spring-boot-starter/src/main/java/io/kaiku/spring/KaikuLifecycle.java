@@ -4,7 +4,7 @@ import io.kaiku.spring.HandlerScanner.Annotated;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.topic.Subscription;
 import java.lang.annotation.Annotation;
 import java.util.ArrayList;

@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.rpc.RequestTopic;
 import io.kaiku.streams.rpc.RpcSystem;
 import io.kaiku.streams.rpc.ServiceRules;

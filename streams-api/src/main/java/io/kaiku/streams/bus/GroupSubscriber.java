@@ -14,7 +14,7 @@ import io.kaiku.services.core.GroupFilter;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.internal.OrderedEvent;
-import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.topic.Received;
 import java.util.List;
 import java.util.Map;

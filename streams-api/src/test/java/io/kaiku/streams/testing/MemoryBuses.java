@@ -2,7 +2,7 @@ package io.kaiku.streams.testing;
 
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
-import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.internal.access.PeerAccess;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.pekko.actor.typed.ActorSystem;

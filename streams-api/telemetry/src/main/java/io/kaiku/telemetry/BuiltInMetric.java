@@ -5,7 +5,7 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.dcutr.Upgrades;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.internal.access.PeerAccess;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;

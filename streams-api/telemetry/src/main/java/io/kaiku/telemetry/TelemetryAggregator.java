@@ -6,7 +6,7 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.node.storage.DataDirectoryFormat;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.telemetry.actor.RunningRole;
 import io.kaiku.telemetry.core.AggregatorKeys;
 import io.kaiku.telemetry.core.TelemetryEvent.LeaderState;

@@ -3,7 +3,7 @@ package io.kaiku.telemetry;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.telemetry.actor.RunningRole;
 import java.util.ArrayList;
 import java.util.HashMap;

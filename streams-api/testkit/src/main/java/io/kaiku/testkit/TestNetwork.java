@@ -13,7 +13,7 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.EventLog;
-import io.kaiku.streams.internal.peer.PeerAccess;
+import io.kaiku.streams.internal.access.PeerAccess;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Arrays;
