@@ -1,0 +1,474 @@
+package io.kaiku.kernel.queue;
+
+import io.kaiku.kernel.limit.Saturating;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.PriorityQueue;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which events a consumer handles next, and what follows each result. It has no threads and
+ * no clock. Not thread-safe.
+ *
+ * <p>A job is ready when no earlier job of its key is left, and ready jobs start in the order of
+ * their arrival. A job that has failed therefore delays only its key. A failed batch is halved
+ * until one job fails alone, and only that counts as an attempt.
+ *
+ * <p>The source divides the keys into 64 <em>buckets</em>, so that a {@code long} holds a set of
+ * them. It pauses a bucket before it passes that on to another consumer. The source also keeps
+ * {@link #bytes} within its limit, because only it knows whether an event can be read again.
+ */
+public final class KeyedQueue<J extends Job<J>> {
+  public static final int BUCKETS = Long.SIZE;
+
+  /**
+   * The number of failing keys at which a bucket starts no other key. When every call fails, this
+   * bounds the rate of dead letters and the state that a source stores for the attempts.
+   */
+  public static final int MAX_FAILING_KEYS = 16;
+
+  /**
+   * The least delay before a dead letter or a notice is tried again, which happens without a limit.
+   */
+  private static final long MIN_REPEAT_MS = 1_000;
+
+  private final QueuePolicy policy;
+  private final ProgressTracker<J> progress;
+  private final JobIndex<J> index = new JobIndex<>();
+  private final OpenTasks<J> tasks;
+  private final NavigableSet<J> ready = new TreeSet<>(KeyedQueue::byArrival);
+  private final NavigableSet<J> retrying = new TreeSet<>(KeyedQueue::byDueTime);
+  private final NavigableSet<J> dead = new TreeSet<>(KeyedQueue::byDueTime);
+
+  private long paused;
+  private long busy;
+  private long failing;
+  private int running;
+  private long demand = Long.MAX_VALUE;
+  private long noDemandSinceMs;
+
+  /** A time up to which {@link #expire} has nothing to do. */
+  private long expiryMs = Long.MAX_VALUE;
+
+  /** Retries and first attempts take turns, so that neither can starve the other. */
+  private boolean hasJustRetried;
+
+  public KeyedQueue(QueuePolicy policy, ProgressTracker<J> progress) {
+    this.policy = policy;
+    this.progress = progress;
+    this.tasks = new OpenTasks<>(policy);
+  }
+
+  /** Adds a job behind all others. */
+  public void add(J job) {
+    job.givenUp |= policy.isExhausted(job.attempts);
+    job.maxBatch = job.isNotice() ? 1 : job.maxBatch;
+    job.state = Job.State.WAITING;
+    index.add(job);
+    schedule(job);
+  }
+
+  /** Removes a job without finishing it. Returns false if it is running, or not in the queue. */
+  public boolean remove(J job) {
+    if (job.state == Job.State.RUNNING || job.state == Job.State.ABSENT) {
+      return false;
+    }
+    unschedule(job);
+    job.state = Job.State.ABSENT;
+    J next = job.nextOfKey;
+    index.remove(job);
+    if (job.failing) {
+      job.failing = false;
+      int before = index.bucket(job.bucket).failing--;
+      if (before == 1) {
+        failing &= ~(1L << job.bucket);
+      } else if (before == MAX_FAILING_KEYS) {
+        index.jobs(job.bucket).forEach(this::schedule);
+      }
+    }
+    if (next != null) {
+      schedule(next);
+    }
+    return true;
+  }
+
+  /** Sets the buckets in which no task starts. */
+  public void pause(long buckets) {
+    long changed = paused ^ buckets;
+    paused = buckets;
+    for (; changed != 0; changed &= changed - 1) {
+      index.jobs(Long.numberOfTrailingZeros(changed)).forEach(this::reschedule);
+    }
+  }
+
+  /** Gives up a job, unless a call that is still within its deadline succeeds. */
+  public void giveUp(J job, String cause, long nowMs) {
+    if (job.givenUp) {
+      return;
+    }
+    unschedule(job);
+    job.givenUp = true;
+    job.error = cause;
+    job.dueMs = nowMs;
+    schedule(job);
+    progress.onFailed(job, nowMs);
+    if (job.task != null && job.task.overdue) {
+      abandon(job.task, nowMs);
+    }
+  }
+
+  /** From now on, each call needs one unit of the demand that {@link #request} adds. */
+  public void requireDemand(long nowMs) {
+    demand = 0;
+    noDemandSinceMs = nowMs;
+  }
+
+  public void request(long calls) {
+    demand = Saturating.add(demand, calls);
+  }
+
+  /**
+   * Starts the next task, or returns null. {@link #settle} and {@link #onReturned} must both
+   * follow.
+   */
+  public @Nullable Task<J> poll(long nowMs) {
+    if (isDue(dead, nowMs) && tasks.mayStore()) {
+      return progress.admit(dead.first(), nowMs)
+          ? start(new Task<>(List.of(dead.first()), true))
+          : null;
+    }
+    if (!hasCapacity()) {
+      return null;
+    }
+    boolean retries = isDue(retrying, nowMs) && (!hasJustRetried || ready.isEmpty());
+    NavigableSet<J> source = retries ? retrying : ready;
+    if (source.isEmpty() || !progress.admit(source.first(), nowMs)) {
+      return null;
+    }
+    hasJustRetried = retries;
+    J first = source.removeFirst();
+    first.state = Job.State.WAITING;
+    var task = new Task<>(policy.maxBatch() == 1 ? List.of(first) : batchFrom(first, nowMs), false);
+    if (demand != Long.MAX_VALUE && --demand == 0) {
+      noDemandSinceMs = nowMs;
+    }
+    if (policy.timeoutMs() > 0) {
+      extend(task, nowMs + policy.timeoutMs());
+    }
+    return start(task);
+  }
+
+  /** Collects a batch in the order of arrival. It may have several jobs of one key. */
+  private List<J> batchFrom(J first, long nowMs) {
+    List<J> batch = new ArrayList<>();
+    var followers = new PriorityQueue<J>(KeyedQueue::byArrival);
+    int limit = policy.maxBatch();
+    J next = first;
+    do {
+      unschedule(next);
+      batch.add(next);
+      limit = Math.min(limit, next.maxBatch);
+      if (next.nextOfKey != null) {
+        followers.add(next.nextOfKey);
+      }
+      boolean follows =
+          ready.isEmpty()
+              || (!followers.isEmpty() && byArrival(followers.element(), ready.first()) < 0);
+      next = follows ? followers.poll() : ready.first();
+    } while (next != null
+        && batch.size() < Math.min(limit, next.maxBatch)
+        && !next.givenUp
+        && progress.admit(next, nowMs));
+    return batch;
+  }
+
+  private Task<J> start(Task<J> task) {
+    tasks.add(task);
+    for (J job : task.jobs) {
+      unschedule(job);
+      job.state = Job.State.RUNNING;
+      job.task = task;
+      countRunning(job.bucket, 1);
+    }
+    return task;
+  }
+
+  /** Moves the deadline of a task. Returns false if that is too late. */
+  public boolean extend(Task<J> task, long deadlineMs) {
+    if (task.settled || task.overdue) {
+      return false;
+    }
+    task.deadlineMs = deadlineMs;
+    expiryMs = Math.min(expiryMs, deadlineMs);
+    return true;
+  }
+
+  /** Records that the call of a task has returned, so that another may start. */
+  public void onReturned(Task<J> task) {
+    tasks.onReturned(task);
+    expiryMs = task.settled ? expiryMs : Math.min(expiryMs, task.deadlineMs);
+  }
+
+  /** Applies the result of a task. Returns false if it already has one. */
+  public boolean settle(Task<J> task, Outcome outcome, long nowMs) {
+    if (task.settled) {
+      return false;
+    }
+    tasks.onSettled(task);
+    for (J job : task.jobs) {
+      job.task = null;
+      job.state = Job.State.WAITING;
+      countRunning(job.bucket, -1);
+      if (outcome instanceof Outcome.Succeeded) {
+        finish(job, nowMs);
+      } else if (outcome instanceof Outcome.Failed(String cause, long delayMs)) {
+        fail(task, job, cause, delayMs, false, nowMs);
+      } else if (outcome instanceof Outcome.Rejected(String cause)) {
+        fail(task, job, cause, -1, true, nowMs);
+      }
+      schedule(job);
+    }
+    return true;
+  }
+
+  private void fail(Task<J> task, J job, String cause, long delayMs, boolean isFinal, long nowMs) {
+    if (task.jobs.size() > 1) {
+      job.maxBatch = Math.min(job.maxBatch, Math.ceilDiv(task.jobs.size(), 2));
+    } else if (task.storesDeadLetter || (job.isNotice() && progress.storesDeadLetters())) {
+      job.dueMs = nowMs + Math.max(policy.backoffMs(), MIN_REPEAT_MS);
+    } else {
+      job.attempts = Math.min(job.attempts, Integer.MAX_VALUE - 2) + 1;
+      job.error = cause;
+      job.maxBatch = 1;
+      job.givenUp |= isFinal || policy.isExhausted(job.attempts);
+      job.dueMs =
+          job.givenUp ? nowMs : nowMs + (delayMs < 0 ? policy.delayMs(job.attempts) : delayMs);
+      progress.onFailed(job, nowMs);
+      if (job.givenUp && !progress.storesDeadLetters()) {
+        finish(job, nowMs);
+      }
+    }
+  }
+
+  private void finish(J job, long nowMs) {
+    remove(job);
+    progress.onFinished(job, nowMs);
+  }
+
+  /** Queues the jobs again whose call has returned without settling them. */
+  public void releaseUnacknowledged(long nowMs) {
+    tasks.all().stream()
+        .filter(task -> task.returned)
+        .toList()
+        .forEach(task -> settle(task, Outcome.RELEASED, nowMs));
+  }
+
+  /**
+   * Enforces the deadlines, and returns the tasks that have passed theirs since the last call. One
+   * that only lacks its acknowledgement has failed. A running call becomes {@linkplain
+   * Task#isOverdue overdue}, and can still succeed.
+   */
+  public List<Task<J>> expire(long nowMs) {
+    if (nowMs < expiryMs) {
+      return List.of();
+    }
+    expiryMs = Long.MAX_VALUE;
+    List<Task<J>> late = new ArrayList<>();
+    for (Task<J> task : List.copyOf(tasks.all())) {
+      if (nowMs >= expiryOf(task)) {
+        if (!task.overdue) {
+          late.add(task);
+        }
+        onExpired(task, nowMs);
+      }
+      expiryMs = Math.min(expiryMs, expiryOf(task));
+    }
+    return late;
+  }
+
+  private long expiryOf(Task<J> task) {
+    if (task.settled && (task.returned || task.overdue)) {
+      return Long.MAX_VALUE;
+    }
+    return task.overdue && !task.returned
+        ? policy.abandonMs(task.deadlineMs, task.jobs.getFirst().attempts)
+        : task.deadlineMs;
+  }
+
+  private void onExpired(Task<J> task, long nowMs) {
+    if (task.returned) {
+      settle(task, new Outcome.Failed("it was not acknowledged before its deadline"), nowMs);
+    } else if (task.overdue) {
+      abandon(task, nowMs);
+    } else {
+      task.overdue = true;
+      for (J job : task.settled ? List.<J>of() : task.jobs) {
+        job.error = policy.timeoutCause();
+        progress.onFailed(job, nowMs);
+      }
+    }
+  }
+
+  /**
+   * Stops waiting for a call. It still counts towards the concurrency, because the handler may not
+   * be thread-safe.
+   */
+  private void abandon(Task<J> task, long nowMs) {
+    task.jobs.forEach(job -> job.maxBatch = 1);
+    settle(
+        task,
+        new Outcome.Rejected(policy.timeoutCause() + ", and has ignored its interrupt"),
+        nowMs);
+  }
+
+  /**
+   * Returns when time alone next gives {@link #expire} or {@link #poll} something to do, or {@link
+   * Long#MAX_VALUE}.
+   */
+  public long nextTimerMs(long nowMs) {
+    return Math.min(expiryMs, Math.min(futureDueMs(retrying, nowMs), futureDueMs(dead, nowMs)));
+  }
+
+  /** Puts a waiting job where {@link #poll} finds it, unless it must go on waiting. */
+  private void schedule(J job) {
+    if (job.state != Job.State.WAITING
+        || job.previousOfKey != null
+        || (paused >>> job.bucket & 1) != 0) {
+      return;
+    }
+    JobIndex.Bucket<J> bucket = index.bucket(job.bucket);
+    if (job.givenUp || job.dueMs != Long.MIN_VALUE) {
+      job.state = job.givenUp ? Job.State.DEAD : Job.State.RETRYING;
+      (job.givenUp ? dead : retrying).add(job);
+      if (!job.failing) {
+        job.failing = true;
+        failing |= 1L << job.bucket;
+        if (++bucket.failing == MAX_FAILING_KEYS) {
+          index.jobs(job.bucket).stream()
+              .filter(other -> other.state == Job.State.READY)
+              .forEach(this::unschedule);
+        }
+      }
+    } else if (bucket.failing < MAX_FAILING_KEYS) {
+      job.state = Job.State.READY;
+      ready.add(job);
+    }
+  }
+
+  private void unschedule(J job) {
+    switch (job.state) {
+      case READY -> ready.remove(job);
+      case RETRYING -> retrying.remove(job);
+      case DEAD -> dead.remove(job);
+      default -> {
+        return;
+      }
+    }
+    job.state = Job.State.WAITING;
+  }
+
+  private void reschedule(J job) {
+    unschedule(job);
+    schedule(job);
+  }
+
+  private void countRunning(int bucket, int change) {
+    running += change;
+    index.bucket(bucket).running += change;
+    busy = index.bucket(bucket).running > 0 ? busy | 1L << bucket : busy & ~(1L << bucket);
+  }
+
+  public QueuePolicy policy() {
+    return policy;
+  }
+
+  public ProgressTracker<J> progress() {
+    return progress;
+  }
+
+  /** Returns the number of unfinished jobs, including the running ones. */
+  public int size() {
+    return index.size();
+  }
+
+  public int size(int bucket) {
+    return index.bucket(bucket).size;
+  }
+
+  /** Returns the estimated memory of the unfinished jobs. */
+  public long bytes() {
+    return index.bytes();
+  }
+
+  public long bytes(int bucket) {
+    return index.bucket(bucket).bytes;
+  }
+
+  /** Returns a copy of the unfinished jobs of a bucket, the oldest first. */
+  public List<J> jobs(int bucket) {
+    return index.jobs(bucket);
+  }
+
+  public @Nullable J oldest(int bucket) {
+    return index.bucket(bucket).first;
+  }
+
+  /** Returns the buckets with a key that waits for a failed job. */
+  public long failing() {
+    return failing;
+  }
+
+  /** Returns the number of jobs that wait only for a free handler. */
+  public int ready() {
+    return ready.size();
+  }
+
+  /** Returns the number of jobs in unsettled tasks. */
+  public int running() {
+    return running;
+  }
+
+  /** Returns the buckets of those jobs. */
+  public long busy() {
+    return busy;
+  }
+
+  /** Returns whether the application would take another call. */
+  public boolean hasCapacity() {
+    return demand > 0 && tasks.mayCall();
+  }
+
+  /** Returns whether every task has ended, apart from overdue calls. */
+  public boolean isQuiet() {
+    return tasks.all().stream().allMatch(Task::isOverdue);
+  }
+
+  /**
+   * Returns whether the application takes no events, because all its calls hang or it has long had
+   * no demand.
+   */
+  public boolean isStuck(long nowMs) {
+    return tasks.areAllStuck(nowMs)
+        || (demand == 0
+            && running == 0
+            && nowMs - noDemandSinceMs >= policy.timeoutMs() + QueuePolicy.GRACE_MS);
+  }
+
+  private boolean isDue(NavigableSet<J> jobs, long nowMs) {
+    return !jobs.isEmpty() && jobs.first().dueMs <= nowMs;
+  }
+
+  private long futureDueMs(NavigableSet<J> jobs, long nowMs) {
+    return jobs.isEmpty() || isDue(jobs, nowMs) ? Long.MAX_VALUE : jobs.first().dueMs;
+  }
+
+  private static int byArrival(Job<?> one, Job<?> other) {
+    return Long.compare(one.arrival, other.arrival);
+  }
+
+  private static int byDueTime(Job<?> one, Job<?> other) {
+    return one.dueMs == other.dueMs ? byArrival(one, other) : Long.compare(one.dueMs, other.dueMs);
+  }
+}

@@ -1,0 +1,65 @@
+package io.kaiku.kernel.queue;
+
+/**
+ * How a consumer calls its handler, and what follows a failure.
+ *
+ * @param concurrency the most calls at a time
+ * @param maxBatch the most events in a call
+ * @param maxUnacknowledged 0 if the return of a call settles it; otherwise the application does
+ *     that, and may have this many calls unsettled
+ * @param maxAttempts the number of failed attempts at which an event is given up, or {@link
+ *     #UNLIMITED}
+ * @param backoffMs the delay after the first failed attempt; it doubles up to a minute
+ * @param timeoutMs the time in which a call must return and be settled, or 0 for no limit
+ */
+public record QueuePolicy(
+    int concurrency,
+    int maxBatch,
+    int maxUnacknowledged,
+    int maxAttempts,
+    long backoffMs,
+    long timeoutMs) {
+  public static final int UNLIMITED = Integer.MAX_VALUE;
+
+  /** How long an interrupted call may take to return before it counts as stuck. */
+  static final long GRACE_MS = 5_000;
+
+  private static final long MAX_BACKOFF_MS = 60_000;
+
+  /** Creates a policy for single events without a timeout. */
+  public QueuePolicy(int concurrency, int maxAttempts, long backoffMs) {
+    this(concurrency, 1, 0, maxAttempts, backoffMs, 0);
+  }
+
+  public boolean acknowledgesExplicitly() {
+    return maxUnacknowledged > 0;
+  }
+
+  /** Returns the most events that the application can have at a time. */
+  public long maxInFlight() {
+    return acknowledgesExplicitly() ? maxUnacknowledged : (long) concurrency * maxBatch;
+  }
+
+  /** Returns the cause of failure for a call that has passed its deadline. */
+  public String timeoutCause() {
+    return "the handler took more than " + timeoutMs + " ms";
+  }
+
+  boolean isExhausted(int attempts) {
+    return maxAttempts != UNLIMITED && attempts >= maxAttempts;
+  }
+
+  long delayMs(int attempts) {
+    return Math.max(backoffMs, Math.min(MAX_BACKOFF_MS, backoffMs << Math.min(16, attempts - 1)));
+  }
+
+  /**
+   * Returns when a call that ignores its interrupt has used the time of all the attempts of its
+   * event.
+   */
+  long abandonMs(long deadlineMs, int earlierAttempts) {
+    return maxAttempts == UNLIMITED
+        ? Long.MAX_VALUE
+        : deadlineMs + Math.max(GRACE_MS, (maxAttempts - earlierAttempts - 1L) * timeoutMs);
+  }
+}

@@ -1,0 +1,39 @@
+package io.kaiku.kernel.queue;
+
+import java.util.List;
+
+/**
+ * One call of a handler, or the storing of one dead letter. Its keys wait until it is
+ * <em>settled</em> with an {@link Outcome}.
+ */
+public final class Task<J extends Job<J>> {
+  final List<J> jobs;
+  final boolean storesDeadLetter;
+
+  long deadlineMs = Long.MAX_VALUE;
+  boolean overdue;
+  boolean settled;
+  boolean returned;
+
+  /** Its index among the open tasks of the queue. */
+  int slot;
+
+  Task(List<J> jobs, boolean storesDeadLetter) {
+    this.jobs = jobs;
+    this.storesDeadLetter = storesDeadLetter;
+  }
+
+  /** Returns its jobs in their order. Only a batch has several. */
+  public List<J> jobs() {
+    return jobs;
+  }
+
+  public boolean storesDeadLetter() {
+    return storesDeadLetter;
+  }
+
+  /** Returns whether its call has passed the deadline, and must be interrupted. */
+  public boolean isOverdue() {
+    return overdue;
+  }
+}
