@@ -1,5 +1,6 @@
 package io.kaiku.leaf;
 
+import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -16,10 +17,10 @@ public final class LeafEvent {
   private final EventAttributes attributes;
   private final Bytes payload;
 
-  LeafEvent(Batch batch, int index, Batch.Entry entry) {
-    this.stream = batch.stream();
-    this.number = batch.first() + index;
-    this.timeMs = batch.header().timeMs();
+  LeafEvent(StoredEvent event, Batch.Entry entry) {
+    this.stream = event.origin().stream();
+    this.number = event.number();
+    this.timeMs = event.origin().timeMs();
     this.attributes = EventAttributes.decode(entry.attributes());
     this.payload = entry.payload().compact();
   }

@@ -3,6 +3,8 @@ package io.kaiku.leaf;
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.MailboxCipher;
 import io.kaiku.durable.core.client.MemberEvent;
+import io.kaiku.durable.core.client.MemberJob;
+import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage;
@@ -17,6 +19,9 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.queue.KeyedQueue;
+import io.kaiku.kernel.queue.Outcome;
+import io.kaiku.kernel.queue.Task;
 import io.kaiku.leaf.core.GatewaySession;
 import io.kaiku.leaf.core.ReadGuard;
 import io.kaiku.leaf.core.ReadPacer;
@@ -43,7 +48,7 @@ final class SubscriptionReader {
   /** How long the commit may take after a timeout or a failure of the handler. */
   private static final long COMMIT_MS = 5_000;
 
-  /** The time after which a task starts no further call, so that progress is committed. */
+  /** The time after which no further call starts, so that progress is committed. */
   private static final long TASK_MS = 100;
 
   private final Context context;
@@ -55,7 +60,7 @@ final class SubscriptionReader {
   private final ReadPacer pacer = new ReadPacer();
   private final Queue<In<SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer>>
       inbox = new ArrayDeque<>();
-  private final Queue<MemberEvent.Task> tasks = new ArrayDeque<>();
+
   private @Nullable Manifest manifest;
   private long tickMs = Long.MAX_VALUE;
   private long deadlineMs;
@@ -123,16 +128,20 @@ final class SubscriptionReader {
       } else if (Sockets.nowMs() >= tickMs) {
         step(new In.Fired<>(SubscriptionMember.Timer.TICK));
         sockets.flush();
-      } else if (!tasks.isEmpty()) {
-        run(tasks.remove());
-      } else if (!inbox.isEmpty()) {
-        step(inbox.remove());
-      } else {
-        onEvent(sockets.poll(Math.min(tickMs, deadlineMs)));
+      } else if (!runTasks()) {
+        receive();
       }
     }
     if (failure != null) {
       throw failure;
+    }
+  }
+
+  private void receive() throws IOException {
+    if (inbox.isEmpty()) {
+      onEvent(sockets.poll(Math.min(tickMs, deadlineMs)));
+    } else {
+      step(inbox.remove());
     }
   }
 
@@ -235,7 +244,7 @@ final class SubscriptionReader {
       switch (effect) {
         case Out.After(long delayMs, var timer) -> tickMs = Sockets.nowMs() + delayMs;
         case Out.Send(PeerId to, DurableMessage message) -> send(to, message);
-        case Out.Emit(MemberEvent.Task task) -> tasks.add(task);
+
         case Out.Emit(MemberEvent.Waiting(String cause)) -> delay = cause;
         case Out.Emit(MemberEvent.Stopped()) -> stopped = true;
         case Out.Emit(MemberEvent.Failed failed) -> throw new IOException(failed.cause());
@@ -260,37 +269,50 @@ final class SubscriptionReader {
     }
   }
 
-  private void run(MemberEvent.Task task) throws IOException {
-    int succeeded = 0;
-    try {
-      if (task instanceof MemberEvent.Missed missed && failure == null) {
-        context.onMissed.accept(subscription.topic, missed.last() - missed.first() + 1);
-        succeeded++;
-      } else if (task instanceof MemberEvent.Handle handle && failure == null) {
-        long endMs = Math.min(handle.untilMs(), Sockets.nowMs() + TASK_MS);
-        while (succeeded < handle.calls().size() && Sockets.nowMs() < endMs) {
-          deliver(handle.calls().get(succeeded));
-          succeeded++;
-        }
-      }
-    } catch (Exception e) {
-      stop(new HandlerFailure(e));
+  /** Handles queued events for a while, and returns whether there were any. */
+  private boolean runTasks() throws IOException {
+    KeyedQueue<MemberJob> queue = member.queue();
+    long endMs = Sockets.nowMs() + TASK_MS;
+    Task<MemberJob> task = queue.poll(Sockets.nowMs());
+    if (task == null) {
+      return false;
     }
-    command(new SubscriptionMember.Finished(task.ticket(), succeeded, null));
+    while (task != null) {
+      Outcome outcome = run(task.jobs().getFirst());
+      long nowMs = Sockets.nowMs();
+      queue.settle(task, outcome, nowMs);
+      queue.onReturned(task);
+      task = nowMs < endMs ? queue.poll(nowMs) : null;
+    }
+    command(new SubscriptionMember.WakeUp());
+    return true;
   }
 
-  private void deliver(MemberEvent.Call call) throws Exception {
-    Batch batch = call.batch();
-    Batch.Entry entry = batch.entry(call.index());
+  private Outcome run(MemberJob job) throws IOException {
+    try {
+      if (job.isNotice()) {
+        context.onMissed.accept(subscription.topic, job.missed());
+      } else {
+        deliver(job.event());
+      }
+      return Outcome.SUCCEEDED;
+    } catch (Exception e) {
+      stop(new HandlerFailure(e));
+      return Outcome.RELEASED;
+    }
+  }
+
+  private void deliver(StoredEvent event) throws Exception {
+    Batch.Entry entry = event.entry();
     if (subscription.cipher != null) {
       try {
-        entry = subscription.cipher.open(batch.stream().author(), entry.payload());
+        entry = subscription.cipher.open(event.origin().stream().author(), entry.payload());
       } catch (MalformedException e) {
         // Any sender can store such a message, so it must not block the mailbox.
         context.onMissed.accept(subscription.topic, 1);
         return;
       }
     }
-    subscription.handler.on(new LeafEvent(batch, call.index(), entry));
+    subscription.handler.on(new LeafEvent(event, entry));
   }
 }

@@ -1,6 +1,9 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
@@ -23,6 +26,21 @@ import java.util.function.Function;
 public final class DeadLetter {
   private final DeadLetterRecord letter;
   private final Batch.Entry event;
+
+  /** What has become of a dead letter; see {@link DurableTopic#retryDeadLetters}. */
+  public enum State {
+    /** It has not been retried. */
+    OPEN,
+    /** It waits for a consumer of its subscription, or that is handling it. */
+    RETRYING,
+    /** Its retry has ended. If that has failed too, the event has a new dead letter. */
+    RESOLVED,
+    /**
+     * It cannot be retried, because its event has expired or its subscription is deleted. Its
+     * content can still be published again.
+     */
+    EXPIRED
+  }
 
   private DeadLetter(DeadLetterRecord letter, Batch.Entry event) {
     this.letter = letter;
@@ -55,6 +73,16 @@ public final class DeadLetter {
         }
       }
     };
+  }
+
+  /** Returns the request to retry this dead letter, which is stored at some place. */
+  FailureState.Retry retryAt(EventRef place) {
+    return new FailureState.Retry(
+        place,
+        new EventRef(letter.stream(), letter.number()),
+        BucketOffsets.bucketOf(
+            EventAttributes.decode(letter.event().attributes()).key(), letter.number()),
+        letter.timeMs());
   }
 
   /** Returns the name of the subscription. */

@@ -1,6 +1,7 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.SubscriptionClient;
+import io.kaiku.streams.ConsumerHandle;
 import io.kaiku.streams.internal.flow.Blocking;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -11,7 +12,7 @@ import org.apache.pekko.Done;
  * A running consumer of a named subscription. Stopping it does not delete the subscription.
  * Thread-safe.
  */
-public final class DurableConsumer implements AutoCloseable {
+public final class DurableConsumer implements ConsumerHandle {
   private final EventLog<?> log;
   private final String operation;
   private final SubscriptionClient member;
@@ -26,6 +27,7 @@ public final class DurableConsumer implements AutoCloseable {
    * Returns a stage that completes once the subscription exists, so that it receives every event
    * that is published afterwards. It fails if the consumer ends first.
    */
+  @Override
   public CompletionStage<Done> ready() {
     return log.translated(operation, member.ready().thenApply(none -> Done.getInstance()));
   }
@@ -35,6 +37,7 @@ public final class DurableConsumer implements AutoCloseable {
    * io.kaiku.streams.DurableException}, which is also logged, if the subscription is deleted, has
    * other subjects or has expired, or if the keepers deny access.
    */
+  @Override
   public CompletionStage<Done> ended() {
     return log.translated(operation, member.ended().thenApply(none -> Done.getInstance()));
   }
@@ -42,13 +45,15 @@ public final class DurableConsumer implements AutoCloseable {
   /**
    * Lets the running calls of the handler finish, stores the position, and passes the keys on to
    * the other consumers. No event is then repeated. After {@code kaiku.streams.shutdown-timeout},
-   * it interrupts the handler and stops without that. Idempotent.
+   * it interrupts the handler and stops without that. Messages that await their acknowledgement are
+   * left to the next consumer after half of that time. Idempotent.
    *
    * <p>After this call, a handler can leave its event to the next consumer by throwing a {@link
    * java.util.concurrent.CancellationException}, which is not reported as a failure.
    *
    * @return a stage that completes when the consumer has stopped; it never fails
    */
+  @Override
   public CompletionStage<Done> stop() {
     member.stop();
     CompletableFuture<Done> stopped =

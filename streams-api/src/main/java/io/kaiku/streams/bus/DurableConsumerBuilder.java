@@ -1,23 +1,25 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.actor.HandlerRunner;
-import io.kaiku.durable.core.client.MemberEvent;
+import io.kaiku.durable.actor.SubscriptionClient;
+import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.SubscriptionMember;
-import io.kaiku.durable.core.rpc.BucketOffsets;
-import io.kaiku.streams.DurableException;
-import io.kaiku.streams.KaikuException;
+import io.kaiku.kernel.queue.QueuePolicy;
+import io.kaiku.kernel.queue.Task;
+import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.streams.internal.HandlerRole;
+import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.internal.jdbc.EffectLog;
 import io.kaiku.streams.internal.jdbc.EventIdentity;
 import io.kaiku.streams.internal.peer.DurableRuntime;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.Flow;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
+import org.apache.pekko.NotUsed;
+import org.apache.pekko.stream.javadsl.Source;
 
 /**
  * A builder for a consumer of a named subscription, created by {@link EventLog#consumer}. Not
@@ -43,18 +45,13 @@ import java.util.function.Predicate;
  * @param <T> the event type
  */
 public final class DurableConsumerBuilder<T> {
-  private static final Duration MAX_DURATION = Duration.ofDays(1);
+  private static final int DEFAULT_UNACKNOWLEDGED = 256;
 
   private final EventLog<T> log;
   private final String name;
-  private final List<String> subjects = new ArrayList<>();
+  private final ConsumerOptions options = new ConsumerOptions(5, 1_000, 30_000);
   private Start start = Start.beginning();
-  private int concurrency = 1;
-  private int attempts = 5;
-  private long backoffMs = 1_000;
-  private long timeoutMs = 30_000;
-  private Predicate<Exception> isPermanent = failure -> false;
-  private LongConsumer onMissed = count -> {};
+  private int maxUnacknowledged;
 
   DurableConsumerBuilder(EventLog<T> log, String name) {
     this.log = log;
@@ -76,8 +73,7 @@ public final class DurableConsumerBuilder<T> {
    * other ones fails.
    */
   public DurableConsumerBuilder<T> subject(String pattern) {
-    var unused = SubjectPattern.of(pattern);
-    subjects.add(pattern);
+    options.addSubject(pattern);
     return this;
   }
 
@@ -85,14 +81,10 @@ public final class DurableConsumerBuilder<T> {
    * Lets the handler run for several events at a time, like {@link ConsumerBuilder#concurrency}.
    * The default is 1.
    *
-   * @param handlers 1 to 64
+   * @param handlers 1 to 4,096
    */
   public DurableConsumerBuilder<T> concurrency(int handlers) {
-    if (handlers < 1 || handlers > BucketOffsets.BUCKETS) {
-      throw new KaikuException.Misconfigured(
-          "concurrency", "the concurrency is " + handlers, "use 1 to " + BucketOffsets.BUCKETS);
-    }
-    concurrency = handlers;
+    options.setConcurrency(handlers);
     return this;
   }
 
@@ -100,17 +92,15 @@ public final class DurableConsumerBuilder<T> {
    * Sets how often the handler is called for an event before that becomes a dead letter. The
    * default is 5 attempts and one second.
    *
+   * <p>The keepers store the attempts. An event that crashes the process also uses them up, but is
+   * given up no earlier than after its fourth crash, because the first ones serve to find it.
+   *
    * @param maxAttempts at least 1; {@link Integer#MAX_VALUE} never gives up
    * @param backoff the delay after the first failure, of up to a day. It doubles after each further
-   *     one, up to a minute, and is rounded up to a quarter second when the consumer is idle.
+   *     one, up to a minute.
    */
   public DurableConsumerBuilder<T> retry(int maxAttempts, Duration backoff) {
-    if (maxAttempts < 1) {
-      throw new KaikuException.Misconfigured(
-          "retry", "the number of attempts is " + maxAttempts, "use at least 1");
-    }
-    backoffMs = toMillis("retry", backoff, 0);
-    attempts = maxAttempts;
+    options.setRetry(maxAttempts, backoff);
     return this;
   }
 
@@ -120,16 +110,33 @@ public final class DurableConsumerBuilder<T> {
    * invalid event. A consumer of dead letters never gives up.
    */
   public DurableConsumerBuilder<T> giveUpOn(Predicate<Exception> permanent) {
-    isPermanent = Objects.requireNonNull(permanent, "permanent");
+    options.setPermanent(permanent);
     return this;
   }
 
   /**
    * Sets the time after which a call of the handler is interrupted, of up to a day. The default is
-   * 30 s. The call has failed only if it then throws.
+   * 30 s. The call has failed only if it then throws. If it has not returned in the time of all its
+   * attempts together, its event becomes a dead letter. A consumer whose calls all hang passes its
+   * keys on to the others.
+   *
+   * <p>This is also the time in which an {@link AcknowledgeableMessage} must be settled.
    */
   public DurableConsumerBuilder<T> timeout(Duration limit) {
-    timeoutMs = toMillis("timeout", limit, 1);
+    options.setTimeout(limit);
+    return this;
+  }
+
+  /**
+   * Sets how many {@link AcknowledgeableMessage}s may be unsettled at a time. The default is 256,
+   * or the concurrency if that is higher. Choose no more than the application can handle within the
+   * {@link #timeout}.
+   *
+   * @param messages 1 to 4,096
+   */
+  public DurableConsumerBuilder<T> maxUnacknowledged(int messages) {
+    maxUnacknowledged =
+        ConsumerOptions.checkCount("maxUnacknowledged", "the number of messages", messages);
     return this;
   }
 
@@ -139,7 +146,7 @@ public final class DurableConsumerBuilder<T> {
    * report it. The loss is also logged. If the callback throws, it is called again.
    */
   public DurableConsumerBuilder<T> onMissed(LongConsumer callback) {
-    onMissed = Objects.requireNonNull(callback, "callback");
+    options.setOnMissed(callback);
     return this;
   }
 
@@ -149,8 +156,7 @@ public final class DurableConsumerBuilder<T> {
    */
   public DurableConsumer start(MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
-    return join(
-        HandlerRole.of(handler), (message, call, expiredMs) -> handler.on(message), task -> true);
+    return join(handler, 1, 0, (messages, task, runner) -> handler.on(messages.getFirst()));
   }
 
   /**
@@ -161,129 +167,128 @@ public final class DurableConsumerBuilder<T> {
     Objects.requireNonNull(handler, "handler");
     var effects =
         new EffectLog(
-            positions.dataSource, log.name(), name, timeoutMs, log.runtime.tools().counters());
+            positions.dataSource,
+            log.name(),
+            name,
+            options.timeoutMs(),
+            log.runtime.tools().counters());
+    return join(handler, 1, 0, new JdbcTarget<>(effects, handler));
+  }
+
+  /**
+   * Starts a consumer like {@link #start(MessageHandler)}, whose handler takes several messages at
+   * once. The concurrency and the timeout apply to its calls.
+   *
+   * @param maxMessages the largest batch, 1 to 4,096
+   */
+  public DurableConsumer startBatch(int maxMessages, BatchHandler<T> handler) {
+    Objects.requireNonNull(handler, "handler");
+    return join(handler, maxMessages, 0, (messages, task, runner) -> handler.on(messages));
+  }
+
+  /**
+   * Starts a consumer like {@link #start(MessageHandler)}, for which the return of the handler is
+   * no acknowledgement.
+   */
+  public DurableConsumer startAcknowledging(AcknowledgingHandler<T> handler) {
+    Objects.requireNonNull(handler, "handler");
     return join(
-        HandlerRole.of(handler),
-        (message, call, expiredMs) ->
-            effects.apply(
-                EventIdentity.of(call.batch(), call.index()),
-                expiredMs,
-                connection -> handler.on(message, connection)),
-        task -> effects.giveUp(EventIdentity.of(task.batch(), task.index())));
+        handler,
+        1,
+        unacknowledgedLimit(),
+        (messages, task, runner) ->
+            handler.on(new PendingMessage<>(messages.getFirst(), task, runner)));
+  }
+
+  /**
+   * Returns a publisher that starts a consumer with the current options for each subscriber, and
+   * stops it when that cancels. The deadline of a message begins when it is signalled, so request
+   * no more than can be settled in time. A consumer that has had no demand for longer than the
+   * timeout passes its keys on until it has demand again.
+   *
+   * <p>The stream completes when the bus stops, and fails as {@link DurableConsumer#ended} does.
+   */
+  public Flow.Publisher<AcknowledgeableMessage<T>> publisher() {
+    ConsumerOptions fixed = currentOptions();
+    fixed.setConcurrency(1); // The signals of a stream are serial.
+    SubscriptionMember.Options member =
+        memberOptions(fixed, fixed.policy(1, unacknowledgedLimit()), "");
+    return subscriber -> {
+      var target = new DemandTarget<T>(subscriber);
+      target.subscribe(() -> join(member, fixed, target));
+    };
+  }
+
+  /** Returns a source that subscribes to a {@link #publisher} each time it is run. */
+  public Source<AcknowledgeableMessage<T>, NotUsed> source() {
+    return Source.fromGraph(PublisherSource.withoutPrefetch(publisher()));
+  }
+
+  private int unacknowledgedLimit() {
+    return maxUnacknowledged > 0
+        ? maxUnacknowledged
+        : Math.max(DEFAULT_UNACKNOWLEDGED, options.concurrency());
+  }
+
+  private ConsumerOptions currentOptions() {
+    ConsumerOptions fixed = options.copy();
+    if (!(log instanceof DurableTopic)) {
+      fixed.neverGiveUp();
+    }
+    return fixed;
+  }
+
+  private SubscriptionMember.Options memberOptions(
+      ConsumerOptions fixed, QueuePolicy policy, String role) {
+    return new SubscriptionMember.Options(
+        name, EventLog.checkSubjects(fixed.subjects()), fixed::matches, start.timeMs, policy, role);
   }
 
   private DurableConsumer join(
-      String role, Target<T> target, Predicate<MemberEvent.DeadLetter> giveUp) {
-    List<String> stored = EventLog.checkSubjects(subjects);
-    List<SubjectPattern> patterns = stored.stream().map(SubjectPattern::of).toList();
-    boolean hasDeadLetters = log instanceof DurableTopic;
-    var options =
-        new SubscriptionMember.Options(
-            name,
-            stored,
-            subject -> SubjectPattern.matchesAny(patterns, subject),
-            start.timeMs,
-            concurrency,
-            hasDeadLetters ? attempts : Integer.MAX_VALUE,
-            backoffMs,
-            role);
+      Object handler, int maxBatch, int unacknowledged, DurableApplication.Target<T> target) {
+    ConsumerOptions fixed = currentOptions();
+    return join(
+        memberOptions(fixed, fixed.policy(maxBatch, unacknowledged), HandlerRole.of(handler)),
+        fixed,
+        target);
+  }
+
+  private DurableConsumer join(
+      SubscriptionMember.Options member,
+      ConsumerOptions fixed,
+      DurableApplication.Target<T> target) {
     DurableRuntime runtime = log.runtime;
-    var runner =
-        new HandlerRunner(
-            "the subscription " + name + " of topic " + log.name(),
-            new Application<>(
-                log, target, giveUp, hasDeadLetters ? isPermanent : failure -> false, onMissed),
-            timeoutMs,
-            runtime.tools());
+    var environment =
+        new SubscriptionClient.Environment(
+            runtime.pubSub(), runtime.tools(), runtime.config().closeTimeoutMs());
     String operation = "consuming the subscription " + name;
     try {
       return new DurableConsumer(
-          log, operation, runtime.module().join(log.name(), options, runner, runtime.pubSub()));
+          log,
+          operation,
+          runtime
+              .module()
+              .join(log.name(), member, new DurableApplication<>(log, fixed, target), environment));
     } catch (DurableFailure e) {
       throw log.failureOf(operation, e);
     }
   }
 
-  private static long toMillis(String setting, Duration duration, long minMs) {
-    if (duration.compareTo(Duration.ofMillis(minMs)) < 0 || duration.compareTo(MAX_DURATION) > 0) {
-      throw new KaikuException.Misconfigured(
-          setting, "the duration is " + duration, "use " + minMs + " ms to a day");
-    }
-    return duration.toMillis();
-  }
-
-  /** Takes the decoded events. See {@link HandlerRunner.Application}. */
-  private interface Target<T> {
-    void on(Message<T> message, MemberEvent.Call call, long expiredMs) throws Exception;
-  }
-
-  /** Decodes the events for the application's handler. */
-  private static final class Application<T> implements HandlerRunner.Application {
-    private final EventLog<T> log;
-    private final Target<T> target;
-    private final Predicate<MemberEvent.DeadLetter> giveUp;
-    private final Predicate<Exception> isPermanent;
-    private final LongConsumer onMissed;
-    private final AtomicLong missed = new AtomicLong();
-
-    Application(
-        EventLog<T> log,
-        Target<T> target,
-        Predicate<MemberEvent.DeadLetter> giveUp,
-        Predicate<Exception> isPermanent,
-        LongConsumer onMissed) {
-      this.log = log;
-      this.target = target;
-      this.giveUp = giveUp;
-      this.isPermanent = isPermanent;
-      this.onMissed = onMissed;
-    }
-
+  private record JdbcTarget<T>(EffectLog effects, JdbcHandler<T> handler)
+      implements DurableApplication.Target<T> {
     @Override
-    public HandlerRunner.Handler newHandler(long expiredMs) {
-      StoredEventDecoder<T> decoder = log.newDecoder();
-      return call -> {
-        long gap = missed.get() == 0 ? 0 : missed.getAndSet(0);
-        decoder.onMissed(gap);
-        try {
-          handle(call, decoder, expiredMs);
-        } catch (Exception | Error e) {
-          missed.addAndGet(gap); // The next call reports it again.
-          throw e;
-        }
-      };
-    }
-
-    private void handle(MemberEvent.Call call, StoredEventDecoder<T> decoder, long expiredMs)
+    public void on(List<Message<T>> messages, Task<MemberJob> task, HandlerRunner<MemberJob> runner)
         throws Exception {
-      var turn = new ReceivedMessage.Turn(call.bucket(), call.attempt(), call.token());
-      Message<T> message =
-          decoder.decode(call.batch(), call.index(), call.attributes(), turn, Application::reject);
-      try {
-        target.on(Objects.requireNonNull(message), call, expiredMs);
-      } catch (HandlerRunner.OutageException | HandlerRunner.PermanentException e) {
-        throw e;
-      } catch (Exception e) {
-        throw isPermanent.test(e) ? new HandlerRunner.PermanentException(e.toString()) : e;
-      }
+      MemberJob job = task.jobs().getFirst();
+      effects.apply(
+          EventIdentity.of(job),
+          job.expiredMs(),
+          connection -> handler.on(messages.getFirst(), connection));
     }
 
     @Override
-    public boolean giveUp(MemberEvent.DeadLetter task) {
-      return giveUp.test(task);
-    }
-
-    private static void reject(Delivery.Unreadable<?> event) {
-      Throwable cause = Objects.requireNonNull(event.why().getCause());
-      throw new HandlerRunner.PermanentException(
-          (cause instanceof DurableException ? "" : "the codec cannot decode it: ")
-              + cause.getMessage());
-    }
-
-    @Override
-    public void onMissed(long count) {
-      onMissed.accept(count);
-      missed.addAndGet(count);
+    public boolean giveUp(MemberJob job) {
+      return effects.giveUp(EventIdentity.of(job));
     }
   }
 }

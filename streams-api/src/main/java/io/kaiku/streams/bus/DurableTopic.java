@@ -15,6 +15,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.IsolatedFuture;
+import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.apache.pekko.Done;
@@ -147,6 +148,32 @@ public final class DurableTopic<T> extends EventLog<T> {
    */
   public DurableConsumerBuilder<DeadLetter> deadLetters(String subscription) {
     return deadLetters().consumer(subscription).subject(subscription);
+  }
+
+  /**
+   * Has the events of dead letters handled again, each only by the subscription that gave it up,
+   * with a new count of attempts. Later events of their keys may have been handled meanwhile. A
+   * dead letter is retried at most once, so this call can be repeated. It needs the right to manage
+   * the topic.
+   *
+   * <p>Up to 1,024 retries can wait for the consumers of a subscription. Beyond that, the stage
+   * waits for as long as the consumers make progress.
+   *
+   * @param letters messages from {@link #deadLetters()}
+   * @return the state of each, once the keepers have stored the request
+   */
+  public CompletionStage<List<DeadLetter.State>> retryDeadLetters(
+      List<? extends Message<DeadLetter>> letters) {
+    return new Interventions(this).retry(letters, true);
+  }
+
+  /**
+   * Returns the state of each of some messages from {@link #deadLetters()}. It needs a majority of
+   * the keepers.
+   */
+  public CompletionStage<List<DeadLetter.State>> deadLetterStates(
+      List<? extends Message<DeadLetter>> letters) {
+    return new Interventions(this).retry(letters, false);
   }
 
   private CompletionStage<Stored> publish(T event, Meta meta, long maxBlockMs) {

@@ -95,6 +95,19 @@ public class EventLog<T> {
     return change("resetting", SubscriptionChange.Kind.RESET, subscription, List.of(), start);
   }
 
+  /**
+   * Makes one blocked event a dead letter, so that its key goes on. No other event is repeated or
+   * skipped. The consumer of the key does that within a second, or when it next runs. A call that
+   * is running can still succeed until its timeout. It needs the right to manage the topic.
+   *
+   * @param event a {@link BlockedEvent#id} from the {@link #status}
+   * @return whether the keepers have stored the request; false if the event is not blocked
+   * @throws KaikuException.Misconfigured if the ID is malformed
+   */
+  public final CompletionStage<Boolean> skip(String subscription, String event) {
+    return new Interventions(this).skip(checkName(subscription), event);
+  }
+
   /** Deletes a subscription. Its running consumers end with a failure. */
   public final CompletionStage<Done> deleteSubscription(String subscription) {
     return change(
@@ -143,7 +156,7 @@ public class EventLog<T> {
         () -> runtime.module().change(name, request).thenApply(definition -> Done.getInstance()));
   }
 
-  private <R> CompletionStage<R> call(String operation, Supplier<CompletionStage<R>> request) {
+  <R> CompletionStage<R> call(String operation, Supplier<CompletionStage<R>> request) {
     return translated(
         operation, CompletableFuture.completedFuture(request).thenCompose(Supplier::get));
   }

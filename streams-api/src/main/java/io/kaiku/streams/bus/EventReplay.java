@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.TopicReplay;
 import io.kaiku.durable.core.client.Replay;
+import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -174,7 +175,11 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
         EventAttributes attributes = EventAttributes.decode(current.entry(at).attributes());
         Message<T> message =
             SubjectPattern.matchesAny(subjects, attributes.subject())
-                ? decoder.decode(current, at, attributes, null, onUnreadable)
+                ? decoder.decode(
+                    StoredEvent.of(StoredEvent.Origin.of(current), current, at),
+                    attributes,
+                    null,
+                    onUnreadable)
                 : null;
         if (message != null) {
           return message;

@@ -245,11 +245,47 @@ public final class LogStatus {
     }
 
     /**
-     * Returns the number of events from the oldest unhandled one of each stream onwards. It
-     * includes those of other subjects, and later ones that are handled.
+     * Returns the number of unhandled events. It is exact as far as the consumers have read. Beyond
+     * that, it includes all subjects, and assumes that the events are spread evenly over the
+     * consumers.
      */
     public long lag() {
       return status.lag();
+    }
+
+    /**
+     * Returns whether it needs attention: an event has failed three times or for ten seconds, a
+     * consumer is stuck, or events have waited for a minute without any progress. Keepers of
+     * release 1.0 report neither this nor the details below.
+     */
+    public boolean stalled() {
+      return status.details().stalled();
+    }
+
+    /** Returns its running consumers. The subscriptions of a topic share a limit of 2,048 rows. */
+    public List<ConsumerStatus> members() {
+      return status.details().members().stream().map(ConsumerStatus::new).toList();
+    }
+
+    /**
+     * Returns its failing events, first those that failed first. The subscriptions of a topic share
+     * a limit of 2,048 rows.
+     */
+    public List<BlockedEvent> blocked() {
+      return status.details().blocked().stream().map(BlockedEvent::new).toList();
+    }
+
+    /** Returns the number of its failing events, including those beyond that limit. */
+    public int blockedCount() {
+      return status.details().blockedCount();
+    }
+
+    /**
+     * Returns the number of its dead letters that are {@linkplain DeadLetter.State#RETRYING being
+     * retried}.
+     */
+    public int pendingRetries() {
+      return status.details().retries();
     }
 
     /** Returns the timestamp of the oldest unhandled event. */

@@ -67,7 +67,10 @@ public interface Message<T> {
   /** Returns the number of the event within its {@link #epoch}, from 1; 0 if it is not ordered. */
   long sequence();
 
-  /** Returns when the event was sent, by the publisher's clock, if it is ordered. */
+  /**
+   * Returns when the event was sent, if it is ordered. That is the publisher's time for a live
+   * event, and its estimate of the keepers' time for a stored one.
+   */
   Optional<Instant> publishedAt();
 
   /** Returns when this service received the event and all that precede it. */
@@ -81,9 +84,9 @@ public interface Message<T> {
   long missed();
 
   /**
-   * Returns which attempt of a {@linkplain DurableConsumerBuilder durable consumer} this is, from
-   * 1. The count starts again when the event moves to another member, so 1 does not prove that it
-   * is new. For all other consumers it is 1.
+   * Returns which attempt this is, from 1. A named subscription keeps the count when the event
+   * moves to another consumer. A crash or a failed batch can repeat an event without counting, so 1
+   * does not prove that it is new.
    */
   default int attempt() {
     return 1;

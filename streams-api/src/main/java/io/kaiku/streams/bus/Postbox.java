@@ -1,7 +1,6 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.actor.HandlerRunner;
 import io.kaiku.durable.core.client.MailboxCipher;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
@@ -12,6 +11,7 @@ import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.consumer.PermanentException;
 import io.kaiku.services.PeerNames;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
@@ -200,7 +200,7 @@ public final class Postbox<T> {
     try {
       message = cipher.open(position.origin().stream().author(), sealed.value());
     } catch (MalformedException e) {
-      throw new HandlerRunner.PermanentException("it cannot be decrypted: " + e.getMessage());
+      throw new PermanentException("it cannot be decrypted: " + e.getMessage());
     }
     var opened =
         new OrderedEvent(
@@ -209,7 +209,7 @@ public final class Postbox<T> {
     decoder.onMissed(sealed.missed());
     Delivery<T> delivery = decoder.decode(opened);
     if (delivery instanceof Delivery.Unreadable<T> unreadable) {
-      throw new HandlerRunner.PermanentException(String.valueOf(unreadable.why().getMessage()));
+      throw new PermanentException(String.valueOf(unreadable.why().getMessage()));
     }
     return new ReceivedMessage<>(
         (Event<T>) delivery,

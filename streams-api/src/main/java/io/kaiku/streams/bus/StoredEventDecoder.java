@@ -1,7 +1,7 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.TopicLists;
-import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 final class StoredEventDecoder<T> {
   private final EventDecoder<T> decoder;
   private final TopicLists lists;
-  private @Nullable Batch batch;
+  private StoredEvent.@Nullable Origin batch;
   private OrderedEvent.@Nullable Origin origin;
   private boolean isAdmitted;
 
@@ -33,19 +33,27 @@ final class StoredEventDecoder<T> {
    * Returns a message, or passes an event that cannot be decoded, or whose author is not listed, to
    * a callback and returns null.
    */
-  @SuppressWarnings("ReferenceEquality") // The events of a batch share one instance.
   @Nullable Message<T> decode(
-      Batch from,
-      int index,
+      StoredEvent event,
       EventAttributes attributes,
       ReceivedMessage.@Nullable Turn turn,
       Consumer<Delivery.Unreadable<T>> onUnreadable) {
-    if (origin == null || from != batch) {
+    StoredEvent.Origin from = event.origin();
+    if (origin == null || !from.equals(batch)) {
       batch = from;
       isAdmitted = lists.admitsAuthor(from.stream().topic(), from.stream().author());
-      origin = OrderedEvent.Origin.of(from, from.stream().author(), System.currentTimeMillis());
+      origin =
+          new OrderedEvent.Origin(
+              from.stream(),
+              from.first(),
+              from.firstSeqno(),
+              from.timeMs(),
+              from.stream().author(),
+              System.currentTimeMillis());
     }
-    OrderedEvent position = OrderedEvent.of(origin, from, index);
+    var position =
+        new OrderedEvent(
+            origin, event.index(), event.entry().attributes(), event.entry().payload());
     Delivery<T> delivery =
         isAdmitted ? decoder.decode(position) : rejected(from.stream(), position.payload());
     if (delivery instanceof Delivery.Unreadable<T> unreadable) {

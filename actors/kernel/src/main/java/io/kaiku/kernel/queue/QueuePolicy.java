@@ -1,5 +1,7 @@
 package io.kaiku.kernel.queue;
 
+import io.kaiku.kernel.limit.Backoff;
+
 /**
  * How a consumer calls its handler, and what follows a failure.
  *
@@ -50,7 +52,7 @@ public record QueuePolicy(
   }
 
   long delayMs(int attempts) {
-    return Math.max(backoffMs, Math.min(MAX_BACKOFF_MS, backoffMs << Math.min(16, attempts - 1)));
+    return new Backoff(backoffMs, Math.max(backoffMs, MAX_BACKOFF_MS)).delayMs(attempts - 1);
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.kaiku.node.consumer;
 
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.queue.Job;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.Outcome;
@@ -31,10 +32,7 @@ import org.jspecify.annotations.Nullable;
  * the lock.
  */
 public final class HandlerRunner<J extends Job<J>> {
-  /** The bounds of the pause after an outage, which doubles. */
-  private static final long MIN_PAUSE_MS = 10;
-
-  private static final long MAX_PAUSE_MS = 1_000;
+  private static final Backoff OUTAGE_PAUSE = new Backoff(10, 1_000);
 
   private final KeyedQueue<J> queue;
   private final Application<J> application;
@@ -47,7 +45,7 @@ public final class HandlerRunner<J extends Job<J>> {
   private final Deque<Handler<J>> idleHandlers = new ArrayDeque<>();
 
   private @Nullable Timer timer;
-  private long pauseMs = MIN_PAUSE_MS;
+  private long pauseMs = OUTAGE_PAUSE.minMs();
   private boolean closed;
   private volatile boolean handingOver;
 
@@ -333,7 +331,7 @@ public final class HandlerRunner<J extends Job<J>> {
       synchronized (lock) {
         queue.extend(task, Long.MAX_VALUE);
         delayMs = pauseMs;
-        pauseMs = Math.min(MAX_PAUSE_MS, 2 * pauseMs);
+        pauseMs = OUTAGE_PAUSE.nextMs(pauseMs);
       }
       var elapsed = new CompletableFuture<Boolean>();
       var unused = alarms.in(delayMs, () -> elapsed.complete(true));
@@ -350,7 +348,7 @@ public final class HandlerRunner<J extends Job<J>> {
           queue.settle(task, outcome, nowMs);
         }
         queue.onReturned(task);
-        pauseMs = outcome instanceof Outcome.Released ? pauseMs : MIN_PAUSE_MS;
+        pauseMs = outcome instanceof Outcome.Released ? pauseMs : OUTAGE_PAUSE.minMs();
         next = interrupted ? null : poll(nowMs);
         if (next == null) {
           workers.remove(this);

@@ -35,6 +35,10 @@ abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
   abstract Machine<C, DurableMessage, T, E> createMachine(
       ClientConfig config, RandomGenerator random);
 
+  long newId(RandomGenerator random) {
+    return random.nextLong(1, Long.MAX_VALUE);
+  }
+
   /** Handles the loss of the machine's state, because its actor has ended. */
   abstract void onInterrupted();
 
@@ -44,7 +48,7 @@ abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
   @Override
   final Machine<C, DurableMessage, T, E> createMachine(ProtocolContext context) {
     RandomGenerator random = context.tools().random();
-    id = random.nextLong(1, Long.MAX_VALUE);
+    id = newId(random);
     var config =
         new ClientConfig(
             topic,

@@ -21,7 +21,7 @@ public final class DurableFailure extends RuntimeException {
     STOPPED
   }
 
-  DurableFailure(Kind kind, String cause) {
+  public DurableFailure(Kind kind, String cause) {
     this(kind, cause, false);
   }
 

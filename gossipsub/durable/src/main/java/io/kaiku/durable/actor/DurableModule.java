@@ -1,6 +1,7 @@
 package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.Inspection;
+import io.kaiku.durable.core.client.Intervention;
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionMember;
@@ -8,6 +9,7 @@ import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.InterventionState;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.file.FileSnapshot;
@@ -239,8 +241,11 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   /** Joins a named subscription. */
   public SubscriptionClient join(
-      String topic, SubscriptionMember.Options options, HandlerRunner runner, PubSub pubSub) {
-    return start(new SubscriptionClient(this, topic, options, runner, pubSub));
+      String topic,
+      SubscriptionMember.Options options,
+      SubscriptionClient.Application application,
+      SubscriptionClient.Environment environment) {
+    return start(new SubscriptionClient(this, topic, options, application, environment));
   }
 
   /** Starts a replay; see {@link Replay#Replay}. */
@@ -261,6 +266,21 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
                           DurableFailure.Kind.NOT_FOUND,
                           "the subscription " + request.name() + " does not exist");
                   case SubscriptionChange.Rejected(String cause, boolean isDenied) ->
+                      throw new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause, isDenied);
+                });
+  }
+
+  /** Skips an event or retries dead letters. The stage completes in an actor. */
+  public CompletionStage<List<InterventionState>> intervene(
+      String topic, Intervention.Request request) {
+    return start(
+            new TopicRequest<>(this, topic, (config, random) -> new Intervention(config), request))
+        .result
+        .thenApply(
+            result ->
+                switch (result) {
+                  case Intervention.Done(List<InterventionState> states) -> states;
+                  case Intervention.Failed(String cause, boolean isDenied) ->
                       throw new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause, isDenied);
                 });
   }

@@ -1,23 +1,23 @@
 package io.kaiku.durable.actor;
 
+import io.kaiku.durable.core.client.BucketShares;
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.MemberEvent;
+import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.SubscriptionMember;
-import io.kaiku.durable.core.rpc.DeadLetterRecord;
-import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.core.client.TrialLock;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.gossipsub.actor.PubSub;
-import io.kaiku.gossipsub.core.rpc.Batch;
-import io.kaiku.gossipsub.core.rpc.EventAttributes;
-import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.text.Printable;
+import io.kaiku.node.consumer.FailureLog;
+import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.node.metrics.LogThrottle;
-import java.util.Map;
-import java.util.Objects;
+import io.kaiku.node.protocol.Tools;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -31,30 +31,66 @@ public final class SubscriptionClient
     extends Client<SubscriptionMember.Command, SubscriptionMember.Timer, MemberEvent> {
   private static final Logger LOG = LoggerFactory.getLogger(SubscriptionClient.class);
 
+  /** Reports the failures of handlers. Logging configurations refer to its name. */
+  private static final Logger HANDLER_LOG =
+      LoggerFactory.getLogger("io.kaiku.durable.actor.HandlerRunner");
+
+  private static final long RELEASE_INTERVAL_MS = 100;
+
   private final SubscriptionMember.Options options;
-  private final HandlerRunner runner;
-  private final PubSub pubSub;
+  private final Application application;
+  private final Tools tools;
+  private final long acknowledgementGraceMs;
+  private final String description;
+  private final DeadLetterWriter deadLetters;
+  private final TrialLock trialLock = new ProcessTrialLock();
   private final CompletableFuture<Void> ready = new CompletableFuture<>();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final LogThrottle waitingLog = new LogThrottle();
-  private final LogThrottle deadLetterLog = new LogThrottle();
   private final LogThrottle roleLog = new LogThrottle();
-  private final LogThrottle blockedLog = new LogThrottle();
+  private final LogThrottle stuckLog = new LogThrottle();
   private volatile boolean stopping;
 
-  /** The machine of the current incarnation. It is used only in the actor. */
-  private @Nullable SubscriptionMember machine;
+  /** The runner of the latest incarnation. */
+  private volatile @Nullable HandlerRunner<MemberJob> runner;
+
+  /** The code of a consumer. */
+  public interface Application {
+
+    /** Receives the runner of a new incarnation, before its first task. It must not block. */
+    void onStart(HandlerRunner<MemberJob> runner);
+
+    /** See {@link HandlerRunner.Application#newHandler}. */
+    HandlerRunner.Handler<MemberJob> newHandler(HandlerRunner<MemberJob> runner);
+
+    /**
+     * Prepares for storing a dead letter. Returns false if the event needs none, because it has
+     * taken effect after all.
+     */
+    boolean giveUp(MemberJob job);
+  }
+
+  /**
+   * What a member needs from its peer.
+   *
+   * @param stopTimeoutMs the time after which a member that is stopping is aborted
+   */
+  public record Environment(PubSub pubSub, Tools tools, long stopTimeoutMs) {}
 
   SubscriptionClient(
       DurableModule module,
       String topic,
       SubscriptionMember.Options options,
-      HandlerRunner runner,
-      PubSub pubSub) {
+      Application application,
+      Environment environment) {
     super(module, topic, "member");
     this.options = options;
-    this.runner = runner;
-    this.pubSub = pubSub;
+    this.application = application;
+    this.tools = environment.tools;
+    this.acknowledgementGraceMs = environment.stopTimeoutMs / 2;
+    this.description = "the subscription " + options.name() + " of topic " + topic;
+    this.deadLetters =
+        new DeadLetterWriter(this, options.name(), environment.pubSub, tools.counters());
   }
 
   /** Returns a stage that completes, in an actor, once the subscription exists. */
@@ -73,13 +109,18 @@ public final class SubscriptionClient
   /** Finishes the running calls, commits, and ends. */
   public void stop() {
     stopping = true;
-    runner.onStopping();
-    actor().execute(() -> command(new SubscriptionMember.Stop()));
+    runner().ifPresent(HandlerRunner::onHandOver);
+    actor()
+        .execute(
+            () -> {
+              schedule(acknowledgementGraceMs, this::releaseUnacknowledged);
+              command(new SubscriptionMember.Stop());
+            });
   }
 
   /** Returns whether a call of the handler runs on a thread. */
   public boolean runsOn(Thread thread) {
-    return runner.runsOn(thread);
+    return runner().filter(current -> current.runsOn(thread)).isPresent();
   }
 
   /** Ends the member without a commit, unless it has ended. */
@@ -89,16 +130,49 @@ public final class SubscriptionClient
       LOG.warn(
           "{} has stopped before its handler had returned and the keepers had its position, so some"
               + " events may be repeated",
-          runner.description());
-      runner.interrupt();
+          description);
+      runner().ifPresent(HandlerRunner::close);
+      runner().ifPresent(HandlerRunner::interrupt);
       end(null);
     }
   }
 
   @Override
-  SubscriptionMember createMachine(ClientConfig config, RandomGenerator random) {
-    machine = new SubscriptionMember(config, options, random);
-    return machine;
+  long newId(RandomGenerator random) {
+    return BucketShares.newMemberId(random);
+  }
+
+  @Override
+  Machine<SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer, MemberEvent>
+      createMachine(ClientConfig config, RandomGenerator random) {
+    var member = new SubscriptionMember(config, options, random, trialLock);
+    var started =
+        new HandlerRunner<>(
+            member.queue(),
+            new Tasks(),
+            () -> actor().execute(() -> command(new SubscriptionMember.WakeUp())),
+            new FailureLog(HANDLER_LOG, topic, description, tools.counters()),
+            tools.clock()::nowMs,
+            tools.alarms());
+    runner = started;
+    application.onStart(started);
+    return (in, nowMs, out) -> {
+      member.prepare(in);
+      started.update(() -> member.handle(in, nowMs, out));
+    };
+  }
+
+  private Optional<HandlerRunner<MemberJob>> runner() {
+    return Optional.ofNullable(runner);
+  }
+
+  /**
+   * Leaves the events that the application has not acknowledged to the next consumer, while there
+   * is still time to commit.
+   */
+  private void releaseUnacknowledged() {
+    runner().ifPresent(HandlerRunner::releaseUnacknowledged);
+    schedule(RELEASE_INTERVAL_MS, this::releaseUnacknowledged);
   }
 
   @Override
@@ -110,19 +184,19 @@ public final class SubscriptionClient
   }
 
   @Override
-  void onInterrupted() {}
+  void onInterrupted() {
+    runner().ifPresent(HandlerRunner::close);
+    trialLock.release();
+  }
 
   @Override
   void onEvent(MemberEvent event) {
-    Executor actor = actor();
-    Consumer<SubscriptionMember.Finished> onFinished =
-        result -> actor.execute(() -> command(result));
     switch (event) {
-      case MemberEvent.Handle task ->
-          runner.run(task, Objects.requireNonNull(machine).expiredMs(), onFinished);
-      case MemberEvent.Missed task -> runner.run(task, onFinished);
-      case MemberEvent.DeadLetter task ->
-          runner.run(task, () -> storeDeadLetter(task, onFinished), onFinished);
+      case MemberEvent.Stuck() ->
+          warn(
+              stuckLog,
+              "gives up its share until it takes events again, because all calls of its handler"
+                  + " ignore their interrupt, or its subscriber has no demand");
       case MemberEvent.Ready() -> ready.complete(null);
       case MemberEvent.Waiting(String cause) ->
           warn(waitingLog, "waits for a majority of its keepers: " + cause);
@@ -136,80 +210,24 @@ public final class SubscriptionClient
                   + ", so each gets only a part of its events; give them different subscriptions");
       case MemberEvent.Stopped() -> end(null);
       case MemberEvent.Failed(String cause, boolean isDenied) -> {
-        LOG.error("{} has ended: {}", runner.description(), cause);
+        LOG.error("{} has ended: {}", description, cause);
         end(new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause, isDenied));
       }
     }
   }
 
-  private void storeDeadLetter(
-      MemberEvent.DeadLetter task, Consumer<SubscriptionMember.Finished> onFinished) {
-    if (DeadLetterRecord.isDeadLetters(topic)) {
-      warn(
-          deadLetterLog,
-          "skips an event that is not a dead letter, or that its database has given up");
-      onFinished.accept(new SubscriptionMember.Finished(task.ticket(), 1, null));
-      return;
-    }
-    var outcome =
-        new TopicPublisher.Outcome() {
-          @Override
-          public void onStored(Batch batch, int index) {
-            runner.counters().count("subscription.dead_letter");
-            warn(deadLetterLog, "has moved an event to " + batch.stream().topic());
-            onFinished.accept(new SubscriptionMember.Finished(task.ticket(), 1, null));
-          }
-
-          @Override
-          public void onFailed(DurableFailure failure) {
-            String cause = String.valueOf(failure.getMessage());
-            runner.counters().count("subscription.blocked");
-            warn(
-                blockedLog,
-                "cannot store a dead letter, so later events of its key wait: " + cause);
-            onFinished.accept(
-                new SubscriptionMember.Finished(
-                    task.ticket(), 0, new SubscriptionMember.Failure(cause, false)));
-          }
-        };
-    try {
-      module
-          .publisher(DeadLetterRecord.topicFor(topic), pubSub)
-          .publish(deadLetterOf(task), -1, outcome);
-    } catch (DurableFailure e) {
-      outcome.onFailed(e);
-    }
-  }
-
-  private Batch.Entry deadLetterOf(MemberEvent.DeadLetter task) {
-    Batch batch = task.batch();
-    Batch.Entry event = batch.entry(task.index());
-    // The message of an exception can quote a decrypted event.
-    String reason = Mailbox.isPostbox(topic) ? task.cause().split(":", 2)[0] : task.cause();
-    var letter =
-        new DeadLetterRecord(
-            options.name(),
-            reason,
-            task.attempts(),
-            batch.stream(),
-            batch.first() + task.index(),
-            batch.header().timeMs(),
-            event);
-    // A key that is not UTF-8 grows when it is decoded.
-    String decoded = EventAttributes.decode(event.attributes()).key();
-    String key = Bytes.utf8(decoded).size() <= EventAttributes.MAX_KEY_BYTES ? decoded : "";
-    return new Batch.Entry(
-        new EventAttributes(key, options.name(), Map.of()).encode(), letter.encode());
-  }
-
   private static String describeRole(String role) {
-    return role.isEmpty() ? "all events" : Printable.replaceControls(role, '?');
+    return role.isEmpty() ? "all events" : role;
   }
 
-  private void warn(LogThrottle throttle, String problem) {
+  void warn(LogThrottle throttle, String problem) {
     long count = throttle.record(1, TimeUnit.NANOSECONDS.toMillis(System.nanoTime()));
     if (count > 0) {
-      LOG.warn("{} {}{}", runner.description(), problem, count > 1 ? " (" + count + " times)" : "");
+      LOG.warn(
+          "{} {}{}",
+          description,
+          Printable.replaceControls(problem, '?'),
+          count > 1 ? " (" + count + " times)" : "");
     }
   }
 
@@ -225,6 +243,27 @@ public final class SubscriptionClient
       ended.complete(null);
     } else {
       ended.completeExceptionally(failure);
+    }
+  }
+
+  private final class Tasks implements HandlerRunner.Application<MemberJob> {
+    @Override
+    public HandlerRunner.Handler<MemberJob> newHandler(HandlerRunner<MemberJob> caller) {
+      HandlerRunner.Handler<MemberJob> handler = application.newHandler(caller);
+      return task -> {
+        MemberJob first = task.jobs().getFirst();
+        if (first.isNotice()) {
+          tools.counters().count("subscription.missed", first.missed());
+          HANDLER_LOG.warn(
+              "{} has missed {}, which have expired or were given up", description, first);
+        }
+        handler.handle(task);
+      };
+    }
+
+    @Override
+    public boolean storeDeadLetter(MemberJob job) {
+      return !application.giveUp(job) || deadLetters.store(job);
     }
   }
 }

@@ -103,7 +103,7 @@ final class SimKeeper extends SimProcess<Keeper.Start, Keeper.Timer, KeeperEvent
   }
 
   void giveUp() {
-    receive(world.publishers.getFirst().id, new Inspect(1, true));
+    receive(world.publishers.getFirst().id, new Inspect(1, true, true));
   }
 
   void cutPower() {

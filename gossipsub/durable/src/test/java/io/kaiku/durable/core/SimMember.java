@@ -1,32 +1,41 @@
 package io.kaiku.durable.core;
 
+import io.kaiku.durable.core.client.BucketShares;
 import io.kaiku.durable.core.client.MemberEvent;
+import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionMember;
+import io.kaiku.durable.core.client.TrialLock;
 import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.gossipsub.core.rpc.Batch;
-import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.queue.KeyedQueue;
+import io.kaiku.kernel.queue.Outcome;
+import io.kaiku.kernel.queue.Task;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
-import org.jspecify.annotations.Nullable;
 
 /** A member of a subscription, whose handlers take time and can fail. */
 final class SimMember
     extends SimProcess<SubscriptionMember.Command, SubscriptionMember.Timer, MemberEvent> {
-  /** The time after which a task starts no further call. */
-  private static final long RUN_MS = 10;
-
   final List<Event> handled = new ArrayList<>();
   final List<Event> deadLetters = new ArrayList<>();
+  final List<MemberJob> givenUp = new ArrayList<>();
   final List<Long> failedCallsMs = new ArrayList<>();
   SubscriptionMember.Options options =
       new SubscriptionMember.Options(
           "billing", List.of(), subject -> true, SubscriptionChange.BEGINNING, 8, 3, 100);
   Predicate<Event> isPoison = event -> false;
+  Predicate<Event> crashesAt = event -> false;
+  Predicate<Event> hangsAt = event -> false;
+  TrialLock trialLock = TrialLock.UNSHARED;
+
+  /** Whether it has an ID of the kind that release 1.0 uses. */
+  boolean hasPlainId;
+
+  int minHandlerMs;
   int maxHandlerMs = 10;
   boolean storesDeadLetters = true;
 
@@ -38,6 +47,10 @@ final class SimMember
   boolean stopped;
   String failure = "";
   String waiting = "";
+  long mostQueuedBytes;
+  int lastAttempt;
+  KeyedQueue<MemberJob> queue;
+  private long timerMs;
 
   SimMember(DurableWorld world, String dataCentre) {
     super(world, dataCentre);
@@ -49,7 +62,19 @@ final class SimMember
     ready = false;
     stopped = false;
     failure = "";
-    return new SubscriptionMember(config(), options, random);
+    timerMs = Long.MAX_VALUE;
+    var member = new SubscriptionMember(config(), options, random, trialLock);
+    queue = member.queue();
+    return (in, nowMs, out) -> {
+      member.prepare(in);
+      member.handle(in, nowMs, out);
+      dispatch();
+    };
+  }
+
+  @Override
+  long newId() {
+    return hasPlainId ? super.newId() : BucketShares.newMemberId(world.random);
   }
 
   @Override
@@ -68,25 +93,8 @@ final class SimMember
   @Override
   void onEvent(MemberEvent event) {
     switch (event) {
-      case MemberEvent.Handle task -> start(task, 0, world.net.nowMs() + RUN_MS);
+      case MemberEvent.Stuck() -> waiting = "stuck";
       case MemberEvent.Waiting(String cause) -> waiting = cause;
-      case MemberEvent.DeadLetter task when commitsBeforeDeadLetter -> {
-        finish(task, 1, null);
-        later(2_000, () -> complete(task.batch(), task.index(), deadLetters));
-      }
-      case MemberEvent.DeadLetter task ->
-          later(
-              20,
-              () -> {
-                if (storesDeadLetters) {
-                  complete(task.batch(), task.index(), deadLetters);
-                }
-                finish(task, storesDeadLetters ? 1 : 0, storesDeadLetters ? null : "not stored");
-              });
-      case MemberEvent.Missed task -> {
-        missed += task.last() - task.first() + 1;
-        finish(task, 1, null);
-      }
       case MemberEvent.Ready() -> ready = true;
       case MemberEvent.RolesDiffer roles -> throw new AssertionError(roles);
       case MemberEvent.Stopped() -> stopped = true;
@@ -94,37 +102,76 @@ final class SimMember
     }
   }
 
-  private void start(MemberEvent.Handle task, int index, long endMs) {
-    if (index == task.calls().size() || world.net.nowMs() >= Math.min(endMs, task.untilMs())) {
-      finish(task, index, null);
-      return;
+  /** Does what the handler runner does with its threads. */
+  private void dispatch() {
+    long nowMs = world.net.nowMs();
+    mostQueuedBytes = Math.max(mostQueuedBytes, queue.bytes());
+    queue.expire(nowMs);
+    for (Task<MemberJob> task = queue.poll(nowMs); task != null; task = queue.poll(nowMs)) {
+      run(task, task.jobs().getFirst());
     }
-    MemberEvent.Call call = task.calls().get(index);
-    world.checker.started(name(), call.bucket(), call.token());
-    later(
-        world.random.nextInt(maxHandlerMs),
-        () -> {
-          if (isPoison.test(SimPublisher.eventAt(call.batch(), call.index()))) {
-            failedCallsMs.add(world.net.nowMs());
-            finish(task, index, "poison");
-          } else {
-            complete(call.batch(), call.index(), handled);
-            start(task, index + 1, endMs);
-          }
-        });
+    if (queue.nextTimerMs(nowMs) < timerMs) {
+      timerMs = queue.nextTimerMs(nowMs);
+      long dueMs = timerMs;
+      later(
+          dueMs - nowMs,
+          () -> {
+            timerMs = timerMs == dueMs ? Long.MAX_VALUE : timerMs;
+            dispatch();
+          });
+    }
+    if (queue.progress().takeWakeUp()) {
+      command(new SubscriptionMember.WakeUp());
+    }
   }
 
-  private void finish(MemberEvent.Task task, int succeeded, @Nullable String cause) {
-    command(
-        new SubscriptionMember.Finished(
-            task.ticket(),
-            succeeded,
-            cause == null ? null : new SubscriptionMember.Failure(cause, false)));
+  private void run(Task<MemberJob> task, MemberJob job) {
+    if (job.isNotice()) {
+      missed += job.missed();
+      later(0, () -> finish(task, true));
+    } else if (!task.storesDeadLetter()) {
+      world.checker.started(name(), job.bucket(), job.token());
+      lastAttempt = job.attempts() + 1;
+      later(world.random.nextInt(minHandlerMs, maxHandlerMs), () -> call(task));
+    } else if (commitsBeforeDeadLetter) {
+      later(0, () -> finish(task, true));
+      later(2_000, () -> complete(job, deadLetters));
+    } else {
+      later(
+          20,
+          () -> {
+            if (storesDeadLetters) {
+              complete(job, deadLetters);
+              givenUp.add(job);
+            }
+            finish(task, storesDeadLetters);
+          });
+    }
   }
 
-  private void complete(Batch batch, int index, List<Event> log) {
-    log.add(SimPublisher.eventAt(batch, index));
-    world.checker.completed(
-        log.getLast(), EventAttributes.decode(batch.entry(index).attributes()).key());
+  private void call(Task<MemberJob> task) {
+    List<Event> events =
+        task.jobs().stream().map(job -> SimPublisher.eventOf(job.event().entry())).toList();
+    if (events.stream().anyMatch(crashesAt)) {
+      kill();
+    } else if (events.stream().anyMatch(isPoison)) {
+      failedCallsMs.add(world.net.nowMs());
+      finish(task, false);
+    } else if (events.stream().noneMatch(hangsAt)) {
+      task.jobs().forEach(job -> complete(job, handled));
+      finish(task, true);
+    }
+  }
+
+  private void finish(Task<MemberJob> task, boolean hasSucceeded) {
+    queue.settle(
+        task, hasSucceeded ? Outcome.SUCCEEDED : new Outcome.Failed("poison"), world.net.nowMs());
+    queue.onReturned(task);
+    dispatch();
+  }
+
+  private void complete(MemberJob job, List<Event> log) {
+    log.add(SimPublisher.eventOf(job.event().entry()));
+    world.checker.completed(log.getLast(), job.key());
   }
 }

@@ -81,10 +81,14 @@ abstract class SimProcess<C, T, E> {
     return DurableWorld.EPOCH_MS + nowMs + clockErrorMs;
   }
 
+  long newId() {
+    return world.random.nextLong(1, Long.MAX_VALUE);
+  }
+
   ClientConfig config() {
     return new ClientConfig(
         DurableWorld.TOPIC,
-        world.random.nextLong(1, Long.MAX_VALUE),
+        newId(),
         dataCentre,
         world::seeds,
         DurableWorld::isSigned,

@@ -80,7 +80,11 @@ final class SimPublisher
   }
 
   static Event eventAt(Batch batch, int index) {
-    String[] fields = batch.entry(index).payload().utf8().split(" ", 3);
+    return eventOf(batch.entry(index));
+  }
+
+  static Event eventOf(Batch.Entry entry) {
+    String[] fields = entry.payload().utf8().split(" ", 3);
     return new Event(fields[0], Long.parseLong(fields[1]));
   }
 

@@ -361,7 +361,7 @@ class SubscriptionSimTest {
                       List.of(),
                       subject -> true,
                       SubscriptionChange.BEGINNING,
-                      1,
+                      20,
                       3,
                       100);
               each.isPoison =

@@ -26,6 +26,7 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
 
   private final Flow.Publisher<? extends T> publisher;
   private final int prefetch;
+  private final boolean awaitsPull;
   private final Function<? super T, ? extends R> map;
   private final Consumer<Throwable> onDownstreamFailure;
   private final Outlet<R> out = Outlet.create("PublisherSource.out");
@@ -53,13 +54,31 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
       int prefetch,
       Function<? super T, ? extends R> map,
       Consumer<Throwable> onDownstreamFailure) {
+    this(publisher, prefetch, map, onDownstreamFailure, false);
     if (prefetch < 1) {
       throw new IllegalArgumentException("prefetch must be at least 1, but is " + prefetch);
     }
+  }
+
+  private PublisherSource(
+      Flow.Publisher<? extends T> publisher,
+      int prefetch,
+      Function<? super T, ? extends R> map,
+      Consumer<Throwable> onDownstreamFailure,
+      boolean awaitsPull) {
+    this.awaitsPull = awaitsPull;
     this.publisher = publisher;
     this.prefetch = prefetch;
     this.map = map;
     this.onDownstreamFailure = onDownstreamFailure;
+  }
+
+  /**
+   * Returns a source that requests an element only when it is pulled. The publisher must call
+   * {@code onSubscribe} within {@code subscribe}.
+   */
+  public static <T> PublisherSource<T, T> withoutPrefetch(Flow.Publisher<T> publisher) {
+    return new PublisherSource<>(publisher, 0, element -> element, cause -> {}, true);
   }
 
   @Override
@@ -85,6 +104,9 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
           new AbstractOutHandler() {
             @Override
             public void onPull() {
+              if (awaitsPull) {
+                upstream.requestOne();
+              }
               emit();
             }
 

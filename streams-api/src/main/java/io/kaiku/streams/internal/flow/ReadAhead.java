@@ -28,7 +28,8 @@ final class ReadAhead<T> implements Flow.Subscriber<T> {
   /**
    * Creates a subscriber.
    *
-   * @param prefetch the maximum number of elements that are requested but not yet consumed
+   * @param prefetch the maximum number of elements that are requested but not yet consumed, or 0 if
+   *     the consumer calls {@link #requestOne} for each
    * @param onElement called after each element
    * @param onTerminal called after the terminal signal
    */
@@ -65,13 +66,17 @@ final class ReadAhead<T> implements Flow.Subscriber<T> {
       readIndex++;
       consumed++;
       Flow.Subscription upstream = subscription;
-      if (2 * consumed >= prefetch && upstream != null && terminal == null) {
+      if (prefetch > 0 && 2 * consumed >= prefetch && upstream != null && terminal == null) {
         int more = consumed;
         consumed = 0;
         upstream.request(more);
       }
     }
     return element;
+  }
+
+  void requestOne() {
+    Objects.requireNonNull(subscription).request(1);
   }
 
   void cancel() {
@@ -92,7 +97,7 @@ final class ReadAhead<T> implements Flow.Subscriber<T> {
     subscription = offered;
     if (cancelled) {
       offered.cancel();
-    } else {
+    } else if (prefetch > 0) {
       offered.request(prefetch);
     }
   }

@@ -1,6 +1,7 @@
 package io.kaiku.streams.internal.jdbc;
 
-import io.kaiku.durable.actor.HandlerRunner;
+import io.kaiku.node.consumer.OutageException;
+import io.kaiku.node.consumer.PermanentException;
 import io.kaiku.node.metrics.Counters;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -74,8 +75,8 @@ public final class EffectLog {
    * Applies the effects of an event, unless that has been done.
    *
    * @param expiredMs the time before which the keepers hold no events
-   * @throws HandlerRunner.OutageException if the database has failed, also during the commit
-   * @throws HandlerRunner.PermanentException if the event must become a dead letter
+   * @throws OutageException if the database has failed, also during the commit
+   * @throws PermanentException if the event must become a dead letter
    */
   public void apply(EventIdentity event, long expiredMs, Effects effects) throws Exception {
     long startNanos = System.nanoTime();
@@ -108,10 +109,10 @@ public final class EffectLog {
       boolean isOutage = !called || (timedOut ? !isReachable() : showsOutage(e));
       // After a failover, the ID of a lost transaction can belong to another.
       if (!isOutage && unfinished != null && giveUpIfCommitted(event, unfinished, e)) {
-        throw new HandlerRunner.PermanentException(
+        throw new PermanentException(
             "the handler has committed a part of its changes itself, and has then failed: " + e);
       }
-      throw isOutage ? new HandlerRunner.OutageException(e) : e;
+      throw isOutage ? new OutageException(e) : e;
     }
     switch (state) {
       case NEW -> reusedIds.onApplied(event);
@@ -120,10 +121,9 @@ public final class EffectLog {
         reusedIds.onSkipped(event);
       }
       // Its dead letter may not have been stored before a crash.
-      case GIVEN_UP ->
-          throw new HandlerRunner.PermanentException("an earlier delivery has been given up");
+      case GIVEN_UP -> throw new PermanentException("an earlier delivery has been given up");
       case FORGOTTEN ->
-          throw new HandlerRunner.PermanentException(
+          throw new PermanentException(
               "it has expired, and the database no longer knows whether it has been applied");
     }
   }
@@ -131,7 +131,7 @@ public final class EffectLog {
   /**
    * Ensures that an event will never be applied. Returns false if that is too late.
    *
-   * @throws HandlerRunner.OutageException if the database has failed
+   * @throws OutageException if the database has failed
    */
   public boolean giveUp(EventIdentity event) {
     try {
@@ -147,7 +147,7 @@ public final class EffectLog {
         return state != PositionTable.State.APPLIED;
       }
     } catch (SQLException e) {
-      throw new HandlerRunner.OutageException(e);
+      throw new OutageException(e);
     }
   }
 

@@ -1,6 +1,8 @@
 package io.kaiku.streams.internal.jdbc;
 
-import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.durable.core.client.MemberJob;
+import io.kaiku.durable.core.client.StoredEvent;
+import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 
@@ -20,15 +22,20 @@ public record EventIdentity(String id, String position, long publishedMs, int pa
     this(id, position, publishedMs, 0);
   }
 
-  /** Returns the identity of an event in a batch. */
-  public static EventIdentity of(Batch batch, int index) {
-    String position = positionOf(batch.stream(), batch.first() + index);
+  /**
+   * Returns the identity of the event of a job. The retry of a dead letter counts as another copy.
+   */
+  public static EventIdentity of(MemberJob job) {
+    StoredEvent event = job.event();
+    String original = positionOf(event.origin().stream(), event.number());
+    EventRef letter = job.letter();
+    String position = letter == null ? original : positionOf(letter.stream(), letter.number());
     String id =
-        EventAttributes.decode(batch.entry(index).attributes()).headers().getOrDefault(HEADER, "");
-    long timeMs = batch.header().timeMs();
+        EventAttributes.decode(event.entry().attributes()).headers().getOrDefault(HEADER, "");
+    long timeMs = event.origin().timeMs();
     return id.isEmpty()
-        ? new EventIdentity(position, position, timeMs)
-        : new EventIdentity(id, position, timeMs, batch.entry(index).payload().hashCode());
+        ? new EventIdentity(original, position, timeMs)
+        : new EventIdentity(id, position, timeMs, event.entry().payload().hashCode());
   }
 
   /** Returns the position of an event in a stream. */

@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Named.named;
 
-import io.kaiku.durable.actor.HandlerRunner.OutageException;
-import io.kaiku.durable.actor.HandlerRunner.PermanentException;
 import io.kaiku.durable.postgres.PostgresServer;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.consumer.OutageException;
+import io.kaiku.node.consumer.PermanentException;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.testing.Poll;
 import io.kaiku.streams.testing.TestDatabase;

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * What every client of a durable topic needs.
  *
- * @param id identifies the client among those of its peer; positive, and new at each start
+ * @param id identifies the client among those of its peer; not 0, and new at each start
  * @param seeds returns some keepers of the topic, from which the client learns the others
  * @param clock converts the monotonic time of a step into the time of day
  * @param mailboxKey returns the {@link Definition#key} of a subscription that the client creates

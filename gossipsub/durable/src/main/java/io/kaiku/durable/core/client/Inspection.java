@@ -94,7 +94,7 @@ public final class Inspection
       retryMs = nowMs + RETRY_MS;
       deadlineMs = Math.min(deadlineMs, nowMs + TIMEOUT_MS);
       awaited().stream().filter(manifest.retired()::contains).forEach(out::dial);
-      awaited().forEach(keeper -> out.send(keeper, new Inspect(view.client, givesUp)));
+      awaited().forEach(keeper -> out.send(keeper, new Inspect(view.client, givesUp, true)));
     }
   }
 

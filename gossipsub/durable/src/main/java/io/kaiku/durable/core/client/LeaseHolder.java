@@ -1,5 +1,7 @@
 package io.kaiku.durable.core.client;
 
+import static io.kaiku.durable.core.rpc.BucketOffsets.forEach;
+
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.DurableMessage.Claim;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
@@ -9,7 +11,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.IntConsumer;
 
 /**
  * The leases of one member: which buckets it claims, and which of them a majority of the keepers
@@ -151,11 +152,5 @@ final class LeaseHolder {
             .sorted()
             .toArray();
     return votes[(votes.length - 1) / 2];
-  }
-
-  private static void forEach(long buckets, IntConsumer action) {
-    for (long rest = buckets; rest != 0; rest &= rest - 1) {
-      action.accept(Long.numberOfTrailingZeros(rest));
-    }
   }
 }

@@ -21,11 +21,13 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SequencedSet;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -85,6 +87,10 @@ final class StreamReader {
   private long lastRequest;
   private long horizonMs;
   private boolean hasRead;
+
+  /** The result of {@link #prepare}, for the identical list. */
+  private final IdentityHashMap<List<Bytes>, Optional<List<Batch>>> prepared =
+      new IdentityHashMap<>(1);
 
   /** Takes the events. Each call moves its position in the stream beyond them. */
   interface Destination {
@@ -373,7 +379,8 @@ final class StreamReader {
             source.cursor,
             wants,
             waits ? WAIT_MS : 0,
-            source.extraBytes);
+            source.extraBytes,
+            false);
     Read read = pacer == null ? full : pacer.apply(full);
     hasRead |= source.complete;
     source.request = read.request();
@@ -448,6 +455,23 @@ final class StreamReader {
         : null;
   }
 
+  /** Verifies the batches of the next response, without using the destination. */
+  void prepare(PeerId from, long client, long request, List<Bytes> encoded) {
+    prepared.clear();
+    if (awaiting(from, client, request) != null) {
+      prepared.put(encoded, Optional.ofNullable(verify(encoded)));
+    }
+  }
+
+  /** Decodes batches. Returns null if one is invalid. */
+  @Nullable List<Batch> verify(List<Bytes> encoded) {
+    Optional<List<Batch>> known = prepared.remove(encoded);
+    // Keepers apply the publisher list when they accept a batch. It may have changed since.
+    return known != null
+        ? known.orElse(null)
+        : SignedBatches.verify(config.topic(), encoded, author -> true, config.isSigned());
+  }
+
   void onPart(PeerId from, PagePart part, long nowMs) {
     Source source = awaiting(from, part.client(), part.request());
     if (source == null) {
@@ -504,9 +528,7 @@ final class StreamReader {
 
   /** Passes batches to the merger, and returns whether the keeper has sent any that was wanted. */
   private boolean receive(Source source, List<Bytes> encoded, long nowMs) {
-    // Keepers apply the publisher list when they accept a batch. It may have changed since.
-    List<Batch> batches =
-        SignedBatches.verify(config.topic(), encoded, author -> true, config.isSigned());
+    List<Batch> batches = verify(encoded);
     if (batches == null || batches.isEmpty()) {
       return false;
     }

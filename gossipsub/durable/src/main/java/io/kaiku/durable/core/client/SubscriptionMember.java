@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.BucketState;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
@@ -12,40 +13,47 @@ import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
-import java.util.LinkedHashMap;
+import io.kaiku.kernel.queue.KeyedQueue;
+import io.kaiku.kernel.queue.ProgressTracker;
+import io.kaiku.kernel.queue.QueuePolicy;
+import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * One member of a named subscription. It handles the events of the buckets whose lease it owns, and
  * commits how far it has come.
  *
- * <p>Members learn of each other from the keepers, and divide the buckets by rendezvous hashing. An
- * owner finishes its handler before it gives a bucket up, and commits in the message that releases
- * the lease. The next owner gets that progress with its lease, so only a crash or a lapsed lease
- * repeats events. Only handled events are committed, so none is lost even if leases overlap.
+ * <p>Members learn of each other from the keepers, and divide the buckets as {@link BucketShares}
+ * describes. An owner finishes its handler before it gives a bucket up, and commits in the message
+ * that releases the lease. The next owner gets that progress with its lease, so only a crash or a
+ * lapsed lease repeats events. Only handled events are committed, so none is lost even if leases
+ * overlap.
+ *
+ * <p>The application takes its tasks from the {@link #queue} between the steps of this machine.
  */
 public final class SubscriptionMember
     implements Machine<
         SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer, MemberEvent> {
   private static final long TICK_MS = 250;
-
-  /** How long the last response of a keeper counts. */
-  private static final long RESPONSE_MS = 2_500;
 
   /** The most bytes of offsets in a heartbeat. Others follow with the next ones. */
   private static final int MAX_COMMIT_BYTES = 1 << 20;
@@ -56,20 +64,26 @@ public final class SubscriptionMember
   private final Dispatcher dispatcher;
   private final StreamReader reader;
   private final LeaseHolder leases;
-  private final Map<PeerId, Vote> votes = new LinkedHashMap<>();
+  private final KeeperVotes votes;
+
+  /** Whether it exchanges only offsets with the keepers, as a device with a small heap does. */
+  private final boolean isMinimal;
 
   /** When each recent heartbeat was sent. */
   private final NavigableMap<Long, Long> sentMs = new TreeMap<>();
 
-  /**
-   * The progress that a majority has not acknowledged, with the first heartbeat of the unbroken
-   * series that has carried it.
-   */
-  private final Map<StreamId, Commit> uncommitted = new LinkedHashMap<>();
+  private final Uncommitted<StreamId, BucketOffsets> positions =
+      new Uncommitted<>(BucketOffsets::maxEncodedSize, MAX_COMMIT_BYTES);
+  private final Uncommitted<Integer, BucketState> states =
+      new Uncommitted<>(state -> 1, BucketOffsets.BUCKETS);
+  private final Uncommitted<FailureState.Retry, FailureState.Resolved> resolved =
+      new Uncommitted<>(letter -> 1, FailureState.MAX_RESOLVED);
 
   private @Nullable Definition definition;
 
-  /** The buckets that rendezvous hashing assigns to this member. */
+  /** The members from which {@link #share} was computed; empty while this one is unavailable. */
+  private SortedSet<Long> members = Collections.emptySortedSet();
+
   private long share;
 
   /** The owned buckets that are given up as soon as their handler has returned. */
@@ -82,6 +96,12 @@ public final class SubscriptionMember
   private long confirmedMs;
 
   private long usedMs;
+
+  /** The heartbeat whose response the dispatcher waits for. */
+  private long awaitedRequest = Long.MAX_VALUE;
+
+  private int fetches;
+  private boolean isStuck;
   private long finalRequest = Long.MAX_VALUE;
   private long waitingSinceMs = Long.MAX_VALUE;
   private boolean stopsWhenCaughtUp;
@@ -100,8 +120,6 @@ public final class SubscriptionMember
    * @param filter returns whether an event with a subject is handled
    * @param startMs where the subscription starts if this member creates it; see {@link
    *     SubscriptionChange.Request}
-   * @param maxAttempts the failed calls after which an event becomes a dead letter
-   * @param backoffMs the delay after the first failed call; it doubles up to a minute
    * @param role see {@link Heartbeat}; a long one is cut
    */
   public record Options(
@@ -109,9 +127,7 @@ public final class SubscriptionMember
       List<String> subjects,
       Predicate<String> filter,
       long startMs,
-      int concurrency,
-      int maxAttempts,
-      long backoffMs,
+      QueuePolicy policy,
       String role) {
     public Options {
       role = role.substring(0, Math.min(role.length(), Heartbeat.MAX_ROLE_CHARS));
@@ -126,7 +142,13 @@ public final class SubscriptionMember
         int concurrency,
         int maxAttempts,
         long backoffMs) {
-      this(name, subjects, filter, startMs, concurrency, maxAttempts, backoffMs, "");
+      this(
+          name,
+          subjects,
+          filter,
+          startMs,
+          new QueuePolicy(concurrency, maxAttempts, backoffMs),
+          "");
     }
   }
 
@@ -137,20 +159,9 @@ public final class SubscriptionMember
   public record Start() implements Command {}
 
   /**
-   * The result of a {@link MemberEvent.Task}.
-   *
-   * @param succeeded how many of its calls have succeeded; 1 for a success of any other task
-   * @param failure why the next one has failed, or null if it is to be handed out again as it was
+   * Lets the member act on what has happened in its queue; see {@link ProgressTracker#takeWakeUp}.
    */
-  public record Finished(long ticket, int succeeded, @Nullable Failure failure)
-      implements Command {}
-
-  /**
-   * Why a call or a task has failed.
-   *
-   * @param permanent whether another attempt cannot help, as for an event that cannot be decoded
-   */
-  public record Failure(String cause, boolean permanent) {}
+  public record WakeUp() implements Command {}
 
   /** Finishes the running tasks, commits, and releases the leases. */
   public record Stop() implements Command {}
@@ -166,19 +177,10 @@ public final class SubscriptionMember
     TICK
   }
 
-  private record Commit(BucketOffsets offsets, long sinceRequest) {}
-
-  /** The latest response of a keeper, and the latest heartbeat whose progress it has stored. */
-  private record Vote(
-      long receivedMs,
-      long committed,
-      List<Long> members,
-      @Nullable Refusal refusal,
-      @Nullable Refusal commitRefusal) {}
-
   /** Creates a member. */
-  public SubscriptionMember(ClientConfig config, Options options, RandomGenerator random) {
-    this(config, options, random, null);
+  public SubscriptionMember(
+      ClientConfig config, Options options, RandomGenerator random, TrialLock lock) {
+    this(config, options, random, lock, null);
   }
 
   /**
@@ -187,14 +189,22 @@ public final class SubscriptionMember
    * @param pacer reduces the wants of each request for a page, and keeps those that come first
    */
   public SubscriptionMember(
+      ClientConfig config, Options options, RandomGenerator random, UnaryOperator<Read> pacer) {
+    this(config, options, random, TrialLock.UNSHARED, pacer);
+  }
+
+  private SubscriptionMember(
       ClientConfig config,
       Options options,
       RandomGenerator random,
+      TrialLock lock,
       @Nullable UnaryOperator<Read> pacer) {
+    this.isMinimal = pacer != null;
     this.options = options;
     this.view = new KeeperView(config);
     this.opening = new SubscriptionChange(view, random);
-    this.dispatcher = new Dispatcher(options);
+    this.dispatcher = new Dispatcher(options, view, lock);
+    this.votes = new KeeperVotes(view);
     this.reader = new StreamReader(config, view, dispatcher, pacer);
     this.leases = new LeaseHolder(view);
   }
@@ -207,6 +217,7 @@ public final class SubscriptionMember
     if (ended) {
       return;
     }
+    dispatcher.beginStep(nowMs);
     dispatcher.deactivate(leases.expire(nowMs));
     boolean isTick =
         in instanceof In.Fired
@@ -217,17 +228,24 @@ public final class SubscriptionMember
           opening.begin(
               new SubscriptionChange.Request(
                   SubscriptionChange.Kind.OPEN, options.name, options.subjects, options.startMs));
-      case In.Do(Finished result) -> dispatcher.onFinished(result, nowMs);
+
       case In.Do(Stop stop) -> stopping = true;
       case In.Do(StopWhenCaughtUp stop) -> stopsWhenCaughtUp = true;
       case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message, nowMs, out);
-      case In.PeerDown(PeerId peer) -> reader.onDisconnected(peer);
+      case In.PeerDown(PeerId peer) -> {
+        reader.onDisconnected(peer);
+        votes.onDisconnected(peer);
+      }
       default -> {}
     }
     if (isTick) {
       out.after(TICK_MS, Timer.TICK);
       view.tick(nowMs, out);
-      reader.tick(nowMs, dispatcher::forget);
+      reader.tick(nowMs, dispatcher.position::forget);
+      if (dispatcher.window.tick(nowMs, reader::isCaughtUp)) {
+        reader.rewind();
+      }
+      updateStuck(nowMs, out);
       updateShare(nowMs);
       reportWaiting(nowMs, out);
     }
@@ -237,42 +255,52 @@ public final class SubscriptionMember
     if (definition != null && !ended) {
       work(definition, isTick, nowMs, out);
     }
+    dispatcher.endStep(ended ? Long.MIN_VALUE : leases.validUntilMs(), expiredMs());
+  }
+
+  /** Returns the queue of the member's events. It must not be used during a step. */
+  public KeyedQueue<MemberJob> queue() {
+    return dispatcher.queue;
+  }
+
+  /**
+   * Verifies the signatures of the next input in advance. Unlike a step, this may overlap with the
+   * use of the queue.
+   */
+  public void prepare(In<Command, DurableMessage, Timer> in) {
+    if (in instanceof In.Received(PeerId from, Page page)) {
+      reader.prepare(from, page.client(), page.request(), page.batches());
+    } else if (in instanceof In.Received(PeerId from, PagePart part)) {
+      reader.prepare(from, part.client(), part.request(), part.batches());
+    }
+  }
+
+  private void updateStuck(long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
+    boolean wasStuck = isStuck;
+    isStuck = !stopping && dispatcher.queue.isStuck(nowMs);
+    if (isStuck && !wasStuck) {
+      out.emit(new MemberEvent.Stuck());
+    }
   }
 
   /**
    * Returns a time before which the keepers hold no events. It is one retention before their
    * horizon, because a store deletes a segment only when its newest event has expired.
    */
-  public long expiredMs() {
+  private long expiredMs() {
     Manifest manifest = view.manifest();
     return manifest == null ? 0 : reader.horizonMs() - manifest.retention().maxAgeMs();
   }
 
   private void reportWaiting(long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
-    String commitProblem = commitProblem();
-    if (waitingSinceMs > nowMs || (isAvailable(nowMs) && commitProblem == null)) {
+    String commitProblem = votes.commitProblem();
+    if (waitingSinceMs > nowMs || (votes.hasMajority(nowMs) && commitProblem == null)) {
       waitingSinceMs = nowMs;
     } else if (nowMs - waitingSinceMs >= KeeperView.PATIENCE_MS) {
       waitingSinceMs = nowMs;
       out.emit(
           new MemberEvent.Waiting(commitProblem == null ? view.explain(nowMs) : commitProblem));
     }
-  }
-
-  /** Returns why no majority of the keepers stores the member's progress, or null. */
-  private @Nullable String commitProblem() {
-    if (view.isMajority(voters(vote -> vote.commitRefusal == null))) {
-      return null;
-    }
-    return votes.values().stream()
-        .map(Vote::commitRefusal)
-        .filter(Objects::nonNull)
-        .findFirst()
-        .map(
-            refusal ->
-                "its position is not stored, so handled events can be repeated, because "
-                    + refusal.text())
-        .orElse(null);
   }
 
   private void open(long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
@@ -294,7 +322,8 @@ public final class SubscriptionMember
   private void adopt(Definition next, Outbox<DurableMessage, Timer, MemberEvent> out) {
     definition = next;
     dispatcher.reset(next.start());
-    uncommitted.clear();
+    positions.clear();
+    states.clear();
     leaving = leases.owned();
     leases.release(leases.claimed() & ~leaving);
     if (next.deleted()) {
@@ -320,6 +349,7 @@ public final class SubscriptionMember
       Outbox<DurableMessage, Timer, MemberEvent> out) {
     switch (message) {
       case Page page -> reader.onPage(from, page, nowMs);
+      case PagePart part when part.request() == PagePart.FOR_RETRIES -> onRetryBatches(from, part);
       case PagePart part -> reader.onPart(from, part, nowMs);
       case Grant grant when grant.client() == view.client && view.counts(from, grant.version()) ->
           onGrant(from, grant, nowMs, out);
@@ -332,12 +362,20 @@ public final class SubscriptionMember
     }
   }
 
+  private void onRetryBatches(PeerId from, PagePart part) {
+    List<Batch> batches =
+        part.client() == view.client && view.keepers().contains(from)
+            ? reader.verify(part.batches())
+            : null;
+    if (batches != null) {
+      batches.forEach(dispatcher::onRetryBatch);
+    }
+  }
+
   private void onRefused(
       PeerId from, Refusal refusal, long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
-    votes.put(from, new Vote(nowMs, 0, List.of(), refusal, null));
-    if ((refusal == Refusal.DENIED || refusal.general() == Refusal.TOO_MANY)
-        && view.blocksMajority(
-            voters(vote -> vote.refusal != null && vote.refusal.general() == refusal.general()))) {
+    if (votes.onRefused(from, refusal, nowMs)
+        && (refusal == Refusal.DENIED || refusal.general() == Refusal.TOO_MANY)) {
       end(
           new MemberEvent.Failed(
               "the keepers refuse, because " + refusal.text(), refusal == Refusal.DENIED),
@@ -361,18 +399,20 @@ public final class SubscriptionMember
     }
     Progress progress = grant.progress();
     boolean isCurrent = progress.generation().equals(definition.generation());
-    long committed =
-        Math.max(
-            isCurrent && grant.commitRefusal() == null ? grant.request() : 0,
-            votes.containsKey(from) ? Objects.requireNonNull(votes.get(from)).committed : 0);
-    votes.put(
-        from, new Vote(nowMs, committed, grant.leases().members(), null, grant.commitRefusal()));
+    FailureState failures =
+        isCurrent && progress.failures() != null ? progress.failures() : FailureState.EMPTY;
+    votes.onGrant(from, grant, isCurrent, lastRequest + 1, nowMs);
+    if (votes.answered() >= awaitedRequest) {
+      awaitedRequest = Long.MAX_VALUE;
+      dispatcher.onCommitted();
+    }
     reader.onHorizon(from, grant.horizonMs());
     if (isCurrent) {
       confirmedMs = nowMs;
       usedMs = Math.max(usedMs, progress.usedMs());
-      dispatcher.onProgress(progress.offsets());
-    } else if (nowMs - confirmedMs > RESPONSE_MS) {
+      dispatcher.position.merge(progress.offsets());
+      failures.buckets().forEach(dispatcher.attempts::merge);
+    } else if (nowMs - confirmedMs > KeeperVotes.RESPONSE_MS) {
       // No keeper reports this generation of the subscription, so their stores have lost its
       // definition. They grant no lease until it is sent again.
       out.send(from, new Define(view.client, lastRequest, definition));
@@ -388,27 +428,21 @@ public final class SubscriptionMember
                   + " missed; reset it"),
           out);
     } else if (gained != 0) {
-      dispatcher.activate(gained);
+      dispatcher.activate(gained, leases, !votes.extended().isEmpty());
       reader.rewind();
     }
-    uncommitted
-        .values()
-        .removeIf(commit -> view.isMajority(voters(vote -> vote.committed >= commit.sinceRequest)));
-    if (uncommitted.isEmpty() && view.isMajority(voters(vote -> vote.committed >= finalRequest))) {
+    failures.skips().forEach(event -> dispatcher.attempts.skip(event, dispatcher.queue, nowMs));
+    long committed = votes.committed();
+    Stream.of(positions, states, resolved).forEach(values -> values.onCommitted(committed));
+    dispatcher.retries.onOffered(votes.retries(nowMs), resolved::contains);
+    if (positions.isEmpty() && committed >= finalRequest) {
       end(new MemberEvent.Stopped(), out);
     }
-    String commitProblem = grant.request() >= finalRequest ? commitProblem() : null;
+    String commitProblem = grant.request() >= finalRequest ? votes.commitProblem() : null;
     if (commitProblem != null) {
       end(new MemberEvent.Failed(commitProblem), out);
     }
     updateShare(nowMs);
-  }
-
-  private List<PeerId> voters(Predicate<Vote> condition) {
-    return votes.entrySet().stream()
-        .filter(entry -> condition.test(entry.getValue()))
-        .map(Map.Entry::getKey)
-        .toList();
   }
 
   /**
@@ -416,38 +450,18 @@ public final class SubscriptionMember
    * getting one.
    */
   private boolean isAvailable(long nowMs) {
-    return !stopping
-        && view.isMajority(
-            voters(vote -> vote.refusal == null && nowMs - vote.receivedMs <= RESPONSE_MS));
+    return !stopping && !isStuck && votes.hasMajority(nowMs);
   }
 
   private void updateShare(long nowMs) {
-    votes.keySet().retainAll(view.keepers());
-    if (!isAvailable(nowMs)) {
+    SortedSet<Long> before = members;
+    members = isAvailable(nowMs) ? votes.members(nowMs) : Collections.emptySortedSet();
+    if (members.isEmpty()) {
       // It keeps what it owns until that lapses, because the keepers may respond again before.
       share = leases.owned();
-      return;
+    } else if (!members.equals(before)) {
+      share = BucketShares.of(view.client, members);
     }
-    long[] others =
-        votes.values().stream()
-            .filter(vote -> nowMs - vote.receivedMs <= RESPONSE_MS)
-            .flatMap(vote -> vote.members.stream())
-            .mapToLong(Long::longValue)
-            .distinct()
-            .toArray();
-    share = 0;
-    for (int bucket = 0; bucket < BucketOffsets.BUCKETS; bucket++) {
-      boolean isFirst = true;
-      for (long other : others) {
-        isFirst &= rank(other, bucket) >= rank(view.client, bucket);
-      }
-      share |= isFirst ? 1L << bucket : 0;
-    }
-  }
-
-  private static long rank(long member, int bucket) {
-    long mixed = (member + bucket * 0x9e3779b97f4a7c15L) * 0xbf58476d1ce4e5b9L;
-    return (mixed ^ (mixed >>> 29)) * 0x94d049bb133111ebL;
   }
 
   private void work(
@@ -460,61 +474,94 @@ public final class SubscriptionMember
       hasCaughtUp = true;
       stopping = true;
     }
-    long wanted = stopping ? 0 : share;
+    long wanted = stopping || isStuck ? 0 : share;
     long claimedBefore = leases.claimed();
     leaving = (leaving | ~wanted) & leases.owned();
     dispatcher.deactivate(leaving);
-    leases.release((leaving & ~dispatcher.busy()) | (leases.claimed() & ~leases.owned() & ~wanted));
+    leases.release(
+        (leaving & ~dispatcher.draining()) | (leases.claimed() & ~leases.owned() & ~wanted));
     leaving &= leases.owned();
     boolean released = leases.claimed() != claimedBefore;
-    long missing = wanted & ~leases.claimed() & ~dispatcher.busy();
+    long missing = wanted & ~leases.claimed() & ~dispatcher.draining();
     // A bucket is not claimed in the step that releases it, so that the keepers see the release.
     leases.claim(released ? 0 : missing, lastRequest + 1, nowMs);
     boolean isFinal =
         stopping
             && leases.claimed() == 0
-            && dispatcher.busy() == 0
+            && dispatcher.draining() == 0
             && finalRequest == Long.MAX_VALUE;
-    if (isTick || released || missing != 0 || isFinal) {
+    boolean needsCommit = dispatcher.takeNeedsCommit();
+    if (isTick || released || missing != 0 || isFinal || needsCommit) {
       heartbeat(current, nowMs, out);
     }
+    awaitedRequest = needsCommit ? lastRequest : awaitedRequest;
     finalRequest = isFinal ? lastRequest : finalRequest;
     reader.request(nowMs, out);
-    dispatcher.start(leases, nowMs, out::emit);
   }
 
   private void heartbeat(
       Definition current, long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
     sentMs.put(++lastRequest, nowMs);
     sentMs.values().removeIf(earlierMs -> nowMs - earlierMs > Leases.DURATION_MS);
-    dispatcher
-        .takeProgress()
-        .forEach((stream, offsets) -> uncommitted.put(stream, new Commit(offsets, Long.MAX_VALUE)));
-    Map<StreamId, BucketOffsets> offsets = new LinkedHashMap<>();
-    long bytes = 0;
-    for (var entry : uncommitted.entrySet()) {
-      Commit commit = entry.getValue();
-      bytes += commit.offsets.maxEncodedSize();
-      boolean fits = bytes <= MAX_COMMIT_BYTES;
-      entry.setValue(
-          new Commit(
-              commit.offsets, fits ? Math.min(commit.sinceRequest, lastRequest) : Long.MAX_VALUE));
-      if (fits) {
-        offsets.put(entry.getKey(), commit.offsets);
+    Progress full = takeProgress(current);
+    boolean isReading =
+        hasCaughtUp
+            || (leases.owned() != 0
+                && dispatcher.window.reading() == dispatcher.window.active()
+                && reader.takeHasRead());
+    KeyedQueue<MemberJob> queue = dispatcher.queue;
+    var load =
+        new SubscriptionDetails.Load(
+            view.config.dataCentre(),
+            options.policy.concurrency(),
+            queue.running(),
+            queue.size() - queue.running(),
+            isStuck && !stopping);
+    List<PeerId> extended = votes.extended();
+    List<FailureState.Retry> wanted = dispatcher.retries.takeWanted(dispatcher.retrying(), nowMs);
+    // The keepers take turns at sending the batches of retries, because each may lack some.
+    PeerId supplier =
+        wanted.isEmpty() || extended.isEmpty()
+            ? null
+            : extended.get(Math.floorMod(fetches++, extended.size()));
+    for (PeerId keeper : view.keepers()) {
+      Progress progress = extended.contains(keeper) ? full : full.onlyOffsets();
+      FailureState failures = Objects.requireNonNullElse(progress.failures(), FailureState.EMPTY);
+      if (keeper.equals(supplier)) {
+        failures = new FailureState(failures.buckets(), List.of(), wanted, failures.resolved());
       }
+      out.send(
+          keeper,
+          new Heartbeat(
+              view.client,
+              lastRequest,
+              options.name,
+              current.generation(),
+              isAvailable(nowMs),
+              isReading,
+              leases.claims(),
+              progress.offsets(),
+              options.role,
+              isMinimal ? null : failures,
+              load));
     }
-    var heartbeat =
-        new Heartbeat(
-            view.client,
-            lastRequest,
-            options.name,
-            current.generation(),
-            isAvailable(nowMs),
-            hasCaughtUp || (leases.owned() != 0 && reader.takeHasRead()),
-            leases.claims(),
-            offsets,
-            options.role);
-    view.keepers().forEach(keeper -> out.send(keeper, heartbeat));
+  }
+
+  /** Returns what the next heartbeat commits. */
+  private Progress takeProgress(Definition current) {
+    dispatcher.position.takeChanges().forEach(positions::put);
+    dispatcher.attempts.takeChanges().forEach(state -> states.put(state.bucket(), state));
+    dispatcher.retries.takeEnded().forEach(retry -> resolved.put(retry, retry.resolved()));
+    return new Progress(
+        options.name,
+        current.generation(),
+        0,
+        positions.send(lastRequest),
+        new FailureState(
+            List.copyOf(states.send(lastRequest).values()),
+            List.of(),
+            List.of(),
+            List.copyOf(resolved.send(lastRequest).values())));
   }
 
   private void end(MemberEvent event, Outbox<DurableMessage, Timer, MemberEvent> out) {

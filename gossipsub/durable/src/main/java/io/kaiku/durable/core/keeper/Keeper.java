@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
+import io.kaiku.durable.core.rpc.DurableMessage.Intervene;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
@@ -20,6 +21,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Report;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
@@ -268,6 +270,7 @@ public final class Keeper
       case Page page -> onPage(from, page);
       case PagePart part -> replicator.onPart(from, part);
       case Inspect request -> inspect(from, request);
+      case Intervene request -> afterSync.add(Map.entry(from, subscriptions.onIntervene(request)));
       case Locate request -> afterSync.add(Map.entry(from, locate(from, request)));
       case Define request -> {
         subscriptions.define(request.definition());
@@ -308,6 +311,15 @@ public final class Keeper
                 .allMatch(subscriptions.mayHaveOffset(definition.name()));
   }
 
+  /**
+   * A postbox has no retries, because they would let a subscription read the streams of another.
+   */
+  private boolean mayIntervene(PeerId from, Intervene request) {
+    return context.isOverseer(from)
+        && (!context.isPostbox || request.retries().isEmpty())
+        && (context.access.mayManage(from) || (!request.applies() && context.access.mayRead(from)));
+  }
+
   private @Nullable Refusal refusalOf(PeerId from, DurableMessage message) {
     Manifest manifest = context.manifest;
     Manifest.Access access = context.access;
@@ -321,6 +333,7 @@ public final class Keeper
               access.mayRead(from)
                   || access.mayManage(from)
                   || (context.isPostbox && access.mayPublish(from));
+          case Intervene request -> mayIntervene(from, request);
           case Define request -> mayDefine(from, request.definition());
           case Inspect request ->
               context.isOverseer(from)
@@ -331,7 +344,7 @@ public final class Keeper
     if (!isAllowed) {
       return Refusal.DENIED;
     }
-    if ((message instanceof Heartbeat || message instanceof Define)
+    if ((message instanceof Heartbeat || message instanceof Define || message instanceof Intervene)
         && !manifest.isKeeper(context.self)) {
       return Refusal.RETIRED;
     }
@@ -350,6 +363,8 @@ public final class Keeper
       case Define request ->
           context.out.send(to, new Refused(request.client(), request.request(), refusal));
       case Heartbeat request ->
+          context.out.send(to, new Refused(request.client(), request.request(), refusal));
+      case Intervene request ->
           context.out.send(to, new Refused(request.client(), request.request(), refusal));
       case Inspect request -> context.out.send(to, new Refused(request.client(), 0, refusal));
       default -> {}
@@ -381,7 +396,13 @@ public final class Keeper
       recentStatus = status();
       recentStatusMs = context.nowMs;
     }
-    context.out.send(from, new Report(request.client(), recentStatus));
+    KeeperStatus status = recentStatus;
+    if (!request.extended()) {
+      status = status.withDetails(details -> SubscriptionDetails.NONE);
+    } else if (!context.access.mayRead(from)) {
+      status = status.withDetails(SubscriptionDetails::redacted);
+    }
+    context.out.send(from, new Report(request.client(), status));
   }
 
   private void onPage(PeerId from, Page page) {

@@ -52,6 +52,9 @@ final class KeeperContext {
   /** A change to the offsets of a stream, or without one, to the time of use. */
   record ProgressChange(String name, @Nullable StreamId stream) implements Change {}
 
+  /** A change to a part of a {@link FailureTable}. */
+  record FailureChange(String name, int part) implements Change {}
+
   KeeperContext(
       String topic,
       PeerId self,

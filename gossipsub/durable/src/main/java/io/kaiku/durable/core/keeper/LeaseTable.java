@@ -4,6 +4,7 @@ import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.DurableMessage.Claim;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.nio.ByteBuffer;
@@ -12,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,7 +42,8 @@ final class LeaseTable {
   private final Map<Long, Member> members = new LinkedHashMap<>();
   private boolean changed;
 
-  private record Member(PeerId peer, long request, boolean available, long heardMs) {}
+  private record Member(
+      PeerId peer, long request, boolean available, long heardMs, SubscriptionDetails.Load load) {}
 
   /** Restores what {@link #save} has written. Each lease counts as just renewed. */
   void restore(Bytes saved, long nowMs) {
@@ -99,10 +102,16 @@ final class LeaseTable {
       boolean isCurrent,
       long nowMs,
       long clockMs) {
-    long maxToken = Math.max(highestToken() + MAX_TOKEN_STEP, clockMs + MAX_TOKEN_LEAD_MS);
+    long maxToken = maxToken(clockMs);
     long member = heartbeat.client();
     members.put(
-        member, new Member(from, heartbeat.request(), heartbeat.available() && isCurrent, nowMs));
+        member,
+        new Member(
+            from,
+            heartbeat.request(),
+            heartbeat.available() && isCurrent,
+            nowMs,
+            heartbeat.load()));
     long granted = 0;
     long outbid = 0;
     for (int bucket = 0; bucket < BucketOffsets.BUCKETS; bucket++) {
@@ -130,11 +139,52 @@ final class LeaseTable {
     return Arrays.stream(tokens).max().orElseThrow();
   }
 
-  List<Long> availableMembers(long nowMs) {
-    return members.entrySet().stream()
-        .filter(
+  /** Returns the highest token that a member may use. */
+  long maxToken(long clockMs) {
+    return Math.max(highestToken() + MAX_TOKEN_STEP, clockMs + MAX_TOKEN_LEAD_MS);
+  }
+
+  /**
+   * Makes later leases exceed the token of a stored state, which their owners could not replace
+   * otherwise.
+   */
+  void raiseToken(int bucket, long token) {
+    set(bucket, holders[bucket], Math.max(tokens[bucket], token));
+  }
+
+  /** Returns the member that holds a lease, or 0. */
+  long holderOf(int bucket, long nowMs) {
+    return nowMs < untilMs[bucket] ? holders[bucket] : 0;
+  }
+
+  /** Counts the members that have a share, or have given it up because they are stuck. */
+  int countRunning(long nowMs) {
+    return (int) running(nowMs).count();
+  }
+
+  List<SubscriptionDetails.Member> report(long nowMs) {
+    return running(nowMs)
+        .map(
             entry ->
-                entry.getValue().available && nowMs - entry.getValue().heardMs <= MEMBER_TIMEOUT_MS)
+                new SubscriptionDetails.Member(
+                    entry.getKey(),
+                    entry.getValue().peer,
+                    Long.bitCount(
+                        BucketOffsets.filter(
+                            -1, bucket -> holderOf(bucket, nowMs) == entry.getKey())),
+                    entry.getValue().load))
+        .toList();
+  }
+
+  private Stream<Map.Entry<Long, Member>> running(long nowMs) {
+    return members.entrySet().stream()
+        .filter(entry -> nowMs - entry.getValue().heardMs <= MEMBER_TIMEOUT_MS)
+        .filter(entry -> entry.getValue().available || entry.getValue().load.stuck());
+  }
+
+  private List<Long> availableMembers(long nowMs) {
+    return running(nowMs)
+        .filter(entry -> entry.getValue().available)
         .map(Map.Entry::getKey)
         .toList();
   }

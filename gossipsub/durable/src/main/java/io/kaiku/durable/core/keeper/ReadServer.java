@@ -27,6 +27,7 @@ import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.SequencedMap;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Sends changes and batches to readers and to other keepers. It keeps no state for them beyond a
@@ -239,9 +240,7 @@ final class ReadServer {
     return new Page(
         request.client(),
         request.request(),
-        request.replica()
-            ? replicaChanges(after, request.version())
-            : readerChanges(after, read.visible),
+        request.replica() ? replicaChanges(after, request) : readerChanges(after, read.visible),
         batches,
         !heads.isEmpty());
   }
@@ -274,7 +273,8 @@ final class ReadServer {
         null);
   }
 
-  private Changes replicaChanges(long after, long version) {
+  private Changes replicaChanges(long after, Read request) {
+    List<Progress> failures = new ArrayList<>();
     List<StreamState> states = new ArrayList<>();
     List<Definition> definitions = new ArrayList<>();
     Map<String, Progress> progress = new LinkedHashMap<>();
@@ -296,14 +296,18 @@ final class ReadServer {
                   }
                   case KeeperContext.ProgressChange(String name, var stream) ->
                       subscriptions.addProgress(name, stream, progress);
+                  case KeeperContext.FailureChange(String name, int part) ->
+                      request.extended() ? subscriptions.addFailures(name, part, failures) : 0;
                 });
     var extra =
         new ReplicaChanges(
-            context.manifestFor(version),
+            context.manifestFor(request.version()),
             context.storeId,
             expiry.proposalMs(),
             definitions,
-            List.copyOf(progress.values()));
+            Stream.concat(progress.values().stream(), failures.stream())
+                .map(one -> request.extended() ? one : one.onlyOffsets())
+                .toList());
     return new Changes(
         new Cursor(incarnation, last),
         !context.changes.hasChangesAfter(last),

@@ -172,7 +172,8 @@ final class Replicator {
             replica.cursor,
             wants,
             0,
-            extraBytes));
+            extraBytes,
+            true));
   }
 
   private List<Want> wantsFrom(Replica replica) {

@@ -37,6 +37,7 @@ final class SavedState {
   private static final byte LEASES = 6;
   private static final byte INCOMPLETE = 7;
   private static final byte CLOCK = 8;
+  private static final byte FAILURES = 9;
   private static final byte ACCESS = 16;
 
   final List<StreamState> streams = new ArrayList<>();
@@ -45,6 +46,7 @@ final class SavedState {
   /** One entry for each stream of each subscription, and one without a stream. */
   final List<Progress> progress = new ArrayList<>();
 
+  final List<FailurePart> failures = new ArrayList<>();
   final Map<String, Bytes> leases = new HashMap<>();
   final List<PeerId> confirmed = new ArrayList<>();
   @Nullable Manifest manifest;
@@ -55,6 +57,9 @@ final class SavedState {
   KeeperAccess.@Nullable Saved access;
   long horizonMs;
   RetentionClock.@Nullable Saved clock;
+
+  /** A part of a {@link FailureTable}. */
+  record FailurePart(int index, Progress progress) {}
 
   /** Reads the state of a topic. */
   SavedState(String topic, TopicStore store) {
@@ -85,6 +90,9 @@ final class SavedState {
       case STREAM -> streams.add(decoder.streamState(Wire.StreamState.parseFrom(encoded)));
       case DEFINITION -> definitions.add(decoder.definition(Wire.Definition.parseFrom(encoded)));
       case PROGRESS -> progress.add(decoder.progress(Wire.Progress.parseFrom(encoded)));
+      case FAILURES ->
+          failures.add(
+              new FailurePart(key.at(1), decoder.progress(Wire.Progress.parseFrom(encoded))));
       case LEASES -> leases.put(key.slice(1).utf8(), value);
       case INCOMPLETE ->
           throw new StoreException.Failed(
@@ -147,6 +155,13 @@ final class SavedState {
     store.put(
         progressKey(progress.name(), progress.offsets().keySet().stream().findFirst().orElse(null)),
         ProtoBytes.encode(ValueEncoder.progress(progress)));
+  }
+
+  /** Writes a part of a failure state, or removes it. */
+  static void putFailures(TopicStore store, String name, int part, @Nullable Progress progress) {
+    store.put(
+        key(FAILURES, Bytes.wrap(new byte[] {(byte) part}), Bytes.utf8(name)),
+        progress == null ? null : ProtoBytes.encode(ValueEncoder.progress(progress)));
   }
 
   static void removeProgress(TopicStore store, String name, @Nullable StreamId stream) {

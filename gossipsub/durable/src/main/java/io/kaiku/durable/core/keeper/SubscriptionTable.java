@@ -1,20 +1,24 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.BucketState;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Claim;
 import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
+import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.Generation;
+import io.kaiku.durable.core.rpc.InterventionState;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.store.StoreException;
-import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -24,12 +28,10 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
-import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -65,6 +67,9 @@ final class SubscriptionTable {
    */
   private static final long MAX_RESERVED_BYTES = 56 << 20;
 
+  /** The size of the state at which neither failures nor events beyond the offsets are stored. */
+  private static final long MAX_FAILURES_BYTES = 60 << 20;
+
   /** The size of the state at which members cannot add streams to their position. */
   private static final long MAX_STATE_BYTES = 64 << 20;
 
@@ -79,39 +84,8 @@ final class SubscriptionTable {
 
   private final KeeperContext context;
   private final StreamIndex streams;
-  private final Map<String, Entry> entries = new TreeMap<>();
+  private final Map<String, KeptSubscription> entries = new TreeMap<>();
   private final long votesFromMs;
-
-  private static final class Entry {
-    final LeaseTable leases = new LeaseTable();
-    final RoleComparison roles = new RoleComparison();
-    final NavigableMap<StreamId, BucketOffsets> offsets = new TreeMap<>();
-
-    /**
-     * The streams with offsets that the index did not know at the last {@link
-     * SubscriptionTable#forgetOld}.
-     */
-    Set<StreamId> unknown = new HashSet<>();
-
-    Definition definition;
-    long usedMs;
-
-    Entry(Definition definition) {
-      this.definition = definition;
-      this.usedMs = definition.generation().createdMs();
-    }
-
-    /** Returns the number up to which all buckets have handled a stream. */
-    long done(StreamId stream) {
-      return Math.max(
-          offsets.getOrDefault(stream, BucketOffsets.NONE).lowest(-1),
-          definition.start().getOrDefault(stream, 0L));
-    }
-
-    Progress progressWith(Map<StreamId, BucketOffsets> some) {
-      return new Progress(definition.name(), definition.generation(), usedMs, some);
-    }
-  }
 
   SubscriptionTable(
       KeeperContext context, StreamIndex streams, SavedState saved, long leaseDelayMs) {
@@ -119,11 +93,11 @@ final class SubscriptionTable {
     this.streams = streams;
     this.votesFromMs = context.nowMs + leaseDelayMs;
     for (Definition definition : saved.definitions) {
-      entries.put(definition.name(), new Entry(definition));
+      entries.put(definition.name(), new KeptSubscription(context, streams, definition));
       context.changes.touch(new KeeperContext.DefinitionChange(definition.name()));
     }
     for (Progress progress : saved.progress) {
-      Entry entry = currentEntryFor(progress);
+      KeptSubscription entry = currentEntryFor(progress);
       if (entry == null) {
         // A crash has kept only a part of a reset.
         SavedState.removeProgress(
@@ -137,6 +111,13 @@ final class SubscriptionTable {
         progress.offsets().keySet().forEach(stream -> touchProgress(progress.name(), stream));
       }
     }
+    for (SavedState.FailurePart part : saved.failures) {
+      KeptSubscription entry = entries.get(part.progress().name());
+      FailureState state = part.progress().failures();
+      if (entry != null && state != null) {
+        entry.failures.restore(part.index(), state, currentEntryFor(part.progress()) != null);
+      }
+    }
     entries.forEach(
         (name, entry) -> {
           Bytes leases = saved.leases.get(name);
@@ -147,7 +128,7 @@ final class SubscriptionTable {
   }
 
   @Nullable Definition definitionOf(String name) {
-    Entry entry = entries.get(name);
+    KeptSubscription entry = entries.get(name);
     return entry == null ? null : entry.definition;
   }
 
@@ -173,7 +154,7 @@ final class SubscriptionTable {
     return reservedBytes() >= MAX_RESERVED_BYTES ? Refusal.RESERVED_STATE_LIMIT : null;
   }
 
-  private Stream<Entry> live() {
+  private Stream<KeptSubscription> live() {
     return entries.values().stream().filter(entry -> !entry.definition.deleted());
   }
 
@@ -186,7 +167,7 @@ final class SubscriptionTable {
         + (context.isPostbox ? 0 : live().mapToLong(this::uncommittedBytes).sum());
   }
 
-  private long uncommittedBytes(Entry entry) {
+  private long uncommittedBytes(KeptSubscription entry) {
     int passed = entry.offsets.size() + entry.definition.start().size();
     return Math.max(0, streams.all().size() - passed)
         * (OFFSET_BYTES + 2L * entry.definition.name().length());
@@ -204,7 +185,7 @@ final class SubscriptionTable {
             .orElse(new Limit.Usage(Limit.CONSUMERS, 0, Leases.MAX_MEMBERS)));
   }
 
-  private Limit.Usage consumersOf(Entry entry) {
+  private Limit.Usage consumersOf(KeptSubscription entry) {
     return new Limit.Usage(
         Limit.CONSUMERS,
         entry.leases.countMembers(context.nowMs),
@@ -222,7 +203,7 @@ final class SubscriptionTable {
   /** Stores a generation, unless a greater one is known. */
   void define(Definition definition) {
     String name = definition.name();
-    Entry entry = entries.get(name);
+    KeptSubscription entry = entries.get(name);
     if (entry == null
         ? entries.size() >= 2 * MAX_NAMES
         : !definition.generation().replaces(entry.definition.generation())) {
@@ -230,21 +211,26 @@ final class SubscriptionTable {
     }
     SavedState.putDefinition(context.store, definition);
     if (entry == null) {
-      entries.put(name, new Entry(definition));
+      entries.put(name, new KeptSubscription(context, streams, definition));
     } else {
       clearProgress(entry);
       entry.definition = definition;
       entry.usedMs = definition.generation().createdMs();
+      entry.progressMs = context.nowMs;
+      entry.failures.reset();
     }
     context.changes.touch(new KeeperContext.DefinitionChange(name));
+    if (entry != null) {
+      entry.failures.save();
+    }
   }
 
-  private void clearProgress(Entry entry) {
+  private void clearProgress(KeptSubscription entry) {
     List.copyOf(entry.offsets.keySet()).forEach(stream -> removeProgress(entry, stream));
     removeProgress(entry, null);
   }
 
-  private void removeProgress(Entry entry, @Nullable StreamId stream) {
+  private void removeProgress(KeptSubscription entry, @Nullable StreamId stream) {
     SavedState.removeProgress(context.store, entry.definition.name(), stream);
     context.changes.remove(new KeeperContext.ProgressChange(entry.definition.name(), stream));
     if (stream != null) {
@@ -255,6 +241,58 @@ final class SubscriptionTable {
   /** Merges the progress of another keeper. What does not fit can only cause repeats. */
   void merge(Progress progress) {
     var unused = merge(progress, MAX_OVERFLOW_BYTES);
+    KeptSubscription entry = currentEntryFor(progress);
+    if (entry != null && progress.failures() != null) {
+      mergeFailures(entry, progress.failures());
+    }
+  }
+
+  /**
+   * Merges a failure state. A lack of space is no reason to refuse it, because its loss only causes
+   * further attempts.
+   */
+  private void mergeFailures(KeptSubscription entry, FailureState state) {
+    boolean hasRoom = context.store.stateBytes() < MAX_FAILURES_BYTES;
+    long maxToken = entry.leases.maxToken(context.clockMs);
+    List<BucketState> buckets =
+        state.buckets().stream()
+            .filter(bucket -> bucket.token() <= maxToken)
+            .map(bucket -> hasRoom ? bucket : bucket.withoutFailures())
+            .toList();
+    buckets.forEach(bucket -> entry.leases.raiseToken(bucket.bucket(), bucket.token()));
+    entry.failures.merge(
+        new FailureState(buckets, state.skips(), state.retries(), state.resolved()));
+    try {
+      if (context.store.stateBytes() < MAX_OVERFLOW_BYTES) {
+        entry.failures.save();
+      }
+    } catch (StoreException.Full e) {
+      context.out.emit(new KeeperEvent.Full(String.valueOf(e.getMessage())));
+    }
+  }
+
+  /** Returns the response to a skip or to retries, to be sent after the sync. */
+  DurableMessage onIntervene(DurableMessage.Intervene request) {
+    if (request.applies() && context.store.stateBytes() >= MAX_STATE_BYTES) {
+      return new Refused(request.client(), request.request(), Refusal.STATE_LIMIT);
+    }
+    KeptSubscription entry = entries.get(request.name());
+    List<InterventionState> states =
+        Collections.nCopies(
+            Math.max(1, request.retries().size()), InterventionState.NO_SUBSCRIPTION);
+    if (entry != null && !entry.definition.deleted()) {
+      states = entry.failures.onIntervene(request);
+      entry.failures.save();
+    }
+    return new DurableMessage.Intervened(
+        request.client(), request.request(), context.manifest.version(), states);
+  }
+
+  /** Adds a part of a failure state to the progress that a page collects, and returns its size. */
+  int addFailures(String name, int part, List<Progress> page) {
+    page.add(Objects.requireNonNull(entries.get(name)).failures.part(part));
+    return 2 * DurableMessage.MAX_TEXT_BYTES
+        + Objects.requireNonNull(page.getLast().failures()).maxEncodedSize();
   }
 
   /**
@@ -263,7 +301,7 @@ final class SubscriptionTable {
    * @param maxBytes the size of the state at which no stream is added to the position
    */
   private boolean merge(Progress progress, long maxBytes) {
-    Entry entry = currentEntryFor(progress);
+    KeptSubscription entry = currentEntryFor(progress);
     if (entry == null) {
       return true;
     }
@@ -275,6 +313,8 @@ final class SubscriptionTable {
       StreamId stream = offsets.getKey();
       BucketOffsets before = entry.offsets.getOrDefault(stream, BucketOffsets.NONE);
       BucketOffsets merged = before.max(offsets.getValue());
+      merged =
+          context.store.stateBytes() < MAX_FAILURES_BYTES ? merged.bounded() : merged.onlyOffsets();
       if (merged.equals(before)) {
         continue;
       }
@@ -285,8 +325,9 @@ final class SubscriptionTable {
               : bytes < maxBytes && entry.offsets.size() < DurableMessage.MAX_STREAMS;
       if (fits) {
         SavedState.putProgress(
-            context.store, entry.progressWith(Collections.singletonMap(stream, merged)));
+            context.store, entry.progressWith(Collections.singletonMap(stream, merged), null));
         entry.offsets.put(stream, merged);
+        entry.progressMs = context.nowMs;
         touchProgress(progress.name(), stream);
       }
       isComplete &= fits;
@@ -299,9 +340,9 @@ final class SubscriptionTable {
     return !context.isFuture(usedMs - context.manifest.retention().maxAgeMs());
   }
 
-  private void setUsed(Entry entry, long usedMs) {
+  private void setUsed(KeptSubscription entry, long usedMs) {
     entry.usedMs = usedMs;
-    SavedState.putProgress(context.store, entry.progressWith(Collections.emptyMap()));
+    SavedState.putProgress(context.store, entry.progressWith(Collections.emptyMap(), null));
     touchProgress(entry.definition.name(), null);
   }
 
@@ -311,7 +352,7 @@ final class SubscriptionTable {
    */
   void onClockStepped() {
     long earliestMs = Math.max(0, context.clockMs - context.manifest.retention().maxAgeMs());
-    for (Entry entry : entries.values()) {
+    for (KeptSubscription entry : entries.values()) {
       boolean isOvertaken = entry.usedMs >= context.horizonMs && entry.usedMs < earliestMs;
       if (!entry.definition.deleted()
           && (isOvertaken
@@ -321,8 +362,8 @@ final class SubscriptionTable {
     }
   }
 
-  private @Nullable Entry currentEntryFor(Progress progress) {
-    Entry entry = entries.get(progress.name());
+  private @Nullable KeptSubscription currentEntryFor(Progress progress) {
+    KeptSubscription entry = entries.get(progress.name());
     return entry != null
             && entry.definition.generation().equals(progress.generation())
             && !entry.definition.deleted()
@@ -338,10 +379,10 @@ final class SubscriptionTable {
    * Adds the current value of a change to the progress that a page collects, and returns its size.
    */
   int addProgress(String name, @Nullable StreamId stream, Map<String, Progress> page) {
-    Entry entry = Objects.requireNonNull(entries.get(name));
+    KeptSubscription entry = Objects.requireNonNull(entries.get(name));
     int bytes = page.containsKey(name) ? 0 : 2 * DurableMessage.MAX_TEXT_BYTES;
     Progress progress =
-        page.computeIfAbsent(name, same -> entry.progressWith(new LinkedHashMap<>()));
+        page.computeIfAbsent(name, same -> entry.progressWith(new LinkedHashMap<>(), null));
     if (stream == null) {
       return bytes;
     }
@@ -352,7 +393,7 @@ final class SubscriptionTable {
 
   /** Returns the response to a heartbeat, to be sent after the sync, or null if it is ignored. */
   @Nullable DurableMessage onHeartbeat(PeerId from, Heartbeat heartbeat) {
-    Entry entry = entries.get(heartbeat.name());
+    KeptSubscription entry = entries.get(heartbeat.name());
     if (entry == null) {
       return grant(
           heartbeat,
@@ -383,6 +424,21 @@ final class SubscriptionTable {
     offsets.keySet().removeIf(Predicate.not(mayHaveOffset(heartbeat.name())));
     Refusal commitRefusal =
         commit(new Progress(heartbeat.name(), heartbeat.generation(), usedMs, offsets));
+    FailureState failures = heartbeat.failures();
+    if (failures != null && isCurrent) {
+      // Only managers add skips and retries.
+      mergeFailures(
+          entry,
+          new FailureState(
+              failures.buckets(),
+              List.of(),
+              List.of(),
+              context.isPostbox ? List.of() : failures.resolved()));
+      for (Bytes batch : entry.failures.retries.batchesOf(failures.retries())) {
+        context.out.send(
+            from, new PagePart(heartbeat.client(), PagePart.FOR_RETRIES, List.of(batch)));
+      }
+    }
     // With several keepers, a store that was wiped or restored must not vote before the leases that
     // it has forgotten have ended.
     boolean mayVote = context.manifest.keepers().size() == 1 || context.nowMs >= votesFromMs;
@@ -391,13 +447,20 @@ final class SubscriptionTable {
             entry.leases,
             heartbeat,
             entry.leases.vote(from, heartbeat, mayVote, isCurrent, context.nowMs, context.clockMs));
-    boolean isNewOwner =
-        heartbeat.claims().stream()
-            .anyMatch(claim -> !claim.renewal() && (claim.buckets() & leases.granted()) != 0);
+    long acquired =
+        leases.granted()
+            & heartbeat.claims().stream()
+                .filter(claim -> !claim.renewal())
+                .mapToLong(Claim::buckets)
+                .reduce(0, (some, more) -> some | more);
+    Progress progress =
+        entry.progressWith(
+            acquired == 0 ? Collections.emptyMap() : offsetsForGrant(entry),
+            entry.failures.forGrant(leases.granted(), acquired));
     return grant(
         heartbeat,
         generation.replaces(heartbeat.generation()) ? entry.definition : null,
-        entry.progressWith(isNewOwner ? offsetsForGrant(entry) : Collections.emptyMap()),
+        failures == null ? progress.onlyOffsets() : progress,
         leases,
         commitRefusal,
         entry.roles.onHeartbeat(heartbeat, context.nowMs));
@@ -452,7 +515,7 @@ final class SubscriptionTable {
         otherRole);
   }
 
-  private static Map<StreamId, BucketOffsets> offsetsForGrant(Entry entry) {
+  private static Map<StreamId, BucketOffsets> offsetsForGrant(KeptSubscription entry) {
     Map<StreamId, BucketOffsets> offsets = new LinkedHashMap<>();
     long bytes = 0;
     for (var known : entry.offsets.entrySet()) {
@@ -468,7 +531,7 @@ final class SubscriptionTable {
 
   /** Forgets the offsets of the streams that the index has not known at two calls. */
   void forgetOld() {
-    for (Entry entry : entries.values()) {
+    for (KeptSubscription entry : entries.values()) {
       Set<StreamId> unknown = new HashSet<>();
       for (StreamId stream : List.copyOf(entry.offsets.keySet())) {
         if (streams.get(stream) == null && entry.unknown.contains(stream)) {
@@ -478,24 +541,21 @@ final class SubscriptionTable {
         }
       }
       entry.unknown = unknown;
+      mergeFailures(entry, FailureState.EMPTY);
     }
   }
 
+  /** Returns the reports. The subscriptions that have rows to show share their limit equally. */
   List<KeeperStatus.Subscription> status() {
-    return live().limit(KeeperStatus.MAX_SUBSCRIPTIONS).map(this::statusOf).toList();
+    List<KeptSubscription> reported = live().limit(KeeperStatus.MAX_SUBSCRIPTIONS).toList();
+    int maxMembers = rowsForEach(reported, entry -> entry.leases.countRunning(context.nowMs) > 0);
+    int maxBlocked = rowsForEach(reported, KeptSubscription::hasFailures);
+    return reported.stream().map(entry -> entry.status(maxMembers, maxBlocked)).toList();
   }
 
-  private KeeperStatus.Subscription statusOf(Entry entry) {
-    Predicate<StreamId> isRead = context.readBy(entry.definition.name());
-    ToLongFunction<StreamId> done =
-        stream -> isRead.test(stream) ? entry.done(stream) : Batch.MAX_NUMBER;
-    return new KeeperStatus.Subscription(
-        entry.definition.name(),
-        entry.leases.availableMembers(context.nowMs).size(),
-        streams.all().stream()
-            .mapToLong(stream -> Math.max(0, stream.stable - done.applyAsLong(stream.id)))
-            .sum(),
-        streams.oldestMsAfter(done),
-        entry.offsets.size());
+  private static int rowsForEach(
+      List<KeptSubscription> reported, Predicate<KeptSubscription> hasRows) {
+    return SubscriptionDetails.MAX_ROWS
+        / (int) Math.max(1, reported.stream().filter(hasRows).count());
   }
 }

@@ -38,6 +38,14 @@ public record DeadLetterRecord(
     return topic + SUFFIX;
   }
 
+  /**
+   * Returns what keepers may learn of the cause of a failure. In a postbox, the message of an
+   * exception can quote a decrypted event.
+   */
+  public static String disclosable(String topic, String cause) {
+    return Mailbox.isPostbox(topic) ? cause.split(":", 2)[0] : cause;
+  }
+
   /** Returns whether a topic holds dead letters. */
   public static boolean isDeadLetters(String topic) {
     return topic.endsWith(SUFFIX);

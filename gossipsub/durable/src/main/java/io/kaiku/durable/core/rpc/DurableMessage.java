@@ -3,6 +3,7 @@ package io.kaiku.durable.core.rpc;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -114,6 +115,7 @@ public sealed interface DurableMessage {
    *     stable
    * @param waitMs how long the keeper may wait until there is something to send
    * @param extraBytes how much larger than usual the page may be; see {@link PageMeter}
+   * @param extended whether a keeper asks that accepts more than {@link Progress#onlyOffsets}
    */
   record Read(
       long client,
@@ -123,7 +125,8 @@ public sealed interface DurableMessage {
       Cursor cursor,
       List<Want> wants,
       long waitMs,
-      int extraBytes)
+      int extraBytes,
+      boolean extended)
       implements DurableMessage {
     /** Limits the extra bytes. */
     public Read {
@@ -139,7 +142,7 @@ public sealed interface DurableMessage {
         Cursor cursor,
         List<Want> wants,
         long waitMs) {
-      this(client, request, version, replica, cursor, wants, waitMs, 0);
+      this(client, request, version, replica, cursor, wants, waitMs, 0, false);
     }
   }
 
@@ -155,7 +158,13 @@ public sealed interface DurableMessage {
   /**
    * Some batches of a large {@link Page}, which follows with the rest; see {@link Envelope#split}.
    */
-  record PagePart(long client, long request, List<Bytes> batches) implements Response {}
+  record PagePart(long client, long request, List<Bytes> batches) implements Response {
+    /**
+     * The request number of the batches that a heartbeat has requested for retries. No page follows
+     * them.
+     */
+    public static final long FOR_RETRIES = 0;
+  }
 
   /**
    * What has changed at a keeper since a {@link Cursor}.
@@ -188,9 +197,31 @@ public sealed interface DurableMessage {
    * Some of the progress of a subscription.
    *
    * @param usedMs when a member was last reading
+   * @param failures null if the sender or the receiver knows only offsets
    */
   record Progress(
-      String name, Generation generation, long usedMs, Map<StreamId, BucketOffsets> offsets) {}
+      String name,
+      Generation generation,
+      long usedMs,
+      Map<StreamId, BucketOffsets> offsets,
+      @Nullable FailureState failures) {
+
+    /** Creates progress without a failure state. */
+    public Progress(
+        String name, Generation generation, long usedMs, Map<StreamId, BucketOffsets> offsets) {
+      this(name, generation, usedMs, offsets, null);
+    }
+
+    /**
+     * Returns the part that release 1.0 understands. It rejects a message with large unknown
+     * fields.
+     */
+    public Progress onlyOffsets() {
+      Map<StreamId, BucketOffsets> plain = new LinkedHashMap<>(offsets);
+      plain.replaceAll((stream, position) -> position.onlyOffsets());
+      return new Progress(name, generation, usedMs, plain);
+    }
+  }
 
   /** Requests the position of a time, and the generation of a subscription. */
   record Locate(long client, long request, String name, long timeMs) implements DurableMessage {}
@@ -229,6 +260,7 @@ public sealed interface DurableMessage {
    * @param available whether the member wants a share of the buckets
    * @param reading whether it has read since its last heartbeat
    * @param role what its handler does, which all members must agree on; null if it does not say
+   * @param failures null if the member knows only offsets
    */
   record Heartbeat(
       long client,
@@ -239,12 +271,14 @@ public sealed interface DurableMessage {
       boolean reading,
       List<Claim> claims,
       Map<StreamId, BucketOffsets> offsets,
-      @Nullable String role)
+      @Nullable String role,
+      @Nullable FailureState failures,
+      SubscriptionDetails.Load load)
       implements DurableMessage {
     /** The longest role. A character takes up to three bytes. */
     public static final int MAX_ROLE_CHARS = 300;
 
-    /** Creates a heartbeat without a role. */
+    /** Creates a heartbeat as release 1.0 sends it. */
     public Heartbeat(
         long client,
         long request,
@@ -254,7 +288,18 @@ public sealed interface DurableMessage {
         boolean reading,
         List<Claim> claims,
         Map<StreamId, BucketOffsets> offsets) {
-      this(client, request, name, generation, available, reading, claims, offsets, null);
+      this(
+          client,
+          request,
+          name,
+          generation,
+          available,
+          reading,
+          claims,
+          offsets,
+          null,
+          null,
+          SubscriptionDetails.Load.UNKNOWN);
     }
   }
 
@@ -277,7 +322,7 @@ public sealed interface DurableMessage {
    * The response to {@link Heartbeat}, after the sync.
    *
    * @param definition null unless it replaces the member's generation
-   * @param progress has offsets only if a new lease was granted
+   * @param progress has offsets and the states of buckets only if a new lease was granted
    * @param commitRefusal why some offsets of the heartbeat were not stored. The leases are valid
    *     nevertheless.
    * @param otherRole the role of another member, if it differs from that of the heartbeat
@@ -312,8 +357,29 @@ public sealed interface DurableMessage {
    * @param givesUp whether to declare the {@linkplain KeeperStatus#unavailable unavailable} events
    *     lost, so that readers are notified and go on. That has no effect unless all keepers, also
    *     the retired ones, confirm within ten seconds that they lack them.
+   * @param extended whether the client accepts {@link SubscriptionDetails}
    */
-  record Inspect(long client, boolean givesUp) implements DurableMessage {}
+  record Inspect(long client, boolean givesUp, boolean extended) implements DurableMessage {}
+
+  /**
+   * Requests that a subscription skip a failing event, or else retry dead letters.
+   *
+   * @param applies false if it only asks for their states
+   */
+  record Intervene(
+      long client,
+      long request,
+      String name,
+      boolean applies,
+      @Nullable EventRef skip,
+      List<FailureState.Retry> retries)
+      implements DurableMessage {}
+
+  /**
+   * The response to {@link Intervene}, after the sync, with the state of the skip or of each retry.
+   */
+  record Intervened(long client, long request, long version, List<InterventionState> states)
+      implements Response {}
 
   /** The response to {@link Inspect}. The status of a large topic can be a second old. */
   record Report(long client, KeeperStatus status) implements Response {}

@@ -162,7 +162,19 @@ public record Envelope(String topic, DurableMessage message) {
                   .setDefined(true);
           case Heartbeat request -> encode(request, wire);
           case Grant response -> encode(response, wire);
-          case Inspect request -> wire.setClient(request.client()).setInspect(request.givesUp());
+          case Inspect request ->
+              wire.setClient(request.client())
+                  .setExtended(request.extended())
+                  .setInspect(request.givesUp());
+          case DurableMessage.Intervene request ->
+              wire.setClient(request.client())
+                  .setRequest(request.request())
+                  .setIntervene(FailureEncoder.intervene(request));
+          case DurableMessage.Intervened response ->
+              wire.setClient(response.client())
+                  .setRequest(response.request())
+                  .setVersion(response.version())
+                  .setIntervened(FailureEncoder.intervened(response));
           case Report response ->
               withRefusal(wire, response.status().refusal())
                   .setClient(response.client())
@@ -215,6 +227,7 @@ public record Envelope(String topic, DurableMessage message) {
     return wire.setClient(request.client())
         .setRequest(request.request())
         .setVersion(request.version())
+        .setExtended(request.extended())
         .setRead(body);
   }
 
@@ -260,9 +273,15 @@ public record Envelope(String topic, DurableMessage message) {
         Wire.Heartbeat.newBuilder()
             .setAvailable(request.available())
             .setReading(request.reading())
+            .setLoad(FailureEncoder.load(request.load()))
             .setProgress(
                 ValueEncoder.progress(
-                    new Progress(request.name(), request.generation(), 0, request.offsets())));
+                    new Progress(
+                        request.name(),
+                        request.generation(),
+                        0,
+                        request.offsets(),
+                        request.failures())));
     request
         .claims()
         .forEach(
@@ -353,7 +372,8 @@ public record Envelope(String topic, DurableMessage message) {
                 new Cursor(body.getIncarnation(), number(body.getChange())),
                 wants,
                 number(body.getWaitMs()),
-                body.getExtraBytes());
+                body.getExtraBytes(),
+                wire.getExtended());
           }
           case PAGE ->
               new Page(
@@ -398,7 +418,9 @@ public record Envelope(String topic, DurableMessage message) {
                 body.getReading(),
                 claims,
                 progress.offsets(),
-                body.hasRole() ? body.getRole() : null);
+                body.hasRole() ? body.getRole() : null,
+                progress.failures(),
+                FailureDecoder.load(body.getLoad()));
           }
           case GRANT -> {
             Wire.Grant body = wire.getGrant();
@@ -422,9 +444,17 @@ public record Envelope(String topic, DurableMessage message) {
           case REFUSED ->
               new Refused(
                   client, request, Objects.requireNonNullElse(refusalOf(wire), Refusal.UNKNOWN));
-          case INSPECT -> new Inspect(client, wire.getInspect());
+          case INSPECT -> new Inspect(client, wire.getInspect(), wire.getExtended());
+          case INTERVENE ->
+              new FailureDecoder(wire.getTopic()).intervene(client, request, wire.getIntervene());
+          case INTERVENED ->
+              new DurableMessage.Intervened(
+                  client,
+                  request,
+                  version,
+                  each(wire.getIntervened().getStatesList(), InterventionState::fromCode));
           case REPORT ->
-              new Report(client, ValueDecoder.status(wire.getReport(), version, refusalOf(wire)));
+              new Report(client, values.status(wire.getReport(), version, refusalOf(wire)));
           case BODY_NOT_SET -> null;
         };
     return message == null ? null : new Envelope(wire.getTopic(), message);

@@ -40,10 +40,50 @@ final class EnvelopeLimits {
           .build();
   private static final ProtoLimits GENERATION = message("Generation", 1, 2, 3).build();
 
+  private static final int INTERVALS_BYTES = 2 * FailureState.MAX_INTERVALS * VARINT_BYTES;
+  private static final ProtoLimits EVENT = message("EventRef", 2).bytes(1, STREAM_BYTES).build();
+  private static final ProtoLimits RETRY =
+      message("Retry", 3, 4).nested(1, EVENT).nested(2, EVENT).build();
+  private static final ProtoLimits FAILED =
+      message("FailedEvent", 2, 4, 5, 6, 8, 9, 10, 11)
+          .nested(1, EVENT)
+          .bytes(3, FailedEvent.MAX_KEY_BYTES)
+          .bytes(7, FailedEvent.MAX_ERROR_BYTES)
+          .build();
+  private static final ProtoLimits FAILURES =
+      message("FailureState", 1)
+          .repeated(
+              2,
+              BucketOffsets.BUCKETS,
+              message("BucketState", 1, 2, 3, 4, 5)
+                  .repeated(6, BucketState.MAX_FAILURES, FAILED)
+                  .build())
+          .repeated(3, BucketOffsets.BUCKETS * BucketState.MAX_FAILURES, EVENT)
+          .repeated(4, 2 * FailureState.MAX_RETRIES, RETRY)
+          .repeated(
+              5,
+              FailureState.MAX_RESOLVED,
+              message("Resolved", 3).bytes(1, STREAM_BYTES).bytes(2, INTERVALS_BYTES).build())
+          .build();
+  private static final ProtoLimits LOAD =
+      message("Load", 2, 3, 4, 5).bytes(1, MAX_TEXT_BYTES).build();
+  private static final ProtoLimits DETAILS =
+      message("SubscriptionDetails", 1, 2, 3)
+          .repeated(
+              4,
+              Leases.MAX_MEMBERS,
+              message("MemberReport", 1, 3).bytes(2, PEER_BYTES).nested(4, LOAD).build())
+          .repeated(
+              5,
+              SubscriptionDetails.MAX_ROWS,
+              message("BlockedReport", 2).nested(1, FAILED).build())
+          .build();
   private static final ProtoLimits OFFSETS =
       message("Offsets", 2)
           .bytes(1, STREAM_BYTES)
           .bytes(3, BucketOffsets.BUCKETS * VARINT_BYTES)
+          .repeated(
+              4, BucketOffsets.BUCKETS, message("Ahead", 1, 3, 4).bytes(2, INTERVALS_BYTES).build())
           .build();
 
   private static final ProtoLimits DEFINITION =
@@ -60,6 +100,7 @@ final class EnvelopeLimits {
           .bytes(1, MAX_TEXT_BYTES)
           .nested(2, GENERATION)
           .repeated(4, DurableMessage.MAX_STREAMS, OFFSETS)
+          .nested(5, FAILURES)
           .build();
 
   private static final ProtoLimits PAGE =
@@ -87,7 +128,7 @@ final class EnvelopeLimits {
           .build();
 
   static final ProtoLimits ENVELOPE =
-      message("Envelope", 2, 3, 4, 5, 8, 19, 22, 23, 25)
+      message("Envelope", 2, 3, 4, 5, 8, 9, 19, 22, 23, 25)
           .maxFields(16 * DurableMessage.MAX_STREAMS)
           .bytes(1, MAX_TEXT_BYTES)
           .bytes(6, EventStore.ID_BYTES)
@@ -113,9 +154,18 @@ final class EnvelopeLimits {
                   .build())
           .nested(18, DEFINITION)
           .nested(
+              26,
+              message("Intervene", 2)
+                  .bytes(1, MAX_TEXT_BYTES)
+                  .nested(3, EVENT)
+                  .repeated(4, FailureState.MAX_RETRIES, RETRY)
+                  .build())
+          .nested(27, message("Intervened").bytes(1, 2 * FailureState.MAX_RETRIES).build())
+          .nested(
               20,
               message("Heartbeat", 2, 4)
                   .bytes(5, ROLE_BYTES)
+                  .nested(6, LOAD)
                   .nested(1, PROGRESS)
                   .repeated(3, BucketOffsets.BUCKETS, message("Claim", 1, 2, 3).build())
                   .build())
@@ -134,7 +184,10 @@ final class EnvelopeLimits {
                   .repeated(
                       9,
                       KeeperStatus.MAX_SUBSCRIPTIONS,
-                      message("SubscriptionReport", 2, 3, 4, 5).bytes(1, MAX_TEXT_BYTES).build())
+                      message("SubscriptionReport", 2, 3, 4, 5)
+                          .nested(6, DETAILS)
+                          .bytes(1, MAX_TEXT_BYTES)
+                          .build())
                   .build())
           .build();
 

@@ -3,6 +3,7 @@ package io.kaiku.durable.core.rpc;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,6 +40,35 @@ public record KeeperStatus(
   public static KeeperStatus unknown(long version, @Nullable Refusal refusal) {
     return new KeeperStatus(
         version, false, refusal, 0, 0, 0, 0, 0, 0, 0, List.of(), new Health(List.of(), 0, 0));
+  }
+
+  /** Returns a copy with other details of each subscription. */
+  public KeeperStatus withDetails(UnaryOperator<SubscriptionDetails> change) {
+    List<Subscription> changed =
+        subscriptions.stream()
+            .map(
+                one ->
+                    new Subscription(
+                        one.name,
+                        one.members,
+                        one.lag,
+                        one.oldestMs,
+                        one.streams,
+                        change.apply(one.details)))
+            .toList();
+    return new KeeperStatus(
+        version,
+        upToDate,
+        refusal,
+        bytes,
+        streams,
+        held,
+        oldestMs,
+        behind,
+        unavailable,
+        underReplicated,
+        changed,
+        health);
   }
 
   /**
@@ -103,9 +133,15 @@ public record KeeperStatus(
   /**
    * The state of a named subscription.
    *
-   * @param lag the stable events after the position of its slowest bucket
+   * @param lag its unfinished events; see {@link BucketOffsets#lag}
    * @param oldestMs the timestamp of the oldest of them that this keeper holds, or 0
    * @param streams the number of streams in its position
    */
-  public record Subscription(String name, int members, long lag, long oldestMs, int streams) {}
+  public record Subscription(
+      String name,
+      int members,
+      long lag,
+      long oldestMs,
+      int streams,
+      SubscriptionDetails details) {}
 }

@@ -86,13 +86,19 @@ public final class ValueDecoder {
   public Progress progress(Wire.Progress wire) throws MalformedException {
     Map<StreamId, BucketOffsets> offsets = new LinkedHashMap<>();
     for (Wire.Offsets entry : wire.getOffsetsList()) {
-      offsets.put(stream(entry.getStream()), offsets(entry));
+      offsets.put(
+          stream(entry.getStream()),
+          offsets(entry).withAhead(FailureDecoder.ahead(entry.getAheadList())));
     }
     return new Progress(
-        wire.getName(), generation(wire.getGeneration()), number(wire.getUsedMs()), offsets);
+        wire.getName(),
+        generation(wire.getGeneration()),
+        number(wire.getUsedMs()),
+        offsets,
+        new FailureDecoder(topic).state(wire.getFailures()));
   }
 
-  static KeeperStatus status(Wire.Report wire, long version, @Nullable Refusal refusal)
+  KeeperStatus status(Wire.Report wire, long version, @Nullable Refusal refusal)
       throws MalformedException {
     return new KeeperStatus(
         version,
@@ -113,7 +119,8 @@ public final class ValueDecoder {
                     one.getMembers(),
                     one.getLag(),
                     number(one.getOldestMs()),
-                    one.getStreams())),
+                    one.getStreams(),
+                    new FailureDecoder(topic).details(one.getDetails()))),
         health(wire.getHealth()));
   }
 

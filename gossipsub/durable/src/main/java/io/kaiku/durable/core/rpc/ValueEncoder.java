@@ -82,6 +82,9 @@ public final class ValueEncoder {
             .setGeneration(generation(progress.generation()))
             .setUsedMs(progress.usedMs());
     progress.offsets().forEach((stream, offsets) -> wire.addOffsets(offsets(stream, offsets)));
+    if (progress.failures() != null) {
+      wire.setFailures(FailureEncoder.state(progress.failures()));
+    }
     return wire.build();
   }
 
@@ -108,6 +111,7 @@ public final class ValueEncoder {
     for (int bucket = 0; !offsets.isUniform() && bucket < BucketOffsets.BUCKETS; bucket++) {
       wire.addDistances(offsets.get(bucket) - lowest);
     }
+    offsets.forEachAhead((bucket, ahead) -> wire.addAhead(FailureEncoder.ahead(bucket, ahead)));
     return wire.build();
   }
 
@@ -154,7 +158,8 @@ public final class ValueEncoder {
               .setMembers(subscription.members())
               .setLag(subscription.lag())
               .setOldestMs(subscription.oldestMs())
-              .setStreams(subscription.streams()));
+              .setStreams(subscription.streams())
+              .setDetails(FailureEncoder.details(subscription.details())));
     }
     return wire.build();
   }

@@ -23,6 +23,22 @@ public final class Ranges {
     return last < first ? EMPTY : new Ranges(new long[] {first, last});
   }
 
+  /**
+   * Returns the set with these first and last numbers of its intervals. It keeps the array.
+   *
+   * @throws IllegalArgumentException if the intervals are not ascending, or touch
+   */
+  public static Ranges ofBounds(long[] bounds) {
+    long least = 1;
+    for (int i = 0; i < bounds.length; i += 2) {
+      if (i + 1 == bounds.length || bounds[i] < least || bounds[i + 1] < bounds[i]) {
+        throw new IllegalArgumentException("the intervals of a set are not separate and ascending");
+      }
+      least = bounds[i + 1] + 2;
+    }
+    return new Ranges(bounds);
+  }
+
   /** Returns the number of intervals. */
   public int size() {
     return bounds.length / 2;

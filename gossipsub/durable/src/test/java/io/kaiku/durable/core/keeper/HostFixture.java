@@ -79,7 +79,7 @@ final class HostFixture {
   }
 
   KeeperStatus status() {
-    return ((Report) request(SELF, new Inspect(1, false))).status();
+    return ((Report) request(SELF, new Inspect(1, false, true))).status();
   }
 
   /** Publishes events in a new stream. */

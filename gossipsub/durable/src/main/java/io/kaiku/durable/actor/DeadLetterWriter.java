@@ -1,0 +1,89 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.client.MemberJob;
+import io.kaiku.durable.core.client.StoredEvent;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.node.metrics.Counters;
+import io.kaiku.node.metrics.LogThrottle;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/** Publishes the dead letters of one member. Thread-safe. */
+final class DeadLetterWriter {
+  private final SubscriptionClient member;
+  private final String subscription;
+  private final PubSub pubSub;
+  private final Counters counters;
+  private final LogThrottle storedLog = new LogThrottle();
+  private final LogThrottle blockedLog = new LogThrottle();
+
+  DeadLetterWriter(
+      SubscriptionClient member, String subscription, PubSub pubSub, Counters counters) {
+    this.member = member;
+    this.subscription = subscription;
+    this.pubSub = pubSub;
+    this.counters = counters;
+  }
+
+  /** Blocks until the dead letter of a job is acknowledged. Returns false if that has failed. */
+  boolean store(MemberJob job) {
+    if (DeadLetterRecord.isDeadLetters(member.topic)) {
+      member.warn(storedLog, "skips " + job + ": " + job.error());
+      return true;
+    }
+    String topic = DeadLetterRecord.topicFor(member.topic);
+    var result = new Result();
+    try {
+      member.module.publisher(topic, pubSub).publish(letterOf(job), -1, result);
+    } catch (DurableFailure e) {
+      result.onFailed(e);
+    }
+    Optional<DurableFailure> failure = result.join();
+    if (failure.isPresent()) {
+      counters.count("subscription.blocked");
+      member.warn(
+          blockedLog,
+          "cannot store a dead letter, so later events of its key wait: "
+              + failure.get().getMessage());
+    } else {
+      counters.count("subscription.dead_letter");
+      member.warn(storedLog, "has moved an event to " + topic + ": " + job);
+    }
+    return failure.isEmpty();
+  }
+
+  private Batch.Entry letterOf(MemberJob job) {
+    StoredEvent event = job.event();
+    var letter =
+        new DeadLetterRecord(
+            subscription,
+            DeadLetterRecord.disclosable(member.topic, job.error()),
+            job.attempts(),
+            event.origin().stream(),
+            event.number(),
+            event.origin().timeMs(),
+            event.entry());
+    // A key that is not UTF-8 grows when it is decoded.
+    String key = Bytes.utf8(job.key()).size() <= EventAttributes.MAX_KEY_BYTES ? job.key() : "";
+    return new Batch.Entry(
+        new EventAttributes(key, subscription, Map.of()).encode(), letter.encode());
+  }
+
+  private static final class Result extends CompletableFuture<Optional<DurableFailure>>
+      implements TopicPublisher.Outcome {
+    @Override
+    public void onStored(Batch batch, int index) {
+      complete(Optional.empty());
+    }
+
+    @Override
+    public void onFailed(DurableFailure failure) {
+      complete(Optional.of(failure));
+    }
+  }
+}

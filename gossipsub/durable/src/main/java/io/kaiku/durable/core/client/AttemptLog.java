@@ -1,0 +1,247 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.BucketState;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.FailedEvent;
+import io.kaiku.durable.core.rpc.FailedEvent.Attempts;
+import io.kaiku.kernel.queue.KeyedQueue;
+import io.kaiku.kernel.queue.QueuePolicy;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The {@link BucketState} of each bucket of a member: read when it takes the bucket over, and
+ * written as attempts fail.
+ */
+final class AttemptLog {
+  /** The crashes that precede the first trial of an event; see {@link Probation}. */
+  private static final int CRASHES_BEFORE_TRIAL = 2;
+
+  /** The longest delay of an attempt. It limits the effect of a wrong clock. */
+  private static final long MAX_DELAY_MS = 86_400_000;
+
+  private final KeeperView view;
+  private final QueuePolicy policy;
+
+  /** The latest state of each bucket that a keeper has sent, or that this member has left. */
+  private final Map<Integer, BucketState> known = new HashMap<>();
+
+  private final List<SequencedMap<EventRef, FailedEvent>> failures =
+      Stream.<SequencedMap<EventRef, FailedEvent>>generate(LinkedHashMap::new)
+          .limit(BucketOffsets.BUCKETS)
+          .toList();
+  private final long[] tokens = new long[BucketOffsets.BUCKETS];
+  private long owned;
+  private long onProbation;
+  private long changed;
+  private long revision;
+
+  /** How the previous owner of a bucket has ended. */
+  enum Predecessor {
+    RELEASED,
+    CRASHED,
+    CRASHED_AGAIN
+  }
+
+  AttemptLog(KeeperView view, QueuePolicy policy) {
+    this.view = view;
+    this.policy = policy;
+  }
+
+  /** Starts a generation. */
+  void reset() {
+    known.clear();
+    failures.forEach(Map::clear);
+    owned = 0;
+    onProbation = 0;
+    changed = 0;
+  }
+
+  void merge(BucketState state) {
+    if (state.replaces(known.get(state.bucket()))) {
+      known.put(state.bucket(), state);
+    }
+  }
+
+  long tokenOf(int bucket) {
+    return tokens[bucket];
+  }
+
+  /** Takes a bucket over, with the failures that are still relevant. */
+  Predecessor acquire(int bucket, long token, Predicate<FailedEvent> isRelevant) {
+    BucketState state = known.remove(bucket);
+    List<FailedEvent> inherited = state == null ? List.of() : state.failures();
+    tokens[bucket] = token;
+    owned |= 1L << bucket;
+    changed |= 1L << bucket;
+    failures.get(bucket).clear();
+    inherited.stream()
+        .filter(isRelevant)
+        .forEach(failure -> put(bucket, failure.onTrial() ? afterCrash(failure) : failure));
+    if (state == null || !state.owned()) {
+      return Predecessor.RELEASED;
+    }
+    onProbation |= 1L << bucket;
+    return state.onProbation() || inherited.stream().anyMatch(FailedEvent::onTrial)
+        ? Predecessor.CRASHED_AGAIN
+        : Predecessor.CRASHED;
+  }
+
+  /**
+   * Counts a crash during a trial. The first one never uses up the attempts, because another part
+   * of the process may have caused it.
+   */
+  private FailedEvent afterCrash(FailedEvent failure) {
+    int crashes = failure.crashes() + 1;
+    int count = Math.max(failure.attempts().count() + 1, crashes + CRASHES_BEFORE_TRIAL);
+    return failure
+        .withTrial(crashes, false)
+        .withAttempts(
+            new Attempts(
+                crashes == 1 ? Math.min(count, policy.maxAttempts() - 1) : count,
+                "the consumer has crashed while handling it",
+                0,
+                failure.attempts().givenUp()));
+  }
+
+  /** Records that no call of some buckets runs any longer. */
+  void release(long buckets) {
+    long released = buckets & owned;
+    changed |= released;
+    owned &= ~released;
+    onProbation &= owned;
+    BucketOffsets.forEach(released, bucket -> merge(stateOf(bucket)));
+  }
+
+  void endProbation() {
+    changed |= onProbation;
+    onProbation = 0;
+  }
+
+  /** Gives a new job the attempts of its event. */
+  void restore(MemberJob job, long nowMs) {
+    FailedEvent failure = recordOf(job);
+    if (failure != null && failure.hasFailed()) {
+      Attempts attempts = failure.attempts();
+      job.restore(
+          attempts.count(),
+          attempts.error(),
+          nowMs + Math.clamp(attempts.dueMs() - view.clockMs(nowMs), 0, MAX_DELAY_MS),
+          attempts.givenUp());
+    }
+  }
+
+  /** Records the attempts of a job. An overdue call counts already, because it may never return. */
+  void onFailed(MemberJob job, long nowMs) {
+    var attempts =
+        new Attempts(
+            job.attempts() + (job.isOverdue() ? 1 : 0),
+            DeadLetterRecord.disclosable(view.config.topic(), job.error()),
+            view.clockMs(nowMs) + Math.max(job.dueMs(), nowMs) - nowMs,
+            job.isGivenUp());
+    put(job.bucket(), recordOrNew(job, nowMs).withAttempts(attempts));
+  }
+
+  void onFinished(MemberJob job) {
+    if (recordOf(job) != null) {
+      failures.get(job.bucket()).remove(job.ref());
+      changed |= owned & 1L << job.bucket();
+    }
+  }
+
+  boolean hasCrashed(MemberJob job) {
+    FailedEvent failure = recordOf(job);
+    return failure != null && failure.crashes() > 0;
+  }
+
+  void beginTrial(MemberJob job, long nowMs) {
+    FailedEvent failure = recordOrNew(job, nowMs);
+    put(job.bucket(), failure.withTrial(failure.crashes(), true));
+  }
+
+  void endTrial(MemberJob job) {
+    FailedEvent failure = recordOf(job);
+    if (failure != null && failure.hasFailed()) {
+      put(job.bucket(), failure.withTrial(failure.crashes(), false));
+    } else {
+      onFinished(job);
+    }
+  }
+
+  /** Gives up a failing event for an operator, whether or not it has been read yet. */
+  void skip(EventRef event, KeyedQueue<MemberJob> queue, long nowMs) {
+    BucketOffsets.forEach(
+        owned,
+        bucket -> {
+          FailedEvent failure = failures.get(bucket).get(event);
+          if (failure != null && !failure.attempts().givenUp()) {
+            String cause = "skipped by an operator: " + failure.attempts().error();
+            put(
+                bucket,
+                failure.withAttempts(new Attempts(failure.attempts().count(), cause, 0, true)));
+            queue.jobs(bucket).stream()
+                .filter(job -> !job.isNotice() && job.ref().equals(event))
+                .forEach(job -> queue.giveUp(job, cause, nowMs));
+          }
+        });
+  }
+
+  /** Returns the states that have changed since the last call. */
+  List<BucketState> takeChanges() {
+    List<BucketState> states = new ArrayList<>();
+    BucketOffsets.forEach(changed, bucket -> states.add(stateOf(bucket)));
+    changed = 0;
+    return states;
+  }
+
+  /** Returns the state of a bucket. It has the event on trial, and those that failed first. */
+  private BucketState stateOf(int bucket) {
+    return new BucketState(
+        bucket,
+        tokens[bucket],
+        ++revision,
+        BucketOffsets.contains(owned, bucket),
+        BucketOffsets.contains(onProbation, bucket),
+        failures.get(bucket).values().stream()
+            .sorted(Comparator.comparing(failure -> !failure.onTrial()))
+            .limit(BucketState.MAX_FAILURES)
+            .toList());
+  }
+
+  private @Nullable FailedEvent recordOf(MemberJob job) {
+    Map<EventRef, FailedEvent> ofBucket = failures.get(job.bucket());
+    return ofBucket.isEmpty() || job.isNotice() ? null : ofBucket.get(job.ref());
+  }
+
+  private FailedEvent recordOrNew(MemberJob job, long nowMs) {
+    FailedEvent failure = recordOf(job);
+    return failure != null
+        ? failure
+        : new FailedEvent(
+            job.ref(),
+            job.event().origin().timeMs(),
+            job.key(),
+            job.letter() != null,
+            view.clockMs(nowMs),
+            Attempts.NONE,
+            0,
+            false);
+  }
+
+  private void put(int bucket, FailedEvent failure) {
+    if (BucketOffsets.contains(owned, bucket)) {
+      failures.get(bucket).put(failure.event(), failure);
+      changed |= 1L << bucket;
+    }
+  }
+}

@@ -1,0 +1,198 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Intervene;
+import io.kaiku.durable.core.rpc.DurableMessage.Intervened;
+import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.durable.core.rpc.FailureState.Retry;
+import io.kaiku.durable.core.rpc.InterventionState;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Outbox;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Stores the skip of an event, or the retries of dead letters, at a majority of the keepers, or
+ * reads their states. It sends retries in portions, and waits for room for as long as the members
+ * make progress.
+ */
+public final class Intervention
+    implements Machine<
+        Intervention.Request, DurableMessage, Intervention.Timer, Intervention.Result> {
+  private static final long TICK_MS = 250;
+  private static final int PORTION = 256;
+
+  private final KeeperView view;
+  private final List<InterventionState> states = new ArrayList<>();
+  private final Map<PeerId, List<InterventionState>> responses = new LinkedHashMap<>();
+  private final Map<PeerId, Refusal> refusals = new LinkedHashMap<>();
+  private @Nullable Request request;
+  private boolean isSent;
+  private long deadlineMs;
+
+  /** The only command, which must be given once. See {@link Intervene}. */
+  public record Request(
+      String name, boolean applies, @Nullable EventRef skip, List<Retry> retries) {
+    int size() {
+      return skip == null ? retries.size() : 1;
+    }
+  }
+
+  /** The only timer. */
+  public enum Timer {
+    TICK
+  }
+
+  /** The only event, which follows within ten seconds of the last progress. */
+  public sealed interface Result {}
+
+  /** The state of the skip, or of each retry. */
+  public record Done(List<InterventionState> states) implements Result {}
+
+  /** A part of the request may have been stored. */
+  public record Failed(String cause, boolean isDenied) implements Result {}
+
+  public Intervention(ClientConfig config) {
+    this.view = new KeeperView(config);
+  }
+
+  @Override
+  public void handle(
+      In<Request, DurableMessage, Timer> in,
+      long nowMs,
+      Outbox<DurableMessage, Timer, Result> out) {
+    if (in instanceof In.Do(Request first)) {
+      request = first;
+      deadlineMs = nowMs + KeeperView.PATIENCE_MS;
+    }
+    Request given = request;
+    if (given == null) {
+      return;
+    }
+    view.observe(in, nowMs, out);
+    if (in instanceof In.Do || in instanceof In.Fired) {
+      out.after(TICK_MS, Timer.TICK);
+      view.tick(nowMs, out);
+      isSent = false;
+    } else if (in instanceof In.Received(PeerId from, DurableMessage.Response response)
+        && response.client() == view.client) {
+      onResponse(given, from, response, nowMs);
+    }
+    Result result = resultOf(given, nowMs);
+    if (result != null) {
+      request = null;
+      out.emit(result);
+    } else if (!isSent && view.manifest() != null) {
+      isSent = true;
+      List<Retry> portion =
+          given.skip == null
+              ? given.retries.subList(states.size(), states.size() + portionOf(given))
+              : List.of();
+      view.keepers()
+          .forEach(
+              keeper ->
+                  out.send(
+                      keeper,
+                      new Intervene(
+                          view.client,
+                          states.size(),
+                          given.name,
+                          given.applies,
+                          given.skip,
+                          portion)));
+    }
+  }
+
+  private int portionOf(Request given) {
+    return Math.min(PORTION, given.size() - states.size());
+  }
+
+  private void onResponse(Request given, PeerId from, DurableMessage.Response message, long nowMs) {
+    if (message instanceof Refused refused && view.keepers().contains(from)) {
+      refusals.put(from, refused.refusal());
+    } else if (message instanceof Intervened response
+        && response.request() == states.size()
+        && response.states().size() == portionOf(given)
+        && view.counts(from, response.version())) {
+      // A keeper forgets a skip as soon as a member has applied it.
+      if (given.skip == null || !List.of(InterventionState.PENDING).equals(responses.get(from))) {
+        responses.put(from, response.states());
+      }
+      if (view.isMajority(responses.keySet())
+          && states.addAll(
+              IntStream.range(0, portionOf(given))
+                  .mapToObj(index -> agreedState(given, index))
+                  .takeWhile(Optional::isPresent)
+                  .flatMap(Optional::stream)
+                  .toList())) {
+        responses.clear();
+        isSent = false;
+        deadlineMs = nowMs + KeeperView.PATIENCE_MS;
+      }
+    }
+  }
+
+  private Optional<InterventionState> agreedState(Request given, int index) {
+    Map<InterventionState, List<PeerId>> keepers = new EnumMap<>(InterventionState.class);
+    responses.forEach(
+        (keeper, portion) ->
+            keepers.computeIfAbsent(portion.get(index), same -> new ArrayList<>()).add(keeper));
+    return Stream.of(
+            InterventionState.RESOLVED,
+            InterventionState.PENDING,
+            InterventionState.NO_EVENT,
+            InterventionState.NO_SUBSCRIPTION,
+            InterventionState.OPEN)
+        .filter(keepers::containsKey)
+        .filter(
+            state ->
+                switch (state) {
+                  case RESOLVED -> true;
+                  case PENDING ->
+                      !given.applies
+                          || given.skip != null
+                          || view.isMajority(keepers.getOrDefault(state, List.of()));
+                  case NO_EVENT, NO_SUBSCRIPTION ->
+                      view.isMajority(keepers.getOrDefault(state, List.of()));
+                  case OPEN -> !given.applies;
+                })
+        .findFirst();
+  }
+
+  private @Nullable Result resultOf(Request given, long nowMs) {
+    if (states.size() == given.size()) {
+      return new Done(List.copyOf(states));
+    }
+    if (!refusals.isEmpty() && view.blocksMajority(refusals.keySet())) {
+      Refusal refusal = refusals.values().iterator().next();
+      return new Failed("the keepers refuse, because " + refusal.text(), refusal == Refusal.DENIED);
+    }
+    if (nowMs < deadlineMs) {
+      return null;
+    }
+    boolean isFull =
+        given.applies
+            && responses.values().stream()
+                .anyMatch(portion -> portion.contains(InterventionState.OPEN));
+    return new Failed(
+        isFull
+            ? FailureState.MAX_RETRIES
+                + " dead letters already wait for their retry; repeat the request when a consumer"
+                + " has handled them"
+            : "no majority of the keepers has confirmed it, which needs a release after 1.0: "
+                + view.explain(nowMs),
+        false);
+  }
+}

@@ -1,0 +1,89 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.queue.Job;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a {@link SubscriptionMember} queues: an event, the retry of a dead letter, or a notice of
+ * events that will never arrive.
+ */
+public final class MemberJob extends Job<MemberJob> {
+  final StreamId stream;
+  final long first;
+  final long last;
+
+  /** The reading that has produced it; null for a retry. */
+  MemberPosition.@Nullable Cursor cursor;
+
+  /** The last number of the job of its stream and bucket that was queued before it. */
+  long previous;
+
+  long queuedMs;
+  long token;
+  long expiredMs;
+
+  private final @Nullable StoredEvent event;
+  private final @Nullable EventRef letter;
+
+  MemberJob(StoredEvent event, String key, int bucket, @Nullable EventRef letter) {
+    super(key, bucket, event.entry().size() + key.length());
+    this.stream = event.origin().stream();
+    this.first = event.number();
+    this.last = first;
+    this.event = event;
+    this.letter = letter;
+  }
+
+  MemberJob(StreamId stream, long first, long last, int bucket) {
+    super("", bucket, 0);
+    this.stream = stream;
+    this.first = first;
+    this.last = last;
+    this.event = null;
+    this.letter = null;
+  }
+
+  @Override
+  public boolean isNotice() {
+    return event == null;
+  }
+
+  /** Returns its event. A notice has none. */
+  public StoredEvent event() {
+    return Objects.requireNonNull(event);
+  }
+
+  /** Returns the dead letter that it retries, or null. */
+  public @Nullable EventRef letter() {
+    return letter;
+  }
+
+  /** Returns the number of events that a notice reports. It includes all subjects and buckets. */
+  public long missed() {
+    return last - first + 1;
+  }
+
+  /** Returns the fencing token of the lease of its bucket. */
+  public long token() {
+    return token;
+  }
+
+  /** Returns a time before which the keepers held no events when its task began. */
+  public long expiredMs() {
+    return expiredMs;
+  }
+
+  EventRef ref() {
+    return new EventRef(stream, first);
+  }
+
+  @Override
+  public String toString() {
+    return isNotice()
+        ? missed() + " events from " + stream.author()
+        : "the event " + ref() + (key().isEmpty() ? "" : " with the key " + key());
+  }
+}

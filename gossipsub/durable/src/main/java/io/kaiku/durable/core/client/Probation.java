@@ -1,0 +1,166 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.kernel.queue.KeyedQueue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the event that crashes its consumers, at no cost while none crashes.
+ *
+ * <p>After a crash, the successor starts events in <em>rounds</em>, and commits before each. If it
+ * crashes too, the culprit is therefore among the first unfinished events. The next successor puts
+ * these on <em>trial</em>: it handles one at a time, after the keepers have stored which. Only a
+ * crash during a trial counts against an event.
+ *
+ * <p>The crashes may have had another cause, so the trials are limited in number and time. The
+ * rounds then double. A culprit that they have not reached crashes the consumer again, and is
+ * closer to the start of the next search.
+ */
+final class Probation {
+  private static final int FULL_ROUND = 256;
+  private static final int MAX_EVENTS = 4_096;
+
+  /** How long trials go on, and how long a small round waits for the calls of the previous one. */
+  private static final long PATIENCE_MS = 30_000;
+
+  /**
+   * How long after the takeover, or after the last small round, a crash counts as a repeated one.
+   */
+  private static final long DURATION_MS = 60_000;
+
+  private final KeyedQueue<MemberJob> queue;
+  private final AttemptLog attempts;
+  private final TrialLock lock;
+
+  /** The number of events in a round, or 0 if they start freely. */
+  private int roundSize;
+
+  private int permits;
+  private int started;
+  private long roundMs;
+  private long trialsUntilMs;
+  private long untilMs = Long.MAX_VALUE;
+  private boolean awaitsCommit;
+  private boolean awaitsLock;
+
+  /** The job that was last refused. */
+  private @Nullable MemberJob next;
+
+  private @Nullable MemberJob trial;
+
+  Probation(KeyedQueue<MemberJob> queue, AttemptLog attempts, TrialLock lock) {
+    this.queue = queue;
+    this.attempts = attempts;
+    this.lock = lock;
+  }
+
+  void onTakeover(AttemptLog.Predecessor predecessor, long nowMs) {
+    if (predecessor != AttemptLog.Predecessor.RELEASED) {
+      roundSize =
+          roundSize == 1 || predecessor == AttemptLog.Predecessor.CRASHED_AGAIN ? 1 : FULL_ROUND;
+      permits = 0;
+      started = 0;
+      roundMs = nowMs;
+      trialsUntilMs = Long.MAX_VALUE;
+      untilMs = nowMs + DURATION_MS;
+    }
+  }
+
+  /** Returns whether a job starts now. */
+  boolean admit(MemberJob job) {
+    if (roundSize == 0 || job.isGivenUp() || job.isNotice()) {
+      return true;
+    }
+    if (awaitsCommit || permits == 0 || (trial != null && !trial.equals(job))) {
+      next = job;
+      return false;
+    }
+    permits--;
+    started++;
+    return true;
+  }
+
+  void onDropped(MemberJob job) {
+    next = job.equals(next) ? null : next;
+    if (job.equals(trial)) {
+      endTrial();
+    }
+  }
+
+  /**
+   * Returns whether the current round is over, so that {@link #step} should not wait for a tick.
+   */
+  boolean needsStep() {
+    return roundSize != 0
+        && !awaitsLock
+        && isRoundSpent()
+        && (roundSize == FULL_ROUND || queue.isQuiet());
+  }
+
+  private boolean isRoundSpent() {
+    return !awaitsCommit && (next != null || (trial != null && permits == 0));
+  }
+
+  /**
+   * Ends a round, and prepares the next. Returns whether the member must commit, and then call
+   * {@link #onCommitted}.
+   */
+  boolean step(long nowMs) {
+    awaitsLock = false;
+    if (nowMs >= untilMs) {
+      endTrial();
+      attempts.endProbation();
+      untilMs = Long.MAX_VALUE;
+      roundSize = 0;
+      next = null;
+      awaitsCommit = true;
+      return true;
+    }
+    if (!needsStep() && !(isRoundSpent() && nowMs - roundMs >= PATIENCE_MS)) {
+      return false;
+    }
+    awaitsCommit = trial != null;
+    endTrial();
+    if (next != null) {
+      beginRound(next, nowMs);
+    }
+    return awaitsCommit;
+  }
+
+  private void beginRound(MemberJob first, long nowMs) {
+    boolean isTrial = roundSize == 1 && started < FULL_ROUND && nowMs < trialsUntilMs;
+    if (roundSize < FULL_ROUND) {
+      untilMs = nowMs + DURATION_MS;
+    }
+    if (isTrial && attempts.hasCrashed(first) && !lock.tryAcquire()) {
+      awaitsLock = true;
+      return;
+    }
+    trialsUntilMs = Math.min(trialsUntilMs, nowMs + PATIENCE_MS);
+    if (isTrial) {
+      trial = first;
+      attempts.beginTrial(first, nowMs);
+    } else {
+      roundSize = started >= MAX_EVENTS ? 0 : Math.min(FULL_ROUND, 2 * roundSize);
+    }
+    permits = roundSize;
+    roundMs = nowMs;
+    awaitsCommit = true;
+  }
+
+  private void endTrial() {
+    if (trial != null) {
+      attempts.endTrial(trial);
+    }
+    trial = null;
+    permits = 0;
+  }
+
+  /** Starts the prepared round. */
+  void onCommitted() {
+    awaitsCommit = false;
+    next = null;
+    if (trial == null || !attempts.hasCrashed(trial)) {
+      lock.release();
+    }
+  }
+}

@@ -1,0 +1,144 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.BucketState;
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.DurableMessage.Progress;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.FailedEvent;
+import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** The state of one named subscription at a keeper, and the report on it. */
+final class KeptSubscription {
+  /** A subscription is stalled when an event has failed this often, or for this long. */
+  private static final int STALL_ATTEMPTS = 3;
+
+  private static final long STALL_FAILING_MS = 10_000;
+
+  /** It is also stalled when events have waited this long without any progress. */
+  private static final long STALL_IDLE_MS = 60_000;
+
+  final LeaseTable leases = new LeaseTable();
+  final RoleComparison roles = new RoleComparison();
+  final NavigableMap<StreamId, BucketOffsets> offsets = new TreeMap<>();
+  final FailureTable failures;
+
+  /**
+   * The streams with offsets that the index did not know at the last {@link
+   * SubscriptionTable#forgetOld}.
+   */
+  Set<StreamId> unknown = new HashSet<>();
+
+  Definition definition;
+  long usedMs;
+
+  /** When its position has last changed, by the monotonic clock. */
+  long progressMs;
+
+  private final KeeperContext context;
+  private final StreamIndex streams;
+
+  KeptSubscription(KeeperContext context, StreamIndex streams, Definition first) {
+    this.context = context;
+    this.streams = streams;
+    this.definition = first;
+    this.usedMs = first.generation().createdMs();
+    this.progressMs = context.nowMs;
+    this.failures = new FailureTable(context, streams, () -> definition);
+  }
+
+  Progress progressWith(Map<StreamId, BucketOffsets> some, @Nullable FailureState state) {
+    return new Progress(definition.name(), definition.generation(), usedMs, some, state);
+  }
+
+  boolean hasFailures() {
+    return failures.buckets().stream().anyMatch(state -> !state.failures().isEmpty());
+  }
+
+  KeeperStatus.Subscription status(int maxMembers, int maxBlocked) {
+    Predicate<StreamId> isRead = context.readBy(definition.name());
+    long lag =
+        streams.all().stream()
+            .filter(stream -> isRead.test(stream.id))
+            .mapToLong(stream -> positionIn(stream.id).lag(stream.stable))
+            .sum();
+    long oldestMs =
+        streams.oldestMsAfter(
+            stream -> isRead.test(stream) ? positionIn(stream).lowest(-1) : Batch.MAX_NUMBER);
+    List<SubscriptionDetails.Member> members = leases.report(context.nowMs);
+    List<SubscriptionDetails.Blocked> blocked = blocked();
+    boolean stalled =
+        blocked.stream().map(SubscriptionDetails.Blocked::failure).anyMatch(this::isStalling)
+            || members.stream().anyMatch(member -> member.load().stuck())
+            || (oldestMs > 0
+                && Math.min(context.clockMs - oldestMs, context.nowMs - progressMs)
+                    >= STALL_IDLE_MS);
+    var details =
+        new SubscriptionDetails(
+            stalled,
+            blocked.size(),
+            failures.retries.pending().size(),
+            members.stream().limit(maxMembers).toList(),
+            blocked.stream().limit(maxBlocked).toList());
+    return new KeeperStatus.Subscription(
+        definition.name(),
+        leases.countRunning(context.nowMs),
+        lag,
+        oldestMs,
+        offsets.size(),
+        details);
+  }
+
+  private boolean isStalling(FailedEvent failure) {
+    return failure.attempts().count() >= STALL_ATTEMPTS
+        || context.clockMs - failure.sinceMs() >= STALL_FAILING_MS;
+  }
+
+  /**
+   * Returns the failing events. One that has expired, or that a member of release 1.0 has handled,
+   * may still have its record.
+   */
+  private List<SubscriptionDetails.Blocked> blocked() {
+    Set<EventRef> retried =
+        failures.retries.pending().stream()
+            .map(FailureState.Retry::event)
+            .collect(Collectors.toSet());
+    List<SubscriptionDetails.Blocked> blocked = new ArrayList<>();
+    for (BucketState state : failures.buckets()) {
+      for (FailedEvent failure : state.failures()) {
+        EventRef event = failure.event();
+        boolean isUnfinished =
+            streams.get(event.stream()) != null
+                && !positionIn(event.stream()).isFinished(state.bucket(), event.number());
+        if (failure.hasFailed() && (isUnfinished || retried.contains(event))) {
+          blocked.add(
+              new SubscriptionDetails.Blocked(
+                  failure, leases.holderOf(state.bucket(), context.nowMs)));
+        }
+      }
+    }
+    blocked.sort(Comparator.comparingLong(one -> one.failure().sinceMs()));
+    return blocked;
+  }
+
+  private BucketOffsets positionIn(StreamId stream) {
+    return offsets
+        .getOrDefault(stream, BucketOffsets.NONE)
+        .atLeast(definition.start().getOrDefault(stream, 0L));
+  }
+}

@@ -1,0 +1,165 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.durable.core.rpc.FailureState.Resolved;
+import io.kaiku.durable.core.rpc.FailureState.Retry;
+import io.kaiku.durable.core.rpc.InterventionState;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * The dead letters of one subscription that wait for their retry, and those whose retry has ended.
+ * Keepers merge both by union.
+ */
+final class RetryTable {
+  /** The most retries in a grant. */
+  private static final int MAX_OFFERED = 128;
+
+  /** The size after which no further batch is sent for one heartbeat. */
+  private static final int MAX_FETCH_BYTES = 1 << 20;
+
+  private static final Comparator<Resolved> OLDEST_FIRST =
+      Comparator.comparingLong(Resolved::timeMs).thenComparing(Resolved::stream);
+
+  private final KeeperContext context;
+  private final StreamIndex streams;
+  private final NavigableSet<Retry> pending = new TreeSet<>(Retry.ORDER);
+  private final Map<StreamId, Resolved> resolved = new TreeMap<>();
+
+  RetryTable(KeeperContext context, StreamIndex streams) {
+    this.context = context;
+    this.streams = streams;
+  }
+
+  List<Retry> pending() {
+    return List.copyOf(pending);
+  }
+
+  List<Resolved> resolved() {
+    return List.copyOf(resolved.values());
+  }
+
+  /** Returns the first retries of some buckets. */
+  List<Retry> offeredTo(long buckets) {
+    return pending.stream()
+        .filter(retry -> BucketOffsets.contains(buckets, retry.bucket()))
+        .limit(MAX_OFFERED)
+        .toList();
+  }
+
+  InterventionState stateOf(Retry retry) {
+    if (isResolved(retry)) {
+      return InterventionState.RESOLVED;
+    }
+    StreamIndex.KeptStream stream = streams.get(retry.event().stream());
+    if (stream == null || retry.event().number() > stream.stable || isExpired(retry)) {
+      return InterventionState.NO_EVENT;
+    }
+    return pending.contains(retry) ? InterventionState.PENDING : InterventionState.OPEN;
+  }
+
+  /** Adds the retry that a manager requests, if that is possible, and returns whether it has. */
+  boolean add(Retry retry) {
+    return stateOf(retry) == InterventionState.OPEN
+        && pending.size() < FailureState.MAX_RETRIES
+        && pending.add(retry);
+  }
+
+  /**
+   * Merges what another peer knows, and forgets what has expired. Returns whether anything has
+   * changed.
+   */
+  boolean merge(List<Retry> retries, List<Resolved> ended) {
+    List<Resolved> before = resolved();
+    ended.forEach(some -> resolved.merge(some.stream(), some, RetryTable::union));
+    resolved.values().removeIf(some -> some.timeMs() < context.forgetBeforeMs());
+    boolean changed = pending.removeIf(retry -> isResolved(retry) || isExpired(retry));
+    for (Retry retry : retries) {
+      changed |=
+          pending.size() < 2 * FailureState.MAX_RETRIES
+              && !isResolved(retry)
+              && !isExpired(retry)
+              && pending.add(retry);
+    }
+    forgetExcess();
+    return changed || !before.equals(resolved());
+  }
+
+  private static Resolved union(Resolved one, Resolved other) {
+    return new Resolved(
+        one.stream(), one.letters().union(other.letters()), Math.max(one.timeMs(), other.timeMs()));
+  }
+
+  /** Forgets the oldest resolved dead letters, which then count as open again. */
+  private void forgetExcess() {
+    int excess =
+        resolved.values().stream().mapToInt(some -> some.letters().size()).sum()
+            - FailureState.MAX_INTERVALS;
+    while (excess > 0 || resolved.size() > FailureState.MAX_RESOLVED) {
+      Resolved oldest = Collections.min(resolved.values(), OLDEST_FIRST);
+      Ranges forgotten = excess > 0 ? oldest.letters().limit(excess) : oldest.letters();
+      excess -= forgotten.size();
+      if (forgotten.equals(oldest.letters())) {
+        resolved.remove(oldest.stream());
+      } else {
+        resolved.put(
+            oldest.stream(),
+            new Resolved(oldest.stream(), oldest.letters().minus(forgotten), oldest.timeMs()));
+      }
+    }
+  }
+
+  void clear() {
+    pending.clear();
+    resolved.clear();
+  }
+
+  /**
+   * Returns the batches of pending retries that this keeper holds, as far as they fit into one
+   * response.
+   */
+  List<Bytes> batchesOf(List<Retry> wanted) {
+    List<Bytes> batches = new ArrayList<>();
+    StoredBatch last = null;
+    long bytes = 0;
+    for (Retry retry : wanted) {
+      EventRef event = retry.event();
+      boolean isCovered =
+          last != null
+              && last.stream().equals(event.stream())
+              && last.first() <= event.number()
+              && event.number() <= last.last();
+      if (!isCovered && bytes < MAX_FETCH_BYTES && stateOf(retry) == InterventionState.PENDING) {
+        last = context.store.read(event.stream(), event.number());
+        if (last != null) {
+          batches.add(last.body());
+          bytes += last.body().size();
+        }
+      }
+    }
+    return batches;
+  }
+
+  private boolean isResolved(Retry retry) {
+    Resolved some = resolved.get(retry.letter().stream());
+    return some != null && some.letters().contains(retry.letter().number());
+  }
+
+  private boolean isExpired(Retry retry) {
+    StreamIndex.KeptStream stream = streams.get(retry.event().stream());
+    return retry.timeMs() < context.forgetBeforeMs()
+        || (stream != null && stream.gone.contains(retry.event().number()));
+  }
+}

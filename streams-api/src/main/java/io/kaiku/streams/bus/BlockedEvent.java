@@ -1,0 +1,80 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.core.rpc.FailedEvent;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import java.time.Instant;
+import java.util.HexFormat;
+import java.util.Optional;
+
+/**
+ * An event that has failed, and that later events of its key wait for. Its key and its error are
+ * empty for a peer that may not read the topic. Immutable.
+ *
+ * @see EventLog#skip
+ */
+public final class BlockedEvent {
+  private final FailedEvent failure;
+  private final long member;
+
+  BlockedEvent(SubscriptionDetails.Blocked blocked) {
+    this.failure = blocked.failure();
+    this.member = blocked.member();
+  }
+
+  /**
+   * Returns its {@link Message#from}, {@link Message#epoch} and {@link Message#sequence}, separated
+   * by slashes.
+   */
+  public String id() {
+    return failure.event().toString();
+  }
+
+  /** Returns up to 256 bytes of its key. */
+  public String key() {
+    return failure.key();
+  }
+
+  /** Returns its timestamp, from which a replay finds it. */
+  public Instant publishedAt() {
+    return Instant.ofEpochMilli(failure.timeMs());
+  }
+
+  /** Returns the number of its failed attempts. */
+  public int attempts() {
+    return failure.attempts().count();
+  }
+
+  /** Returns up to 512 bytes of the cause of its latest failure. */
+  public String error() {
+    return failure.attempts().error();
+  }
+
+  /** Returns when it has first failed. */
+  public Instant since() {
+    return Instant.ofEpochMilli(failure.sinceMs());
+  }
+
+  /**
+   * Returns the earliest time of its next attempt, or nothing if it only waits until its dead
+   * letter is stored.
+   */
+  public Optional<Instant> nextAttempt() {
+    return failure.attempts().givenUp()
+        ? Optional.empty()
+        : Optional.of(
+            Instant.ofEpochMilli(Math.max(failure.sinceMs(), failure.attempts().dueMs())));
+  }
+
+  /**
+   * Returns the {@linkplain ConsumerStatus#id consumer} that holds the lease of its key, if one
+   * does.
+   */
+  public Optional<String> consumer() {
+    return member == 0 ? Optional.empty() : Optional.of(HexFormat.of().toHexDigits(member));
+  }
+
+  @Override
+  public String toString() {
+    return id() + " (key " + key() + ", " + attempts() + " attempts: " + error() + ")";
+  }
+}

@@ -1,0 +1,64 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import java.util.HexFormat;
+
+/**
+ * One running consumer of a named subscription. A leaf, or a consumer of release 1.0, may report
+ * only its peer and its buckets. Immutable.
+ */
+public final class ConsumerStatus {
+  private final SubscriptionDetails.Member member;
+
+  ConsumerStatus(SubscriptionDetails.Member member) {
+    this.member = member;
+  }
+
+  /** Returns its ID, which is new at each start. */
+  public String id() {
+    return HexFormat.of().toHexDigits(member.id());
+  }
+
+  /** Returns the peer ID of its service. */
+  public String peer() {
+    return member.peer().toString();
+  }
+
+  /** Returns its data centre, or an empty string. */
+  public String dataCentre() {
+    return member.load().dataCentre();
+  }
+
+  /** Returns how many of the 64 buckets of keys it owns. */
+  public int buckets() {
+    return member.buckets();
+  }
+
+  /** Returns the most calls of its handler at a time, or 0 if it has not reported that. */
+  public int concurrency() {
+    return member.load().concurrency();
+  }
+
+  /** Returns the number of events that it is handling, or that await their acknowledgement. */
+  public int running() {
+    return member.load().running();
+  }
+
+  /** Returns the number of further events in its memory. */
+  public int queued() {
+    return member.load().queued();
+  }
+
+  /**
+   * Returns whether it has given up its share, because all its calls hang or its subscriber has no
+   * demand.
+   */
+  public boolean stuck() {
+    return member.load().stuck();
+  }
+
+  @Override
+  public String toString() {
+    return id() + " at " + peer() + " (" + buckets() + " buckets" + (stuck() ? ", stuck)" : ")");
+  }
+}

@@ -1,0 +1,123 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.actor.SubscriptionClient;
+import io.kaiku.durable.core.client.MemberJob;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.queue.Task;
+import io.kaiku.node.consumer.HandlerRunner;
+import io.kaiku.node.consumer.PermanentException;
+import io.kaiku.streams.DurableException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/** Decodes the jobs of a named subscription, and passes them to the application's handler. */
+final class DurableApplication<T> implements SubscriptionClient.Application {
+  private final EventLog<T> log;
+  private final ConsumerOptions options;
+  private final Target<T> target;
+  private final AtomicLong missed = new AtomicLong();
+
+  /** One kind of handler. */
+  @FunctionalInterface
+  interface Target<T> {
+
+    /** Takes the messages of a task, one for each of its jobs. */
+    void on(List<Message<T>> messages, Task<MemberJob> task, HandlerRunner<MemberJob> runner)
+        throws Exception;
+
+    /** See {@link SubscriptionClient.Application#onStart}. */
+    default void onStart(HandlerRunner<MemberJob> runner) {}
+
+    /** Takes note of a task that has yielded no message. */
+    default void onNoMessage(HandlerRunner<MemberJob> runner) {}
+
+    /** See {@link SubscriptionClient.Application#giveUp}. */
+    default boolean giveUp(MemberJob job) {
+      return true;
+    }
+  }
+
+  DurableApplication(EventLog<T> log, ConsumerOptions options, Target<T> target) {
+    this.log = log;
+    this.options = options;
+    this.target = target;
+  }
+
+  @Override
+  public void onStart(HandlerRunner<MemberJob> runner) {
+    target.onStart(runner);
+  }
+
+  @Override
+  public boolean giveUp(MemberJob job) {
+    return target.giveUp(job);
+  }
+
+  @Override
+  public HandlerRunner.Handler<MemberJob> newHandler(HandlerRunner<MemberJob> runner) {
+    return new Calls(runner);
+  }
+
+  private static void reject(Delivery.Unreadable<?> event) {
+    Throwable cause = Objects.requireNonNull(event.why().getCause());
+    throw new PermanentException(
+        (cause instanceof DurableException ? "" : "the codec cannot decode it: ")
+            + cause.getMessage());
+  }
+
+  private final class Calls implements HandlerRunner.Handler<MemberJob> {
+    private final HandlerRunner<MemberJob> runner;
+    private @Nullable StoredEventDecoder<T> decoder;
+
+    Calls(HandlerRunner<MemberJob> runner) {
+      this.runner = runner;
+    }
+
+    @Override
+    public void handle(Task<MemberJob> task) throws Exception {
+      MemberJob first = task.jobs().getFirst();
+      if (first.isNotice()) {
+        target.onNoMessage(runner);
+        options.onMissed().accept(first.missed());
+        missed.addAndGet(first.missed());
+        return;
+      }
+      long gap = missed.get() == 0 ? 0 : missed.getAndSet(0);
+      try {
+        target.on(decode(task, gap), task, runner);
+        gap = 0;
+      } catch (Exception e) {
+        throw options.classify(e);
+      } finally {
+        missed.addAndGet(gap); // The next call reports it again.
+      }
+    }
+
+    private List<Message<T>> decode(Task<MemberJob> task, long gap) {
+      try {
+        StoredEventDecoder<T> current = decoder == null ? log.newDecoder() : decoder;
+        decoder = current;
+        current.onMissed(gap);
+        List<Message<T>> messages = new ArrayList<>(task.jobs().size());
+        for (MemberJob job : task.jobs()) {
+          var turn = new ReceivedMessage.Turn(job.bucket(), job.attempts() + 1, job.token());
+          messages.add(
+              Objects.requireNonNull(
+                  current.decode(
+                      job.event(),
+                      EventAttributes.decode(job.event().entry().attributes()),
+                      turn,
+                      DurableApplication::reject)));
+        }
+        return messages;
+      } catch (RuntimeException | Error e) {
+        decoder = null; // It may still hold the gap.
+        target.onNoMessage(runner);
+        throw e;
+      }
+    }
+  }
+}
