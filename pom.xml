@@ -263,6 +263,19 @@
               <goals>
                 <goal>generate</goal>
               </goals>
+              <configuration>
+                <importPaths>
+                  <importPath>${house}/actors/protoc-limits/src/main/proto</importPath>
+                </importPaths>
+                <jvmMavenPlugins>
+                  <jvmMavenPlugin>
+                    <groupId>io.kaiku</groupId>
+                    <artifactId>kaiku-protoc-limits</artifactId>
+                    <version>${project.version}</version>
+                    <mainClass>io.kaiku.protoc.LimitsPlugin</mainClass>
+                  </jvmMavenPlugin>
+                </jvmMavenPlugins>
+              </configuration>
             </execution>
           </executions>
         </plugin>

@@ -16,6 +16,7 @@
 
   <modules>
     <module>bom</module>
+    <module>protoc-limits</module>
     <module>kernel</module>
     <module>simkit</module>
     <module>harness</module>

@@ -38,6 +38,13 @@
       <artifactId>conscrypt-openjdk-uber</artifactId>
       <scope>test</scope>
     </dependency>
+    <!-- Makes Maven build the protoc plugin before all modules that have a schema. -->
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-protoc-limits</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>
