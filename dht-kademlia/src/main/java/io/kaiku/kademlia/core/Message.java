@@ -9,7 +9,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -77,37 +76,10 @@ public record Message(
    * The maximum number of fields in a message, which bounds the objects that parsing creates. The
    * shortest useful field, an address, is 10 bytes.
    */
-  private static final int MAX_FIELDS = MAX_RESPONSE_BYTES / 8;
+  static final int MAX_FIELDS = MAX_RESPONSE_BYTES / 8;
 
   /** The maximum number of addresses that are sent per peer. */
   private static final int SENT_ADDRESSES = 8;
-
-  private static final ProtoLimits PEER =
-      ProtoLimits.message("Peer")
-          .maxBytes(MAX_BYTES)
-          .bytes(1, MAX_BYTES)
-          .repeatedBytes(2, MAX_FIELDS, MAX_BYTES)
-          .scalar(3)
-          .build();
-
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Message")
-          .maxBytes(MAX_RESPONSE_BYTES)
-          .maxFields(MAX_FIELDS)
-          .scalar(1)
-          .bytes(2, MAX_KEY_BYTES)
-          .nested(
-              3,
-              ProtoLimits.message("Record")
-                  .maxBytes(MAX_BYTES)
-                  .bytes(1, MAX_KEY_BYTES)
-                  .bytes(2, MAX_BYTES)
-                  .bytes(5, 64)
-                  .build())
-          .repeated(8, MAX_FIELDS, PEER)
-          .repeated(9, MAX_FIELDS, PEER)
-          .scalar(10)
-          .build();
 
   public Message {
     providers = List.copyOf(providers);
@@ -227,7 +199,7 @@ public record Message(
 
   /** Decodes a message. Invalid peers and addresses, and those beyond the limits, are skipped. */
   public static Message decode(Bytes bytes) throws MalformedException {
-    var message = LIMITS.parse(bytes, DhtMessage.parser());
+    var message = MessageLimits.DHT_MESSAGE.parse(bytes, DhtMessage.parser());
     int type = message.getType();
     if (type < 0 || type >= TYPES.size()) {
       throw new MalformedException("unknown DHT message type " + type);

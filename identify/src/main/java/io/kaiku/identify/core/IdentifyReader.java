@@ -6,7 +6,6 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.text.Printable;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -42,23 +41,6 @@ public final class IdentifyReader {
   /** The maximum length of the agent and protocol versions. Longer ones are truncated. */
   private static final int MAX_VERSION_CODE_POINTS = 128;
 
-  /**
-   * The parsing limits. They allow duplicate and unknown fields, as protobuf does, so that an
-   * unusual field does not make a peer unidentifiable. The message size bounds all of them.
-   */
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Identify")
-          .maxBytes(MAX_MESSAGE_BYTES)
-          .unknown(MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES)
-          .repeatedBytes(1, MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES)
-          .repeatedBytes(2, MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES)
-          .repeatedBytes(3, MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES)
-          .repeatedBytes(4, MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES)
-          .repeatedBytes(5, MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES)
-          .repeatedBytes(6, MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES)
-          .repeatedBytes(8, MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES)
-          .build();
-
   private final Set<Multiaddr> addresses = new LinkedHashSet<>();
   private final Set<String> protocols = new LinkedHashSet<>();
   private IdentifyMessage singularFields = IdentifyMessage.EMPTY;
@@ -71,7 +53,7 @@ public final class IdentifyReader {
    *     discard the whole stream
    */
   public void add(Bytes encoded) throws MalformedException {
-    Identify message = LIMITS.parse(encoded, Identify.parser());
+    Identify message = IdentifyLimits.IDENTIFY.parse(encoded, Identify.parser());
     message.getListenAddrsList().forEach(this::addAddress);
     message.getProtocolsList().forEach(this::addProtocol);
     singularFields =

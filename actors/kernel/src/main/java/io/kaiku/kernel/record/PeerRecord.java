@@ -37,20 +37,7 @@ public record PeerRecord(PeerId peer, long seq, List<Multiaddr> addresses) {
   private static final Bytes RFC_PAYLOAD_TYPE = Bytes.utf8("/libp2p/routing-state-record");
 
   /** The limits that an encoded record must satisfy. */
-  public static final ProtoLimits LIMITS =
-      ProtoLimits.message("PeerRecord")
-          .maxBytes(SignedEnvelope.MAX_SIZE)
-          .maxFields(8 * MAX_ADDRESSES)
-          .bytes(1, 64)
-          .scalar(2)
-          .repeated(
-              3,
-              MAX_ADDRESSES,
-              ProtoLimits.message("AddressInfo")
-                  .maxBytes(SignedEnvelope.MAX_SIZE)
-                  .bytes(1, SignedEnvelope.MAX_SIZE)
-                  .build())
-          .build();
+  public static final ProtoLimits LIMITS = RecordLimits.PEER_RECORD_MESSAGE;
 
   public PeerRecord {
     addresses = addresses.stream().filter(address -> !address.isEmpty()).distinct().toList();

@@ -22,15 +22,7 @@ public final class SignedEnvelope {
   public static final int MAX_SIZE = 8 * 1024;
 
   /** The limits that an encoded envelope must satisfy. */
-  public static final ProtoLimits LIMITS =
-      ProtoLimits.message("Envelope")
-          .maxBytes(MAX_SIZE)
-          .maxFields(32)
-          .bytes(1, 1200)
-          .bytes(2, 256)
-          .bytes(3, MAX_SIZE)
-          .bytes(5, 1024)
-          .build();
+  public static final ProtoLimits LIMITS = RecordLimits.ENVELOPE_MESSAGE;
 
   private final PublicKey signerKey;
   private final String domain;

@@ -51,14 +51,7 @@ public record CallFrame(
   /** Ends the messages of the caller. */
   public static final CallFrame END = new CallFrame(null, null, List.of(), true, null);
 
-  private static final int MAX_METHOD_BYTES = 256;
-  private static final int MAX_SECTION_BYTES = MAX_HEADER_BYTES + 4 * Status.MAX_DESCRIPTION_CHARS;
-  private static final ProtoLimits HEADER =
-      ProtoLimits.message("Header")
-          .maxBytes(MAX_SECTION_BYTES)
-          .bytes(1, MAX_HEADER_BYTES)
-          .bytes(2, MAX_HEADER_BYTES)
-          .build();
+  static final int MAX_SECTION_BYTES = MAX_HEADER_BYTES + 4 * Status.MAX_DESCRIPTION_CHARS;
 
   /**
    * The start of a call.
@@ -99,30 +92,7 @@ public record CallFrame(
 
   /** Returns the limits of a frame whose messages have at most this size together. */
   public static ProtoLimits limits(int maxMessageBytes) {
-    return ProtoLimits.message("Frame")
-        .maxBytes(maxMessageBytes + OVERHEAD_BYTES)
-        .maxFields(MAX_MESSAGES + 12 * MAX_HEADERS)
-        .nested(1, section("Headers").repeated(1, MAX_HEADERS, HEADER).build())
-        .nested(
-            2,
-            section("Call")
-                .bytes(1, MAX_METHOD_BYTES)
-                .scalar(2)
-                .repeated(3, MAX_HEADERS, HEADER)
-                .build())
-        .repeatedBytes(3, MAX_MESSAGES, maxMessageBytes)
-        .scalar(4)
-        .nested(
-            5,
-            section("Status")
-                .scalar(1)
-                .bytes(2, 3 * Status.MAX_DESCRIPTION_CHARS)
-                .repeated(3, MAX_HEADERS, HEADER)
-                .scalar(4)
-                .build())
-        .scalar(6)
-        .scalar(7)
-        .build();
+    return WireLimits.frame(maxMessageBytes);
   }
 
   /** Returns the size of the messages. */
@@ -188,10 +158,6 @@ public record CallFrame(
             : null,
         frame.getId(),
         frame.getMultiplexMessageBytes());
-  }
-
-  private static ProtoLimits.Builder section(String name) {
-    return ProtoLimits.message(name).maxBytes(MAX_SECTION_BYTES).maxFields(4 * MAX_HEADERS);
   }
 
   private static List<Wire.Header> toWire(Map<String, String> headers) {

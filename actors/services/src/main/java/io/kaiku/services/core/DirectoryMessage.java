@@ -3,7 +3,6 @@ package io.kaiku.services.core;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.services.proto.Wire;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -19,23 +18,6 @@ public record DirectoryMessage(List<LeasedOffer> offers, String lookup, @Nullabl
   public static final int MAX_BYTES = 256 << 10;
 
   static final int MAX_OFFERS = 512;
-
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Sync")
-          .maxBytes(MAX_BYTES)
-          .maxFields(4 * MAX_OFFERS)
-          .repeated(
-              1,
-              MAX_OFFERS,
-              ProtoLimits.message("AgedOffer")
-                  .maxBytes(Offer.MAX_BYTES + 16)
-                  .bytes(1, Offer.MAX_BYTES)
-                  .scalar(2)
-                  .scalar(3)
-                  .build())
-          .bytes(2, Offer.MAX_PROTOCOL_BYTES)
-          .scalar(3)
-          .build();
 
   /** A signed offer, and the time until it expires. */
   public record LeasedOffer(Bytes envelope, long remainingMs) {}
@@ -58,7 +40,7 @@ public record DirectoryMessage(List<LeasedOffer> offers, String lookup, @Nullabl
 
   /** Decodes a message without verifying its offers. */
   public static DirectoryMessage decode(Bytes encoded) throws MalformedException {
-    Wire.Sync message = LIMITS.parse(encoded, Wire.Sync.parser());
+    Wire.Sync message = WireLimits.SYNC.parse(encoded, Wire.Sync.parser());
     return new DirectoryMessage(
         message.getOffersList().stream()
             .map(

@@ -3,7 +3,6 @@ package io.kaiku.services.core;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.services.proto.Wire;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,44 +36,6 @@ public record GroupStatus(
   static final int MAX_DELEGATED = Backlog.BUCKETS * SkippedEvents.MAX_EVENTS;
 
   private static final long MAX_NUMBER = 1L << 60;
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("GroupStatus")
-          .maxBytes(MAX_BYTES)
-          .maxFields(8 * Backlog.MAX_STREAMS + 3 * MAX_DELEGATED)
-          .scalar(1)
-          .scalar(2)
-          .scalar(3)
-          .scalar(4)
-          .repeated(
-              5,
-              Backlog.MAX_STREAMS,
-              ProtoLimits.message("Stream")
-                  .bytes(1, 32)
-                  .scalar(2)
-                  .scalar(3)
-                  .scalar(4)
-                  .scalar(5)
-                  .build())
-          .repeated(
-              6,
-              Backlog.BUCKETS,
-              ProtoLimits.message("Claim")
-                  .maxBytes(11 * Backlog.MAX_STREAMS)
-                  .scalar(1)
-                  .scalar(2)
-                  .scalar(3)
-                  .bytes(4, 10 * Backlog.MAX_STREAMS)
-                  .build())
-          .nested(
-              7,
-              ProtoLimits.message("Filter")
-                  .maxBytes(MAX_BYTES)
-                  .bytes(1, MAX_BYTES)
-                  .bytes(2, 65_535)
-                  .build())
-          .scalar(8)
-          .repeated(9, MAX_DELEGATED, ProtoLimits.message("EventId").bytes(1, 32).scalar(2).build())
-          .build();
 
   /**
    * One publisher's stream.
@@ -140,7 +101,7 @@ public record GroupStatus(
 
   /** Decodes a status, and checks that its numbers are in range. */
   public static GroupStatus decode(Bytes encoded) throws MalformedException {
-    Wire.GroupStatus status = LIMITS.parse(encoded, Wire.GroupStatus.parser());
+    Wire.GroupStatus status = WireLimits.GROUP_STATUS.parse(encoded, Wire.GroupStatus.parser());
     List<StreamInfo> streams = new ArrayList<>();
     for (Wire.Stream stream : status.getStreamsList()) {
       streams.add(

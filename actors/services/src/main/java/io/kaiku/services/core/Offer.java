@@ -9,7 +9,6 @@ import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.record.SignedEnvelope;
 import io.kaiku.services.proto.Wire;
 import java.util.Collections;
@@ -41,22 +40,10 @@ public record Offer(
 
   static final int MAX_BYTES = 56 << 10;
 
-  private static final int MAX_ADDRESSES = 8;
-  private static final int MAX_ADDRESS_BYTES = 512;
+  static final int MAX_ADDRESSES = 8;
+  static final int MAX_ADDRESS_BYTES = 512;
   private static final String DOMAIN = "kaiku-service-offer";
   private static final Bytes PAYLOAD_TYPE = Bytes.utf8("kaiku/offer");
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Offer")
-          .maxBytes(MAX_BYTES)
-          .maxFields(4 * MAX_SERVICES)
-          .scalar(1)
-          .bytes(2, 64)
-          .repeatedBytes(3, MAX_ADDRESSES, MAX_ADDRESS_BYTES)
-          .repeated(
-              4,
-              MAX_SERVICES,
-              ProtoLimits.message("Service").bytes(1, MAX_PROTOCOL_BYTES).scalar(2).build())
-          .build();
 
   /** Signs an offer. It has the first eight of the addresses. */
   static Offer sign(
@@ -92,7 +79,7 @@ public record Offer(
     Parts parts = Parts.of(envelope);
     return new Version(
         SignedEnvelope.claimedSigner(parts.signed),
-        LIMITS.parse(parts.body, Wire.Offer.parser()).getSeq());
+        WireLimits.OFFER.parse(parts.body, Wire.Offer.parser()).getSeq());
   }
 
   private record Parts(Bytes signed, Bytes body) {
@@ -112,7 +99,7 @@ public record Offer(
     Parts parts = Parts.of(envelope);
     Bytes body = parts.body;
     SignedEnvelope opened = SignedEnvelope.open(parts.signed, DOMAIN);
-    Wire.Offer payload = LIMITS.parse(body, Wire.Offer.parser());
+    Wire.Offer payload = WireLimits.OFFER.parse(body, Wire.Offer.parser());
     if (!opened.payloadType().equals(PAYLOAD_TYPE)
         || !opened.payload().equals(Sha256.of(body))
         || payload.getSeq() < 0) {

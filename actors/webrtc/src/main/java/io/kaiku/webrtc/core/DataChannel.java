@@ -7,7 +7,6 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.webrtc.proto.ChannelFrame;
 import io.kaiku.wire.MuxStream;
 import java.util.ArrayDeque;
@@ -31,14 +30,6 @@ final class DataChannel implements MuxStream {
 
   /** The size of the length prefix of a longer frame. */
   private static final int LONG_PREFIX = 2;
-
-  private static final ProtoLimits FRAME =
-      ProtoLimits.message("WebRTC frame")
-          .maxBytes(SctpGuard.MAX_MESSAGE)
-          .scalar(1)
-          .bytes(2, SctpGuard.MAX_MESSAGE)
-          .scalar(3)
-          .build();
 
   private static final Bytes FIN = flagged(ChannelFrame.Flag.FIN);
   private static final Bytes FIN_ACK = flagged(ChannelFrame.Flag.FIN_ACK);
@@ -207,7 +198,7 @@ final class DataChannel implements MuxStream {
     int partial = partialBytes + message.size();
     for (Bytes frame = frames.poll(); frame != null && !done; frame = frames.poll()) {
       partial = message.size();
-      onFrame(FRAME.parse(frame, ChannelFrame.parser()), nowNanos);
+      onFrame(FrameLimits.CHANNEL_FRAME.parse(frame, ChannelFrame.parser()), nowNanos);
     }
     if (done || !frames.isMidFrame()) {
       setIncomplete(null, 0);

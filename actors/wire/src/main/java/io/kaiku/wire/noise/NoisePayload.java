@@ -5,7 +5,6 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PublicKey;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.WireException.Fault;
 import io.kaiku.wire.proto.NoiseExtensionsMessage;
@@ -30,25 +29,7 @@ record NoisePayload(
     String network,
     List<Bytes> certificateHashes) {
   private static final Bytes SIGNED_PREFIX = Bytes.utf8("noise-libp2p-static-key:");
-  private static final int MAX_BYTES = 12 * 1024;
-  private static final int MAX_EXTENSIONS_BYTES = 8 * 1024;
-  private static final int MAX_KEY = 1200;
-  private static final int MAX_SIGNATURE = 1024;
-  private static final ProtoLimits EXTENSIONS =
-      ProtoLimits.message("NoiseExtensions")
-          .maxBytes(MAX_EXTENSIONS_BYTES)
-          .repeatedBytes(1, 64, 128)
-          .repeatedBytes(2, 64, 256)
-          .bytes(NoiseExtensionsMessage.KAIKU_NETWORK_FIELD_NUMBER, 64)
-          .build();
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("NoiseHandshakePayload")
-          .maxBytes(MAX_BYTES)
-          .maxFields(256)
-          .bytes(1, MAX_KEY)
-          .bytes(2, MAX_SIGNATURE)
-          .nested(4, EXTENSIONS)
-          .build();
+  static final int MAX_BYTES = 12 * 1024;
 
   /** The size of a handshake message that carries the largest allowed payload. */
   static final int MAX_MESSAGE = MAX_BYTES + 2 * DhKeyPair.SIZE + 2 * ChaChaPoly.TAG_SIZE;
@@ -65,7 +46,8 @@ record NoisePayload(
 
   static NoisePayload decode(Bytes encoded) throws WireException {
     try {
-      NoisePayloadMessage message = LIMITS.parse(encoded, NoisePayloadMessage.parser());
+      NoisePayloadMessage message =
+          NoiseLimits.NOISE_PAYLOAD_MESSAGE.parse(encoded, NoisePayloadMessage.parser());
       return new NoisePayload(
           ProtoBytes.fromByteString(message.getIdentityKey()),
           ProtoBytes.fromByteString(message.getIdentitySig()),

@@ -5,8 +5,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
-import io.kaiku.kernel.record.SignedEnvelope;
 import io.kaiku.overlay.proto.Report;
 import io.kaiku.overlay.proto.Route;
 import io.kaiku.overlay.proto.Update;
@@ -37,29 +35,10 @@ public record RouterMessage(Map<PeerId, Integer> distances, List<RoutedReport> r
 
   static final int MAX_REPORTS = 256;
 
-  private static final int MAX_PEER_BYTES = 64;
+  static final int MAX_PEER_BYTES = 64;
 
   /** The total size of the signed statuses that fit into a message with all other fields. */
   static final int MAX_REPORT_BYTES = MAX_BYTES - MAX_WATCHERS * 2 * MAX_PEER_BYTES;
-
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Update")
-          .maxBytes(MAX_BYTES)
-          .repeated(
-              1,
-              MAX_WATCHERS,
-              ProtoLimits.message("Route").bytes(1, MAX_PEER_BYTES).scalar(2).build())
-          .repeated(
-              2,
-              MAX_REPORTS,
-              ProtoLimits.message("Report")
-                  .maxBytes(MAX_BYTES)
-                  .bytes(1, MAX_PEER_BYTES)
-                  .scalar(2)
-                  .bytes(3, SignedEnvelope.MAX_SIZE)
-                  .bytes(4, SignedStatus.MAX_STATUS_BYTES)
-                  .build())
-          .build();
 
   /**
    * A status on its way to a watcher.
@@ -90,7 +69,7 @@ public record RouterMessage(Map<PeerId, Integer> distances, List<RoutedReport> r
 
   /** Decodes a message without verifying its signatures. */
   public static RouterMessage decode(Bytes encoded) throws MalformedException {
-    Update message = LIMITS.parse(encoded, Update.parser());
+    Update message = OverlayLimits.UPDATE.parse(encoded, Update.parser());
     Map<PeerId, Integer> distances = new LinkedHashMap<>();
     for (Route route : message.getRoutesList()) {
       distances.put(PeerId.fromBytes(copy(route.getWatcher())), bounded(route.getDistance()));

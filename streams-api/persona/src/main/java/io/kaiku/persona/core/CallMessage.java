@@ -8,7 +8,6 @@ import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PublicKey;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.persona.proto.Body;
 import java.util.Optional;
 
@@ -30,20 +29,9 @@ record CallMessage(
   /** The maximum size of a body, which leaves room for the signatures in a sealed message. */
   static final int MAX_BYTES = 800;
 
-  private static final int KEY_BYTES = 32;
-  private static final int MAX_CONNECT_BYTES = 512;
-  private static final int MAX_ADDRESSES = 16;
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Body")
-          .maxBytes(MAX_BYTES)
-          .scalar(1)
-          .bytes(2, KEY_BYTES)
-          .bytes(3, Labels.MAX_BYTES)
-          .bytes(4, KEY_BYTES)
-          .bytes(5, KEY_BYTES)
-          .bytes(6, MAX_CONNECT_BYTES)
-          .repeatedBytes(7, MAX_ADDRESSES, MAX_BYTES)
-          .build();
+  static final int KEY_BYTES = 32;
+  static final int MAX_CONNECT_BYTES = 512;
+  static final int MAX_ADDRESSES = 16;
 
   enum Kind {
     REQUEST(1),
@@ -104,7 +92,7 @@ record CallMessage(
 
   /** Decodes a message, which must be of the expected kind and have the fields of that kind. */
   static CallMessage decode(Kind expected, Bytes encoded) throws MalformedException {
-    Body body = LIMITS.parse(encoded, Body.parser());
+    Body body = PersonaLimits.BODY.parse(encoded, Body.parser());
     if (body.getKind() != expected.code) {
       throw new MalformedException(
           "expected " + expected + ", not a message of kind " + body.getKind());

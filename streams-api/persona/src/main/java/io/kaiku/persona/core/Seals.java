@@ -9,7 +9,6 @@ import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.id.PublicKey;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.persona.proto.Signed;
 import java.nio.ByteBuffer;
 import java.util.Optional;
@@ -27,18 +26,10 @@ final class Seals {
   /** The size of every sealed message. */
   static final int BYTES = 1_024;
 
-  private static final int PLAINTEXT_BYTES = BYTES - Tags.BYTES - HpkeKeyPair.OVERHEAD_BYTES;
-  private static final int SIGNATURE_BYTES = 64;
+  static final int PLAINTEXT_BYTES = BYTES - Tags.BYTES - HpkeKeyPair.OVERHEAD_BYTES;
+  static final int SIGNATURE_BYTES = 64;
   private static final Bytes PERSONA_DOMAIN = Bytes.utf8("kaiku-call/1 persona:");
   private static final Bytes TRANSPORT_DOMAIN = Bytes.utf8("kaiku-call/1 transport:");
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Signed")
-          .maxBytes(PLAINTEXT_BYTES)
-          .bytes(1, CallMessage.MAX_BYTES)
-          .scalar(2)
-          .bytes(3, SIGNATURE_BYTES)
-          .bytes(4, SIGNATURE_BYTES)
-          .build();
 
   /**
    * A message that is ready to be sealed, any number of times.
@@ -138,7 +129,7 @@ final class Seals {
     if (end > plaintext.size()) {
       throw new MalformedException("the message is longer than its seal");
     }
-    Signed signed = LIMITS.parse(plaintext.slice(Short.BYTES, end), Signed.parser());
+    Signed signed = PersonaLimits.SIGNED.parse(plaintext.slice(Short.BYTES, end), Signed.parser());
     Bytes body = ProtoBytes.fromByteString(signed.getBody());
     CallMessage message = CallMessage.decode(kind, body);
     PublicKey sender = expectedSender.or(message::persona).orElseThrow();

@@ -10,7 +10,6 @@ import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.id.PublicKey;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.record.SignedEnvelope;
 import io.kaiku.persona.proto.CardPayload;
 import java.util.ArrayList;
@@ -29,23 +28,11 @@ public record SignedCard(PublicKey persona, Bytes cardKey, Content content, Byte
   public static final int MAX_DOORS = 4;
   static final int MAX_BYTES = 2_560;
 
-  private static final int MAX_DOOR_BYTES = 256;
+  static final int MAX_DOOR_BYTES = 256;
   private static final String DOMAIN = "kaiku-persona-card";
   private static final Bytes PAYLOAD_TYPE = Bytes.utf8("/kaiku/card/1");
   private static final String TEXT_PREFIX = "kaiku-card:";
   private static final String TEXT_VERSION = "1:";
-
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Card")
-          .maxBytes(MAX_BYTES)
-          .bytes(1, Labels.MAX_BYTES)
-          .repeatedBytes(2, MAX_LABELS, Labels.MAX_BYTES)
-          .bytes(3, HpkeKeyPair.KEY_BYTES)
-          .repeatedBytes(4, MAX_LABELS, Labels.MAX_BYTES)
-          .repeatedBytes(5, MAX_DOORS, MAX_DOOR_BYTES)
-          .scalar(6)
-          .scalar(7)
-          .build();
 
   /**
    * What the persona chooses to state.
@@ -121,7 +108,8 @@ public record SignedCard(PublicKey persona, Bytes cardKey, Content content, Byte
         || envelope.signerKey().type() != KeyType.ED25519) {
       throw new MalformedException("the card has an unknown payload type or key type");
     }
-    CardPayload payload = LIMITS.parse(envelope.payload(), CardPayload.parser());
+    CardPayload payload =
+        PersonaLimits.CARD_PAYLOAD.parse(envelope.payload(), CardPayload.parser());
     if (payload.getCardKey().size() != HpkeKeyPair.KEY_BYTES) {
       throw new MalformedException("the card has no X25519 key");
     }

@@ -4,7 +4,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.record.SignedEnvelope;
 import io.kaiku.persona.proto.OfferPayload;
 
@@ -20,14 +19,6 @@ public record SignedOffer(SignedCard card, String service, String terms, long is
 
   private static final String DOMAIN = "kaiku-persona-offer";
   private static final Bytes PAYLOAD_TYPE = Bytes.utf8("/kaiku/offer/1");
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Offer")
-          .maxBytes(MAX_BYTES)
-          .bytes(1, SignedCard.MAX_BYTES)
-          .bytes(2, Labels.MAX_BYTES)
-          .bytes(3, MAX_TERMS_BYTES)
-          .scalar(4)
-          .build();
 
   /** Returns whether a message claims to be an offer. */
   static boolean isOffer(Bytes message) {
@@ -55,7 +46,8 @@ public record SignedOffer(SignedCard card, String service, String terms, long is
   /** Decodes a message for which {@link #isOffer} holds, and verifies both of its signatures. */
   static SignedOffer decode(Bytes message) throws MalformedException {
     SignedEnvelope envelope = SignedEnvelope.open(message.slice(PREFIX.size()), DOMAIN);
-    OfferPayload payload = LIMITS.parse(envelope.payload(), OfferPayload.parser());
+    OfferPayload payload =
+        PersonaLimits.OFFER_PAYLOAD.parse(envelope.payload(), OfferPayload.parser());
     SignedCard card = SignedCard.decode(ProtoBytes.fromByteString(payload.getCard()));
     if (!envelope.payloadType().equals(PAYLOAD_TYPE)
         || !envelope.signerKey().equals(card.persona())) {

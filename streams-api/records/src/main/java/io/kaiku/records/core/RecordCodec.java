@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.records.proto.EntryVersion;
 import io.kaiku.records.proto.RecordsRequest;
 import io.kaiku.records.proto.RecordsResponse;
@@ -19,26 +18,7 @@ public final class RecordCodec {
   /** The maximum size of a message: a page and 256 versions. */
   public static final int MAX_BYTES = 80 << 10;
 
-  private static final int HASH_BYTES = 32;
-  private static final ProtoLimits VERSION =
-      ProtoLimits.message("EntryVersion").scalar(1).scalar(2).bytes(3, HASH_BYTES).build();
-  private static final ProtoLimits REQUEST =
-      ProtoLimits.message("RecordsRequest")
-          .maxBytes(MAX_BYTES)
-          .scalar(1)
-          .bytes(2, HASH_BYTES)
-          .repeated(3, SlotMap.SLOTS, VERSION)
-          .scalar(4)
-          .repeatedBytes(5, SlotMap.SLOTS, SignedEntry.MAX_BYTES)
-          .build();
-  private static final ProtoLimits RESPONSE =
-      ProtoLimits.message("RecordsResponse")
-          .maxBytes(MAX_BYTES)
-          .scalar(1)
-          .scalar(2)
-          .repeated(3, SlotMap.SLOTS, VERSION)
-          .repeatedBytes(4, SlotMap.SLOTS, SignedEntry.MAX_BYTES)
-          .build();
+  static final int HASH_BYTES = 32;
 
   private RecordCodec() {}
 
@@ -75,7 +55,7 @@ public final class RecordCodec {
 
   /** Decodes a request. */
   public static RecordMessage decodeRequest(Bytes encoded) throws MalformedException {
-    RecordsRequest request = REQUEST.parse(encoded, RecordsRequest.parser());
+    RecordsRequest request = WireLimits.RECORDS_REQUEST.parse(encoded, RecordsRequest.parser());
     return switch (request.getType()) {
       case GET -> {
         if (request.getOffset() < 0 || request.getOffset() >= SlotMap.SLOTS) {
@@ -99,7 +79,7 @@ public final class RecordCodec {
 
   /** Decodes a response. An unknown status is a rejection. */
   public static RecordMessage.Response decodeResponse(Bytes encoded) throws MalformedException {
-    RecordsResponse response = RESPONSE.parse(encoded, RecordsResponse.parser());
+    RecordsResponse response = WireLimits.RECORDS_RESPONSE.parse(encoded, RecordsResponse.parser());
     return new RecordMessage.Response(
         decodeOutcome(response.getStatus()),
         checkTime(response.getClockMs()),

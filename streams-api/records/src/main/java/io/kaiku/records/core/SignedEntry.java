@@ -5,7 +5,6 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.record.SignedEnvelope;
 import io.kaiku.records.proto.EntryPayload;
 
@@ -23,13 +22,6 @@ public record SignedEntry(SignedGrant grant, SlotVersion version, Bytes value, B
 
   private static final String DOMAIN = "kaiku-record-entry";
   private static final Bytes PAYLOAD_TYPE = Bytes.utf8("/kaiku/entry/1");
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Entry")
-          .unknown(0, 0)
-          .bytes(1, SignedGrant.MAX_BYTES)
-          .scalar(2)
-          .bytes(3, MAX_VALUE_BYTES)
-          .build();
 
   /** Decodes and verifies entries: {@link #decode}, or in a simulation a cache in front of it. */
   @FunctionalInterface
@@ -52,7 +44,8 @@ public record SignedEntry(SignedGrant grant, SlotVersion version, Bytes value, B
   /** Decodes a signed envelope, and verifies it and its grant. */
   public static SignedEntry decode(Bytes encoded) throws MalformedException {
     SignedEnvelope envelope = Envelopes.open(encoded, MAX_BYTES, DOMAIN, PAYLOAD_TYPE);
-    EntryPayload payload = LIMITS.parse(envelope.payload(), EntryPayload.parser());
+    EntryPayload payload =
+        WireLimits.ENTRY_PAYLOAD.parse(envelope.payload(), EntryPayload.parser());
     SignedGrant grant = SignedGrant.decode(ProtoBytes.fromByteString(payload.getGrant()));
     if (!grant.writer().equals(envelope.signer())) {
       throw new MalformedException("the entry was not signed by the writer that its grant names");

@@ -5,7 +5,6 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.record.SignedEnvelope;
 import io.kaiku.records.proto.GrantPayload;
 
@@ -26,15 +25,6 @@ public record SignedGrant(
 
   private static final String DOMAIN = "kaiku-record-grant";
   private static final Bytes PAYLOAD_TYPE = Bytes.utf8("/kaiku/grant/1");
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Grant")
-          .unknown(0, 0)
-          .bytes(1, RecordKey.MAX_NAME_LENGTH)
-          .scalar(2)
-          .bytes(3, 64)
-          .scalar(4)
-          .scalar(5)
-          .build();
 
   /** Checks and signs a grant. */
   public static SignedGrant sign(
@@ -57,7 +47,8 @@ public record SignedGrant(
   /** Decodes and verifies a signed envelope. */
   public static SignedGrant decode(Bytes encoded) throws MalformedException {
     SignedEnvelope envelope = Envelopes.open(encoded, MAX_BYTES, DOMAIN, PAYLOAD_TYPE);
-    GrantPayload payload = LIMITS.parse(envelope.payload(), GrantPayload.parser());
+    GrantPayload payload =
+        WireLimits.GRANT_PAYLOAD.parse(envelope.payload(), GrantPayload.parser());
     PeerId writer = PeerId.fromBytes(ProtoBytes.fromByteString(payload.getWriter()));
     check(payload.getSlot(), writer, payload.getNotBeforeMs(), payload.getExpiresMs());
     return new SignedGrant(

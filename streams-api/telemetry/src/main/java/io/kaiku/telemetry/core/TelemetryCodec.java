@@ -7,7 +7,6 @@ import com.google.protobuf.ByteString;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.telemetry.core.TelemetryMessage.Accepted;
 import io.kaiku.telemetry.core.TelemetryMessage.Collect;
 import io.kaiku.telemetry.core.TelemetryMessage.Collected;
@@ -15,8 +14,6 @@ import io.kaiku.telemetry.core.TelemetryMessage.Refused;
 import io.kaiku.telemetry.core.TelemetryMessage.Upload;
 import io.kaiku.telemetry.core.TelemetryMessage.Verified;
 import io.kaiku.telemetry.core.TelemetryMessage.Verify;
-import io.kaiku.telemetry.core.prio3.Field128;
-import io.kaiku.telemetry.core.prio3.Prio3Histogram;
 import io.kaiku.telemetry.proto.ReportSet;
 import io.kaiku.telemetry.proto.TelemetryRequest;
 import io.kaiku.telemetry.proto.TelemetryResponse;
@@ -35,33 +32,6 @@ public final class TelemetryCodec {
   public static final int MAX_UPLOAD_BYTES = 8 << 10;
   public static final int MAX_REQUEST_BYTES = 64 << 10;
   public static final int MAX_RESPONSE_BYTES = 8 << 10;
-
-  private static final ProtoLimits REQUEST =
-      ProtoLimits.message("TelemetryRequest")
-          .maxBytes(MAX_REQUEST_BYTES)
-          .bytes(1, TaskConfig.ID_BYTES)
-          .scalar(2)
-          .bytes(3, MAX_UPLOAD_BYTES)
-          .nested(
-              4,
-              ProtoLimits.message("VerifyRequest")
-                  .scalar(1)
-                  .repeatedBytes(2, TelemetryMessage.MAX_JOB_REPORTS, 1 << 10)
-                  .build())
-          .nested(5, ProtoLimits.message("ReportSet").scalar(1).bytes(2, 32).build())
-          .build();
-
-  private static final ProtoLimits RESPONSE =
-      ProtoLimits.message("TelemetryResponse")
-          .maxBytes(MAX_RESPONSE_BYTES)
-          .scalar(1)
-          .nested(
-              2,
-              ProtoLimits.message("VerifyResponse")
-                  .repeatedBytes(1, TelemetryMessage.MAX_JOB_REPORTS, Prio3Histogram.SEED_BYTES)
-                  .build())
-          .bytes(3, TaskParameters.MAX_BUCKETS * Field128.BYTES)
-          .build();
 
   private TelemetryCodec() {}
 
@@ -90,7 +60,8 @@ public final class TelemetryCodec {
   }
 
   public static TelemetryMessage decodeRequest(Bytes encoded) throws MalformedException {
-    TelemetryRequest request = REQUEST.parse(encoded, TelemetryRequest.parser());
+    TelemetryRequest request =
+        WireLimits.TELEMETRY_REQUEST.parse(encoded, TelemetryRequest.parser());
     Bytes taskId = fromByteString(request.getTaskId());
     long period = request.getPeriod();
     return switch (request.getKindCase()) {
@@ -108,7 +79,8 @@ public final class TelemetryCodec {
   }
 
   public static TelemetryMessage decodeResponse(Bytes encoded) throws MalformedException {
-    TelemetryResponse response = RESPONSE.parse(encoded, TelemetryResponse.parser());
+    TelemetryResponse response =
+        WireLimits.TELEMETRY_RESPONSE.parse(encoded, TelemetryResponse.parser());
     return switch (response.getKindCase()) {
       case STATUS ->
           response.getStatus() == 0

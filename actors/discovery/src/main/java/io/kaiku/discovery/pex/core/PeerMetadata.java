@@ -7,7 +7,6 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.record.SignedEnvelope;
 import io.kaiku.kernel.text.Printable;
 import java.nio.charset.StandardCharsets;
@@ -27,15 +26,6 @@ public record PeerMetadata(PeerId peerId, long seq, String network, String dataC
 
   private static final String DOMAIN = "kaiku-peer-card";
   private static final Bytes PAYLOAD_TYPE = Bytes.utf8("kaiku/card");
-
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Card")
-          .maxBytes(512)
-          .bytes(1, 64)
-          .scalar(2)
-          .bytes(3, MAX_LABEL_BYTES)
-          .bytes(4, MAX_LABEL_BYTES)
-          .build();
 
   public PeerMetadata {
     requireLabel("network", network);
@@ -71,7 +61,7 @@ public record PeerMetadata(PeerId peerId, long seq, String network, String dataC
     if (!opened.payloadType().equals(PAYLOAD_TYPE)) {
       throw new MalformedException("the envelope does not contain peer metadata");
     }
-    var metadata = LIMITS.parse(opened.payload(), Card.parser());
+    var metadata = PexLimits.CARD.parse(opened.payload(), Card.parser());
     var peerId = PeerId.fromBytes(ProtoBytes.fromByteString(metadata.getPeerId()));
     if (!peerId.matches(opened.signerKey())) {
       throw new MalformedException("the metadata of " + peerId + " is signed by another key");

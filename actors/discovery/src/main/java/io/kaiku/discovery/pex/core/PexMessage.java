@@ -5,8 +5,6 @@ import io.kaiku.discovery.pex.proto.Exchange;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
-import io.kaiku.kernel.record.SignedEnvelope;
 import java.util.List;
 
 /**
@@ -29,19 +27,6 @@ public record PexMessage(List<PexEntry> entries) {
   /** The maximum total size of the envelopes in a message. */
   static final int MAX_ENTRY_BYTES = MAX_BYTES - MAX_ENTRIES * ENTRY_OVERHEAD;
 
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Exchange")
-          .maxBytes(MAX_BYTES)
-          .repeated(
-              1,
-              MAX_ENTRIES,
-              ProtoLimits.message("Entry")
-                  .maxBytes(MAX_BYTES)
-                  .bytes(1, SignedEnvelope.MAX_SIZE)
-                  .bytes(2, SignedEnvelope.MAX_SIZE)
-                  .build())
-          .build();
-
   public PexMessage {
     entries = List.copyOf(entries);
   }
@@ -60,7 +45,7 @@ public record PexMessage(List<PexEntry> entries) {
 
   /** Decodes a message without verifying its signatures. */
   public static PexMessage decode(Bytes bytes) throws MalformedException {
-    var message = LIMITS.parse(bytes, Exchange.parser());
+    var message = PexLimits.EXCHANGE.parse(bytes, Exchange.parser());
     return new PexMessage(
         message.getEntriesList().stream()
             .map(

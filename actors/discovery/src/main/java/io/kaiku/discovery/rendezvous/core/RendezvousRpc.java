@@ -4,7 +4,6 @@ import io.kaiku.discovery.rendezvous.proto.RendezvousMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.record.SignedEnvelope;
 import io.kaiku.kernel.record.SignedRecord;
 import java.util.ArrayList;
@@ -151,7 +150,8 @@ public sealed interface RendezvousRpc {
    *     signature checks
    */
   static RendezvousRpc decode(Bytes bytes, int maxRecords) throws MalformedException {
-    RendezvousMessage message = Limits.MESSAGE.parse(bytes, RendezvousMessage.parser());
+    RendezvousMessage message =
+        RendezvousLimits.RENDEZVOUS_MESSAGE.parse(bytes, RendezvousMessage.parser());
     int type = message.hasType() ? message.getType() : -1;
     return switch (type) {
       case 0 -> fromProto(message.getRegister());
@@ -190,57 +190,5 @@ public sealed interface RendezvousRpc {
       // INVALID_SIGNED_PEER_RECORD, and a client skips the registration.
     }
     return new Register(register.getNs(), record, verified, register.getTtl());
-  }
-
-  /** The size limits that are checked before parsing. */
-  final class Limits {
-    private static final ProtoLimits REGISTER =
-        ProtoLimits.message("Register")
-            .maxBytes(MAX_REQUEST_BYTES)
-            .bytes(1, MAX_NAMESPACE)
-            .bytes(2, SignedEnvelope.MAX_SIZE)
-            .scalar(3)
-            .build();
-
-    static final ProtoLimits MESSAGE =
-        ProtoLimits.message("RendezvousMessage")
-            .maxBytes(MAX_RESPONSE_BYTES)
-            .maxFields(6 * MAX_REGISTRATIONS)
-            .scalar(1)
-            .nested(2, REGISTER)
-            .nested(
-                3,
-                ProtoLimits.message("RegisterResponse")
-                    .maxBytes(MAX_REQUEST_BYTES)
-                    .scalar(1)
-                    .bytes(2, MAX_REQUEST_BYTES)
-                    .scalar(3)
-                    .build())
-            .nested(
-                4,
-                ProtoLimits.message("Unregister")
-                    .maxBytes(MAX_REQUEST_BYTES)
-                    .bytes(1, MAX_NAMESPACE)
-                    .build())
-            .nested(
-                5,
-                ProtoLimits.message("Discover")
-                    .maxBytes(MAX_REQUEST_BYTES)
-                    .bytes(1, MAX_NAMESPACE)
-                    .scalar(2)
-                    .bytes(3, MAX_COOKIE)
-                    .build())
-            .nested(
-                6,
-                ProtoLimits.message("DiscoverResponse")
-                    .maxBytes(MAX_RESPONSE_BYTES)
-                    .repeated(1, MAX_REGISTRATIONS, REGISTER)
-                    .bytes(2, MAX_COOKIE)
-                    .scalar(3)
-                    .bytes(4, MAX_REQUEST_BYTES)
-                    .build())
-            .build();
-
-    private Limits() {}
   }
 }

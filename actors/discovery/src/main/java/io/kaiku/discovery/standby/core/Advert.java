@@ -8,7 +8,6 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.record.SignedEnvelope;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -32,28 +31,10 @@ public record Advert(
     List<Multiaddr> addresses,
     List<Successor> successors) {
   static final int MAX_SUCCESSORS = 2;
-  private static final int MAX_ADDRESSES = 6;
-  private static final int MAX_ADDRESS_BYTES = 300;
+  static final int MAX_ADDRESSES = 6;
+  static final int MAX_ADDRESS_BYTES = 300;
   private static final String DOMAIN = "kaiku-standby-advert";
   private static final Bytes PAYLOAD_TYPE = Bytes.utf8("kaiku/standby");
-
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("AdvertPayload")
-          .maxBytes(SignedEnvelope.MAX_SIZE)
-          .bytes(1, 64)
-          .scalar(2)
-          .scalar(3)
-          .scalar(4)
-          .repeatedBytes(5, MAX_ADDRESSES, MAX_ADDRESS_BYTES)
-          .repeated(
-              6,
-              MAX_SUCCESSORS,
-              ProtoLimits.message("Successor")
-                  .maxBytes(SignedEnvelope.MAX_SIZE)
-                  .bytes(1, 64)
-                  .repeatedBytes(2, MAX_ADDRESSES, MAX_ADDRESS_BYTES)
-                  .build())
-          .build();
 
   /** A dedicated server and its addresses. */
   public record Successor(PeerId peer, List<Multiaddr> addresses) {
@@ -97,7 +78,7 @@ public record Advert(
     if (!opened.payloadType().equals(PAYLOAD_TYPE)) {
       throw new MalformedException("the envelope does not contain the advert of a standby");
     }
-    var payload = LIMITS.parse(opened.payload(), AdvertPayload.parser());
+    var payload = StandbyLimits.ADVERT_PAYLOAD.parse(opened.payload(), AdvertPayload.parser());
     List<Successor> successors = new ArrayList<>();
     for (var successor : payload.getSuccessorsList()) {
       successors.add(

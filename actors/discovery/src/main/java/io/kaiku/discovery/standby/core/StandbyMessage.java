@@ -4,7 +4,6 @@ import io.kaiku.discovery.standby.proto.Gossip;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.record.SignedEnvelope;
 import java.util.List;
 
@@ -17,24 +16,10 @@ public record StandbyMessage(List<Item> items, boolean isBusy) {
   static final StandbyMessage BUSY = new StandbyMessage(List.of(), true);
 
   static final int MAX_ITEMS = 8;
-  private static final int MAX_ITEM_BYTES = SignedEnvelope.MAX_SIZE + 16;
+  static final int MAX_ITEM_BYTES = SignedEnvelope.MAX_SIZE + 16;
 
   /** The maximum size of a message, without the length prefix. */
   public static final int MAX_BYTES = MAX_ITEMS * (MAX_ITEM_BYTES + 4);
-
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("Gossip")
-          .maxBytes(MAX_BYTES)
-          .repeated(
-              1,
-              MAX_ITEMS,
-              ProtoLimits.message("Entry")
-                  .maxBytes(MAX_ITEM_BYTES)
-                  .bytes(1, SignedEnvelope.MAX_SIZE)
-                  .scalar(2)
-                  .build())
-          .scalar(2)
-          .build();
 
   /**
    * The unverified envelope of an {@link Advert}.
@@ -61,7 +46,7 @@ public record StandbyMessage(List<Item> items, boolean isBusy) {
 
   /** Decodes a message without verifying its signatures. */
   public static StandbyMessage decode(Bytes bytes) throws MalformedException {
-    var message = LIMITS.parse(bytes, Gossip.parser());
+    var message = StandbyLimits.GOSSIP.parse(bytes, Gossip.parser());
     return new StandbyMessage(
         message.getEntriesList().stream()
             .map(

@@ -4,7 +4,6 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.nat.proto.DialBack;
 import io.kaiku.nat.proto.DialBackResponse;
 import io.kaiku.nat.proto.DialDataRequest;
@@ -134,7 +133,7 @@ public sealed interface AutonatMessage {
 
   /** Decodes a message of {@link #DIAL_REQUEST}. */
   static AutonatMessage decode(Bytes bytes) throws MalformedException {
-    DialMessage message = Schema.MESSAGE.parse(bytes, DialMessage.parser());
+    DialMessage message = AutonatLimits.DIAL_MESSAGE.parse(bytes, DialMessage.parser());
     return switch (message.getMessageCase()) {
       case REQUEST -> {
         List<Multiaddr> addresses = new ArrayList<>();
@@ -173,47 +172,11 @@ public sealed interface AutonatMessage {
 
   /** Decodes the server's message on {@link #DIAL_BACK} and returns its nonce. */
   static long decodeDialBack(Bytes bytes) throws MalformedException {
-    return Schema.DIAL_BACK.parse(bytes, DialBack.parser()).getNonce();
+    return AutonatLimits.DIAL_BACK.parse(bytes, DialBack.parser()).getNonce();
   }
 
   /** Encodes the client's acknowledgement of a nonce. */
   static Bytes encodeDialBackResponse() {
     return ProtoBytes.encode(DialBackResponse.getDefaultInstance());
-  }
-
-  /** The size limits of the protobuf messages. */
-  final class Schema {
-    private static final ProtoLimits MESSAGE =
-        ProtoLimits.message("Message")
-            .maxBytes(MAX_BYTES)
-            .nested(
-                1,
-                ProtoLimits.message("DialRequest")
-                    .maxBytes(MAX_BYTES)
-                    .repeatedBytes(1, MAX_ADDRESSES, Multiaddr.MAX_SIZE)
-                    .scalar(2)
-                    .build())
-            .nested(
-                2,
-                ProtoLimits.message("DialResponse")
-                    .maxBytes(64)
-                    .scalar(1)
-                    .scalar(2)
-                    .scalar(3)
-                    .build())
-            .nested(
-                3, ProtoLimits.message("DialDataRequest").maxBytes(64).scalar(1).scalar(2).build())
-            .nested(
-                4,
-                ProtoLimits.message("DialDataResponse")
-                    .maxBytes(MAX_BYTES)
-                    .bytes(1, MAX_CHUNK_BYTES)
-                    .build())
-            .build();
-
-    private static final ProtoLimits DIAL_BACK =
-        ProtoLimits.message("DialBack").maxBytes(64).scalar(1).build();
-
-    private Schema() {}
   }
 }

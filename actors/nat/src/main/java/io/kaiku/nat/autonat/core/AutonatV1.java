@@ -6,7 +6,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.nat.autonat.core.AutonatMessage.Outcome;
 import io.kaiku.nat.autonat.core.AutonatMessage.Response;
 import io.kaiku.nat.proto.MessageV1;
@@ -26,24 +25,6 @@ public final class AutonatV1 {
   private static final int OK = 0;
   private static final int DIAL_ERROR = 100;
   private static final int DIAL_REFUSED = 101;
-
-  private static final ProtoLimits LIMITS =
-      limits("Message")
-          .scalar(1)
-          .nested(
-              2,
-              limits("Dial")
-                  .nested(
-                      1,
-                      limits("PeerInfo")
-                          .bytes(1, 128)
-                          .repeatedBytes(2, 128, Multiaddr.MAX_SIZE)
-                          .build())
-                  .build())
-          .nested(
-              3,
-              limits("DialResponse").scalar(1).bytes(2, 1_024).bytes(3, Multiaddr.MAX_SIZE).build())
-          .build();
 
   private AutonatV1() {}
 
@@ -66,7 +47,8 @@ public final class AutonatV1 {
    */
   public static AutonatMessage decodeRequest(Bytes bytes, PeerId from, Multiaddr source)
       throws MalformedException {
-    MessageV1.Peer peer = LIMITS.parse(bytes, MessageV1.parser()).getDial().getPeer();
+    MessageV1.Peer peer =
+        AutonatLimits.MESSAGE_V1.parse(bytes, MessageV1.parser()).getDial().getPeer();
     if (!ProtoBytes.fromByteString(peer.getId()).equals(from.bytes())) {
       throw new MalformedException("the AutoNAT request names a peer other than its sender");
     }
@@ -100,7 +82,8 @@ public final class AutonatV1 {
   /** Decodes the response for an address. A success at any other address counts as a refusal. */
   public static AutonatMessage decodeResponse(Bytes bytes, Multiaddr requested)
       throws MalformedException {
-    MessageV1.Response response = LIMITS.parse(bytes, MessageV1.parser()).getResponse();
+    MessageV1.Response response =
+        AutonatLimits.MESSAGE_V1.parse(bytes, MessageV1.parser()).getResponse();
     Multiaddr reached =
         AutonatMessage.addressOrEmpty(ProtoBytes.fromByteString(response.getAddr()));
     Outcome outcome =
@@ -111,9 +94,5 @@ public final class AutonatV1 {
           default -> Outcome.INTERNAL_ERROR;
         };
     return new Response(outcome, 0);
-  }
-
-  private static ProtoLimits.Builder limits(String name) {
-    return ProtoLimits.message(name).maxBytes(AutonatMessage.MAX_BYTES);
   }
 }

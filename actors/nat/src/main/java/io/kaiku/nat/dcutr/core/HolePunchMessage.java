@@ -4,7 +4,6 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.nat.proto.HolePunch;
 import io.kaiku.reach.Port;
 import io.kaiku.reach.nat.Nat;
@@ -60,16 +59,6 @@ public sealed interface HolePunchMessage {
             Filtering.ENDPOINT_INDEPENDENT,
             Filtering.ADDRESS_DEPENDENT,
             Filtering.PORT_DEPENDENT);
-
-    private static final ProtoLimits LIMITS =
-        ProtoLimits.message("HolePunch")
-            .maxBytes(MAX_BYTES)
-            .scalar(1)
-            .repeatedBytes(2, 128, Multiaddr.MAX_SIZE)
-            .bytes(7001, TOKEN_BYTES)
-            .bytes(7002, 128)
-            .scalar(7003)
-            .build();
 
     /** Returns whether the sender is a Kaiku peer, which responds to connectivity checks. */
     public boolean isKaiku() {
@@ -136,7 +125,7 @@ public sealed interface HolePunchMessage {
 
   /** Decodes a message after checking its size limits. */
   static HolePunchMessage decode(Bytes bytes) throws MalformedException {
-    HolePunch message = Connect.LIMITS.parse(bytes, HolePunch.parser());
+    HolePunch message = DcutrLimits.HOLE_PUNCH.parse(bytes, HolePunch.parser());
     return switch (message.getType()) {
       case Connect.TYPE -> Connect.of(message);
       case Sync.TYPE -> new Sync();

@@ -5,7 +5,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.nat.proto.HopMessage;
 import io.kaiku.nat.proto.RelayedPeer;
 import io.kaiku.nat.proto.Reservation;
@@ -143,7 +142,7 @@ public sealed interface RelayMessage {
 
   /** Decodes a message of the hop protocol, given the current Unix time. */
   static RelayMessage decodeHop(Bytes bytes, long nowSeconds) throws MalformedException {
-    HopMessage message = Schema.HOP.parse(bytes, HopMessage.parser());
+    HopMessage message = RelayMessageLimits.HOP_MESSAGE.parse(bytes, HopMessage.parser());
     return switch (message.hasType() ? message.getType() : -1) {
       case Schema.HOP_RESERVE -> new Reserve();
       case Schema.HOP_CONNECT -> new HopConnect(fromProto(message.getPeer()));
@@ -169,7 +168,7 @@ public sealed interface RelayMessage {
 
   /** Decodes a message of the stop protocol. */
   static RelayMessage decodeStop(Bytes bytes) throws MalformedException {
-    StopMessage message = Schema.STOP.parse(bytes, StopMessage.parser());
+    StopMessage message = RelayMessageLimits.STOP_MESSAGE.parse(bytes, StopMessage.parser());
     CircuitLimit limit = CircuitLimit.fromProto(message.getLimit());
     return switch (message.hasType() ? message.getType() : -1) {
       case Schema.STOP_CONNECT -> new StopConnect(fromProto(message.getPeer()), limit);
@@ -189,7 +188,7 @@ public sealed interface RelayMessage {
     return PeerId.fromBytes(ProtoBytes.fromByteString(peer.getId()));
   }
 
-  /** The enum values and size limits of the protobuf messages. */
+  /** The enum values of the protobuf messages. */
   final class Schema {
     private static final int HOP_RESERVE = 0;
     private static final int HOP_CONNECT = 1;
@@ -197,43 +196,6 @@ public sealed interface RelayMessage {
     private static final int STOP_CONNECT = 0;
     private static final int STOP_STATUS = 1;
     private static final int OK = 100;
-    private static final int MAX_ADDRESSES = 64;
-
-    private static final ProtoLimits PEER =
-        ProtoLimits.message("Peer")
-            .maxBytes(MAX_BYTES)
-            .bytes(1, 128)
-            .repeatedBytes(2, MAX_ADDRESSES, Multiaddr.MAX_SIZE)
-            .build();
-
-    private static final ProtoLimits LIMIT =
-        ProtoLimits.message("Limit").maxBytes(64).scalar(1).scalar(2).build();
-
-    private static final ProtoLimits HOP =
-        ProtoLimits.message("HopMessage")
-            .maxBytes(MAX_BYTES)
-            .scalar(1)
-            .nested(2, PEER)
-            .nested(
-                3,
-                ProtoLimits.message("Reservation")
-                    .maxBytes(MAX_BYTES)
-                    .scalar(1)
-                    .repeatedBytes(2, MAX_ADDRESSES, Multiaddr.MAX_SIZE)
-                    .bytes(3, MAX_BYTES)
-                    .build())
-            .nested(4, LIMIT)
-            .scalar(5)
-            .build();
-
-    private static final ProtoLimits STOP =
-        ProtoLimits.message("StopMessage")
-            .maxBytes(MAX_BYTES)
-            .scalar(1)
-            .nested(2, PEER)
-            .nested(3, LIMIT)
-            .scalar(4)
-            .build();
 
     private Schema() {}
   }

@@ -5,7 +5,6 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
-import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.kernel.record.SignedEnvelope;
 import io.kaiku.nat.proto.ReservationVoucher;
 
@@ -13,14 +12,6 @@ import io.kaiku.nat.proto.ReservationVoucher;
 public final class Voucher {
   private static final String DOMAIN = "libp2p-relay-rsvp";
   private static final Bytes TYPE = Bytes.fromHex("0302");
-
-  private static final ProtoLimits LIMITS =
-      ProtoLimits.message("ReservationVoucher")
-          .maxBytes(512)
-          .bytes(1, 128)
-          .bytes(2, 128)
-          .scalar(3)
-          .build();
 
   private Voucher() {}
 
@@ -39,7 +30,9 @@ public final class Voucher {
   public static void verify(Bytes voucher, PeerId relay, PeerId peer, long nowSeconds)
       throws MalformedException {
     SignedEnvelope envelope = SignedEnvelope.open(voucher, DOMAIN);
-    ReservationVoucher payload = LIMITS.parse(envelope.payload(), ReservationVoucher.parser());
+    ReservationVoucher payload =
+        RelayMessageLimits.RESERVATION_VOUCHER.parse(
+            envelope.payload(), ReservationVoucher.parser());
     if (!PeerId.of(envelope.signerKey()).equals(relay)
         || !ProtoBytes.fromByteString(payload.getRelay()).equals(relay.bytes())
         || !ProtoBytes.fromByteString(payload.getPeer()).equals(peer.bytes())) {
