@@ -3,6 +3,7 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.node.metrics.LogThrottle;
 import java.util.List;
 import java.util.Optional;
@@ -21,8 +22,7 @@ import org.slf4j.LoggerFactory;
  */
 final class StoreSupervisor {
   private static final Logger LOG = LoggerFactory.getLogger(StoreSupervisor.class);
-  private static final long MIN_DELAY_MS = 100;
-  private static final long MAX_DELAY_MS = 10_000;
+  private static final Backoff BACKOFF = new Backoff(100, 10_000);
 
   /** How long a store must have worked for the back-off to start anew. */
   private static final long STABLE_MS = 60_000;
@@ -123,7 +123,7 @@ final class StoreSupervisor {
   }
 
   private synchronized long nextDelayMs() {
-    delayMs = Math.clamp(2 * delayMs, MIN_DELAY_MS, MAX_DELAY_MS);
+    delayMs = BACKOFF.nextMs(delayMs);
     return delayMs;
   }
 
@@ -156,7 +156,7 @@ final class StoreSupervisor {
   /** Logs each new cause until the back-off is at its limit, and otherwise one in a minute. */
   private synchronized void report(String cause) {
     boolean isDue = failureLog.record(1, KeeperActor.monotonicMs()) > 0;
-    if (isDue || (delayMs < MAX_DELAY_MS && !cause.equals(failure))) {
+    if (isDue || (delayMs < BACKOFF.maxMs() && !cause.equals(failure))) {
       LOG.error("the keeper refuses requests until it has reopened its store: {}", cause);
       failureLogged = true;
     }

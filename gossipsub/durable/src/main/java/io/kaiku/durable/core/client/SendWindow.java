@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.kernel.limit.Backoff;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Iterator;
@@ -22,8 +23,7 @@ final class SendWindow {
   /** The time within which an acknowledgement is prompt. */
   static final long PROMPT_MS = 500;
 
-  static final long MIN_TIMEOUT_MS = 2_000;
-  private static final long MAX_TIMEOUT_MS = 16_000;
+  private static final Backoff TIMEOUTS = new Backoff(2_000, 16_000);
 
   /** The last event that was sent or needs no sending. */
   long sentUpTo;
@@ -35,7 +35,7 @@ final class SendWindow {
   private long bytes;
   private long pathBytes;
   private long maxBytes = MIN_BYTES;
-  private long timeoutMs = MIN_TIMEOUT_MS;
+  private long timeoutMs = TIMEOUTS.minMs();
 
   /** When the oldest batch was sent, or its predecessor was acknowledged if that was later. */
   private long waitingSinceMs;
@@ -60,7 +60,7 @@ final class SendWindow {
 
   void onAcknowledged(Ranges events, long leastRoundTripMs, long nowMs) {
     if (!inFlight.isEmpty() && events.contains(inFlight.getFirst().last)) {
-      timeoutMs = Math.clamp(2 * (nowMs - waitingSinceMs), MIN_TIMEOUT_MS, MAX_TIMEOUT_MS);
+      timeoutMs = TIMEOUTS.nextMs(nowMs - waitingSinceMs);
       waitingSinceMs = nowMs;
     }
     for (Iterator<Sent> all = inFlight.iterator(); all.hasNext(); ) {
@@ -79,7 +79,7 @@ final class SendWindow {
 
   /** Ends the back-off, because a refusal shows that batches arrive. */
   void onRefused() {
-    timeoutMs = MIN_TIMEOUT_MS;
+    timeoutMs = TIMEOUTS.minMs();
   }
 
   /** Starts again at the first batch that the keeper has not acknowledged, if that is overdue. */
@@ -93,7 +93,7 @@ final class SendWindow {
       sentUpTo = 0;
       stableSent = 0;
       maxBytes = MIN_BYTES;
-      timeoutMs = Math.min(MAX_TIMEOUT_MS, 2 * timeoutMs);
+      timeoutMs = TIMEOUTS.nextMs(timeoutMs);
     }
   }
 }

@@ -16,6 +16,7 @@ import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -50,7 +51,7 @@ final class StreamReader {
   private static final long WAIT_MS = 2_000;
   private static final long POLL_MS = 1_000;
   private static final long TIMEOUT_MS = 3_000;
-  private static final long MAX_TIMEOUT_MS = 48_000;
+  private static final Backoff TIMEOUTS = new Backoff(TIMEOUT_MS, 48_000);
 
   /**
    * The most streams that are wanted although they have no known news. That saves a round trip for
@@ -346,7 +347,7 @@ final class StreamReader {
   private void request(PeerId keeper, Source source, long nowMs, Outbox<DurableMessage, ?, ?> out) {
     if (source.request != 0) {
       source.request = 0;
-      source.timeoutMs = Math.min(MAX_TIMEOUT_MS, 2 * source.timeoutMs);
+      source.timeoutMs = TIMEOUTS.nextMs(source.timeoutMs);
       source.suspectUntilMs = nowMs + source.timeoutMs;
       source.failing = true;
     }
@@ -495,7 +496,7 @@ final class StreamReader {
     }
     source.request = 0;
     if (!page.batches().isEmpty()) {
-      source.timeoutMs = Math.clamp(2 * (nowMs - source.sentMs), TIMEOUT_MS, MAX_TIMEOUT_MS);
+      source.timeoutMs = TIMEOUTS.nextMs(nowMs - source.sentMs);
     }
     boolean progressed = receive(source, page.batches(), nowMs) || source.progressed;
     source.failing = page.batches().isEmpty() ? source.expecting : !progressed;

@@ -16,6 +16,7 @@ import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Backoff;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.Iterator;
@@ -36,7 +37,7 @@ import java.util.stream.Stream;
 final class Replicator {
   private static final long POLL_MS = 500;
   private static final long TIMEOUT_MS = 5_000;
-  private static final long MAX_TIMEOUT_MS = 60_000;
+  private static final Backoff TIMEOUTS = new Backoff(TIMEOUT_MS, 60_000);
 
   private final KeeperContext context;
   private final StreamIndex streams;
@@ -57,7 +58,7 @@ final class Replicator {
     final PageMeter meter = new PageMeter();
 
     /** The least time that a poll has taken on the current connection. */
-    long roundTripMs = MAX_TIMEOUT_MS;
+    long roundTripMs = TIMEOUTS.maxMs();
 
     Cursor cursor = Cursor.START;
 
@@ -103,7 +104,7 @@ final class Replicator {
   void onConnected(PeerId peer) {
     Replica replica = replicas.get(peer);
     if (replica != null) {
-      replica.roundTripMs = MAX_TIMEOUT_MS;
+      replica.roundTripMs = TIMEOUTS.maxMs();
       poll(replica);
     }
   }
@@ -149,7 +150,7 @@ final class Replicator {
     // A keeper that does not respond must not keep its streams from being fetched elsewhere.
     boolean responds = replica.request == 0 && replica.cursor.incarnation() != 0;
     if (replica.request != 0 && !replica.fetching.isEmpty()) {
-      replica.timeoutMs = Math.min(MAX_TIMEOUT_MS, 2 * replica.timeoutMs);
+      replica.timeoutMs = TIMEOUTS.nextMs(replica.timeoutMs);
     }
     replica.fetching.clear();
     List<Want> wants =
@@ -228,8 +229,7 @@ final class Replicator {
       replica.completeAsOfMs = replica.sentMs;
     }
     if (!page.batches().isEmpty()) {
-      replica.timeoutMs =
-          Math.clamp(2 * (context.nowMs - replica.sentMs), TIMEOUT_MS, MAX_TIMEOUT_MS);
+      replica.timeoutMs = TIMEOUTS.nextMs(context.nowMs - replica.sentMs);
     }
     replica.dueMs = context.nowMs + POLL_MS;
     for (StreamState state : changes.streams()) {
