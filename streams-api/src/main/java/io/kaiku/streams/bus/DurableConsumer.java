@@ -1,8 +1,8 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.SubscriptionClient;
-import io.kaiku.streams.ConsumerHandle;
 import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.topic.ConsumerHandle;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;

@@ -1,4 +1,4 @@
-package io.kaiku.streams;
+package io.kaiku.streams.topic;
 
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.Done;
