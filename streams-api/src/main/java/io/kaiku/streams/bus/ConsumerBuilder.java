@@ -1,17 +1,17 @@
 package io.kaiku.streams.bus;
 
-import io.kaiku.services.core.Backlog;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Subscription;
-import java.util.LinkedHashMap;
+import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 import org.jspecify.annotations.Nullable;
@@ -31,19 +31,17 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The handler and the callbacks of one consumer are called one at a time, in order, on virtual
  * threads, unless it has a {@link #concurrency}. Their exceptions are logged, and the consumer
- * continues.
+ * continues with the next event, unless it has a {@link #retry}.
  *
  * @param <T> the event type
  */
 public final class ConsumerBuilder<T> {
 
   private final EventTopic<T> topic;
-  private final Map<String, SubjectPattern> subjects = new LinkedHashMap<>();
+  private final ConsumerOptions options = new ConsumerOptions();
   private Buffer buffer = Buffer.spilling();
   private @Nullable String group;
   private @Nullable List<String> members;
-  private int concurrency = 1;
-  private LongConsumer onMissed = count -> {};
   private Consumer<Delivery.Unreadable<T>> onUnreadable = event -> {};
 
   ConsumerBuilder(EventTopic<T> topic) {
@@ -60,7 +58,7 @@ public final class ConsumerBuilder<T> {
    * @throws io.kaiku.streams.KaikuException.Misconfigured if the pattern is malformed
    */
   public ConsumerBuilder<T> subject(String pattern) {
-    subjects.put(pattern, SubjectPattern.of(pattern));
+    options.addSubject(pattern);
     return this;
   }
 
@@ -100,25 +98,61 @@ public final class ConsumerBuilder<T> {
 
   /**
    * Lets the handler run for several events at a time, which must have different keys or none. The
-   * handler and the callbacks must then be thread-safe. Keys share 64 queues, so a slow event also
-   * delays some other keys.
+   * handler and the callbacks must then be thread-safe. A slow event delays only its own key, until
+   * the events behind it have reached the capacity of the {@link #buffer}.
    *
-   * @param handlers 1 to 64
+   * @param handlers 1 to 4,096
    */
   public ConsumerBuilder<T> concurrency(int handlers) {
-    if (handlers < 1 || handlers > Backlog.BUCKETS) {
-      throw new KaikuException.Misconfigured(
-          "concurrency", "the concurrency is " + handlers, "use 1 to " + Backlog.BUCKETS);
-    }
-    concurrency = handlers;
+    options.setConcurrency(handlers);
+    return this;
+  }
+
+  /**
+   * Sets how often the handler is called for an event before that is skipped. The default is one
+   * attempt. Between the attempts, later events of the same key wait in the {@link #buffer}, while
+   * those with another key or none go on. If 16 or more events await a retry at once, other keys
+   * may have to wait too.
+   *
+   * <p>The attempts are kept only in memory. For dead letters, and for retries that survive a
+   * restart, use a {@linkplain EventLog#consumer durable consumer}.
+   *
+   * @param maxAttempts at least 1; {@link Integer#MAX_VALUE} never gives up
+   * @param backoff the delay after the first failure, of up to a day. It doubles after each further
+   *     one, up to a minute.
+   */
+  public ConsumerBuilder<T> retry(int maxAttempts, Duration backoff) {
+    options.setRetry(maxAttempts, backoff);
+    return this;
+  }
+
+  /**
+   * Sets which exceptions of the handler skip their event without a further {@linkplain #retry
+   * attempt}.
+   */
+  public ConsumerBuilder<T> giveUpOn(Predicate<Exception> permanent) {
+    options.setPermanent(permanent);
+    return this;
+  }
+
+  /**
+   * Sets the time after which a call of the handler is interrupted, of up to a day. By default
+   * there is no limit. The call has failed only if it then throws. If it has not returned in the
+   * time of all its attempts together, its event is skipped, but the call still counts towards the
+   * {@link #concurrency}.
+   */
+  public ConsumerBuilder<T> timeout(Duration limit) {
+    options.setTimeout(limit);
     return this;
   }
 
   /**
    * Sets the buffer for the events that await the handler. The default is {@link Buffer#spilling}.
+   * With a group, a concurrency, retries, a timeout or batches, an event counts towards the
+   * buffer's bytes until its last call has ended.
    */
-  public ConsumerBuilder<T> buffer(Buffer options) {
-    buffer = Objects.requireNonNull(options, "buffer");
+  public ConsumerBuilder<T> buffer(Buffer limits) {
+    buffer = Objects.requireNonNull(limits, "buffer");
     return this;
   }
 
@@ -127,7 +161,7 @@ public final class ConsumerBuilder<T> {
    * position with their number, which includes all subjects.
    */
   public ConsumerBuilder<T> onMissed(LongConsumer callback) {
-    onMissed = Objects.requireNonNull(callback, "callback");
+    options.setOnMissed(callback);
     return this;
   }
 
@@ -140,27 +174,28 @@ public final class ConsumerBuilder<T> {
   /**
    * Subscribes a handler. If the consumer has a group or a concurrency, closing the subscription
    * lets it handle or pass on the events that it has queued, and {@link Subscription#ended}
-   * completes after that.
+   * completes after that. Any other consumer discards them. Closing does not wait for retries.
    *
    * @throws io.kaiku.streams.KaikuException.TopicRefused if the service is at its limit of topics
    */
   public Subscription start(MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
-    if (group != null) {
-      return join(group, handler);
-    }
-    if (members != null) {
-      throw new KaikuException.Misconfigured(
-          "members", "the consumer has members but no group", "name the group");
-    }
-    if (concurrency > 1) {
-      return topic
-          .raw()
-          .subscribe(buffer, new ParallelSubscriber<>(topic, options(), concurrency, handler));
-    }
-    HandlerCalls calls = topic.newHandlerCalls();
-    return subscribe(
-        buffer, calls, options(), new HandlerSubscriber<Message<T>>(calls, handler::on));
+    return needsQueue()
+        ? startQueue(1, HandlerRole.of(handler), messages -> handler.on(messages.getFirst()))
+        : newConsumer().forMessages(handler).subscribeTo(topic.raw(), buffer);
+  }
+
+  /**
+   * Subscribes like {@link #start}, with a handler that takes several messages at once. The
+   * concurrency and the timeout apply to its calls. A batch that fails is repeated in parts, also
+   * without a {@link #retry}.
+   *
+   * @param maxMessages the largest batch, 1 to 4,096. The capacity of the {@link #buffer} limits it
+   *     too.
+   */
+  public Subscription startBatch(int maxMessages, BatchHandler<T> handler) {
+    Objects.requireNonNull(handler, "handler");
+    return startQueue(maxMessages, HandlerRole.of(handler), handler);
   }
 
   /**
@@ -168,18 +203,21 @@ public final class ConsumerBuilder<T> {
    * Gaps are passed to {@link #onMissed} only while the subscriber has demand.
    */
   public Flow.Publisher<Message<T>> publisher() {
-    if (group != null || members != null || concurrency > 1) {
+    if (needsQueue()) {
       throw new KaikuException.Misconfigured(
           "group",
-          "a stream does not tell when an event has been handled, so it can have no group or"
-              + " concurrency",
+          "a stream does not tell when an event has been handled, so it can have no group,"
+              + " concurrency, retry or timeout",
           "use start with a handler");
     }
     Buffer currentBuffer = buffer;
-    MessageSubscriber.Options<T> options = options();
+    ConsumerOptions currentOptions = options.copy();
+    Consumer<Delivery.Unreadable<T>> callback = onUnreadable;
     return subscriber -> {
-      Objects.requireNonNull(subscriber, "subscriber");
-      var unused = subscribe(currentBuffer, topic.newHandlerCalls(), options, subscriber);
+      var unused =
+          new LiveConsumer<>(topic, currentOptions, callback)
+              .forSubscriber(subscriber)
+              .subscribeTo(topic.raw(), currentBuffer);
     };
   }
 
@@ -190,7 +228,27 @@ public final class ConsumerBuilder<T> {
             publisher(), EventTopic.PREFETCH, message -> message));
   }
 
-  private Subscription join(String name, MessageHandler<T> handler) {
+  private boolean needsQueue() {
+    return group != null || members != null || options.needsQueue();
+  }
+
+  private LiveConsumer<T> newConsumer() {
+    return new LiveConsumer<>(topic, options, onUnreadable);
+  }
+
+  private Subscription startQueue(int maxBatch, String role, BatchHandler<T> handler) {
+    var application = new LiveApplication<>(newConsumer(), maxBatch, role, handler);
+    if (group != null) {
+      return join(group, application);
+    }
+    if (members != null) {
+      throw new KaikuException.Misconfigured(
+          "members", "the consumer has members but no group", "name the group");
+    }
+    return new QueueReceiver(application).subscribeTo(topic.raw(), buffer);
+  }
+
+  private Subscription join(String name, LiveApplication<T> application) {
     if (topic.services().isStopping()) {
       throw new KaikuException.Stopped("joining the group " + name);
     }
@@ -209,16 +267,8 @@ public final class ConsumerBuilder<T> {
     }
     Subscription subscription = null;
     try {
-      var member =
-          new GroupSubscriber<>(
-              topic,
-              name,
-              members,
-              List.copyOf(subjects.keySet()),
-              options(),
-              concurrency,
-              handler);
-      subscription = topic.raw().subscribe(buffer, member);
+      var member = new GroupSubscriber<>(topic, name, members, application);
+      subscription = member.subscribeTo(topic.raw(), buffer);
       member.join();
       return subscription;
     } catch (KaikuException | IllegalArgumentException | IllegalStateException e) {
@@ -235,20 +285,5 @@ public final class ConsumerBuilder<T> {
               "start one consumer with a concurrency, or wait until the previous one has ended")
           : new KaikuException.Misconfigured("group", e);
     }
-  }
-
-  private MessageSubscriber.Options<T> options() {
-    return new MessageSubscriber.Options<>(List.copyOf(subjects.values()), onMissed, onUnreadable);
-  }
-
-  private Subscription subscribe(
-      Buffer withBuffer,
-      HandlerCalls calls,
-      MessageSubscriber.Options<T> options,
-      Flow.Subscriber<? super Message<T>> subscriber) {
-    return topic
-        .raw()
-        .subscribe(
-            withBuffer, new MessageSubscriber<>(topic.newDecoder(), calls, options, subscriber));
   }
 }

@@ -37,6 +37,11 @@ final class ConsumerOptions {
     this.timeoutMs = timeoutMs;
   }
 
+  /** Creates options with one attempt and no timeout. */
+  ConsumerOptions() {
+    this(1, 0, 0);
+  }
+
   ConsumerOptions copy() {
     var copy = new ConsumerOptions(maxAttempts, backoffMs, timeoutMs);
     copy.subjects = subjects;
@@ -88,6 +93,11 @@ final class ConsumerOptions {
 
   boolean matches(String subject) {
     return SubjectPattern.matchesAny(patterns, subject);
+  }
+
+  /** Returns whether a plain loop over the events cannot provide these options. */
+  boolean needsQueue() {
+    return concurrency > 1 || maxAttempts > 1 || timeoutMs > 0;
   }
 
   int concurrency() {

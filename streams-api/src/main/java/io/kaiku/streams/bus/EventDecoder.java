@@ -12,9 +12,9 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
 import io.kaiku.streams.internal.ContentTypeDecoder;
 import io.kaiku.streams.internal.ContentTypes;
+import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
 import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.topic.TopicMessage;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 final class EventDecoder<T> {
   private static final Logger LOG = LoggerFactory.getLogger(EventDecoder.class);
 
-  /** Shared, because a durable consumer creates a decoder for each task. */
+  /** Shared, because a consumer has a decoder for each concurrent call. */
   private static final LogThrottle KRYO_LOG = new LogThrottle();
 
   private final String topic;
@@ -72,15 +72,27 @@ final class EventDecoder<T> {
     missedSinceLastEvent = Saturating.add(missedSinceLastEvent, count);
   }
 
-  /** Returns an {@link Event} or a {@link Delivery.Unreadable}. */
-  Delivery<T> decode(TopicMessage message) {
-    return decode(
-        publisherOf(message.author().orElse(null), message.receivedAtMs()), message.data(), null);
+  /** Forgets the gaps that no event has reported yet. */
+  void clearMissed() {
+    missedSinceLastEvent = 0;
   }
 
-  /** Returns an {@link Event} or a {@link Delivery.Unreadable}. */
+  /** Decodes an event, or records a gap. */
+  Delivery<T> decode(Element element) {
+    return switch (element) {
+      case OrderedEvent event -> decodeOrdered(event);
+      case Element.Plain message ->
+          decodePayload(
+              publisherOf(message.author(), message.receivedAtMs()), message.payload(), null);
+      case Element.Gap(long count) -> {
+        onMissed(count);
+        yield new Delivery.Missed<>(count);
+      }
+    };
+  }
+
   @SuppressWarnings("ReferenceEquality") // The events of a batch share one instance.
-  Delivery<T> decode(OrderedEvent event) {
+  private Delivery<T> decodeOrdered(OrderedEvent event) {
     if (event.origin() != origin) {
       origin = event.origin();
       publisher = publisherOf(origin.stream().author(), origin.receivedAtMs());
@@ -88,12 +100,12 @@ final class EventDecoder<T> {
         compareKryoClasses(contentTypeOf(event.attributes()));
       }
     }
-    return decode(publisher, event.payload(), event.attributes());
+    return decodePayload(publisher, event.payload(), event.attributes());
   }
 
   /** Decodes an event. A plain one has null as its attributes. */
   @SuppressWarnings("unchecked") // A codec decodes the same type through both interfaces.
-  private Delivery<T> decode(Publisher from, Bytes payload, @Nullable Bytes attributes) {
+  private Delivery<T> decodePayload(Publisher from, Bytes payload, @Nullable Bytes attributes) {
     T value;
     try {
       if (checksFirst && mismatchOf(attributes) != null) {

@@ -14,6 +14,7 @@ import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.topic.Buffer;
+import io.kaiku.streams.topic.FlowReceiver;
 import io.kaiku.streams.topic.Handed;
 import io.kaiku.streams.topic.OrderedPublisher;
 import io.kaiku.streams.topic.Subscription;
@@ -221,19 +222,9 @@ public final class EventTopic<T> {
    * @throws KaikuException.TopicRefused if the service is at its limit of topics
    */
   public Subscription subscribe(Buffer buffer, EventHandler<T> handler) {
-    HandlerCalls calls = newHandlerCalls();
-    HandlerCalls.Callback<Delivery<T>> dispatch =
-        delivery -> {
-          switch (delivery) {
-            case Event<T> event -> handler.on(event);
-            case Delivery.Missed<T>(long count) -> handler.missed(count);
-            case Delivery.Unreadable<T> unreadable -> {
-              calls.logUnreadable(unreadable);
-              handler.unreadable(unreadable);
-            }
-          }
-        };
-    return subscribe(buffer, new HandlerSubscriber<>(calls, dispatch));
+    return new LiveConsumer<>(this, new ConsumerOptions(), event -> {})
+        .forEvents(handler)
+        .subscribeTo(topic, buffer);
   }
 
   /**
@@ -243,8 +234,8 @@ public final class EventTopic<T> {
    * @throws KaikuException.TopicRefused if the service is at its limit of topics
    */
   public Subscription subscribe(Buffer buffer, Flow.Subscriber<? super Delivery<T>> subscriber) {
-    Objects.requireNonNull(subscriber, "subscriber");
-    return topic.subscribe(buffer, new EventSubscriber<>(newDecoder(), subscriber));
+    return new FlowReceiver<Delivery<T>>(subscriber, newDecoder()::decode, false)
+        .subscribeTo(topic, buffer);
   }
 
   /**
@@ -309,7 +300,7 @@ public final class EventTopic<T> {
     return PeerAccess.isDevice(peer);
   }
 
-  HandlerCalls newHandlerCalls() {
-    return new HandlerCalls(name(), counters);
+  Counters counters() {
+    return counters;
   }
 }

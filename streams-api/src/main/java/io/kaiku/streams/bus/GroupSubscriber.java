@@ -12,15 +12,14 @@ import io.kaiku.services.Services;
 import io.kaiku.services.core.Backlog;
 import io.kaiku.services.core.GroupFilter;
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.internal.HandlerRole;
+import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
 import io.kaiku.streams.internal.access.PeerAccess;
-import io.kaiku.streams.topic.Received;
+import io.kaiku.streams.topic.ElementFeed;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Flow;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -34,7 +33,7 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
   private final String name;
   private final Services services;
   private final PubSub pubSub;
-  private final QueueGroup<Object> group;
+  private final QueueGroup<Element> group;
   private final LogThrottle lossLog = new LogThrottle();
   private final LogThrottle plainLog = new LogThrottle();
 
@@ -49,11 +48,8 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
       EventTopic<T> topic,
       String name,
       @Nullable List<String> members,
-      List<String> patterns,
-      MessageSubscriber.Options<T> options,
-      int concurrency,
-      MessageHandler<T> handler) {
-    super(topic, options, concurrency, handler);
+      LiveApplication<T> application) {
+    super(application);
     this.topic = topic.name();
     this.name = name;
     this.services = topic.services();
@@ -70,7 +66,7 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
           "add it to the list, and give it a key file so that it keeps its ID");
     }
     this.pubSub = PeerAccess.durableOf(topic.peer()).pubSub();
-    var filter = GroupFilter.of(patterns, HandlerRole.of(handler));
+    var filter = GroupFilter.of(application.consumer().options().subjects(), application.role());
     this.group =
         new QueueGroup<>(
             services,
@@ -118,12 +114,11 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
   }
 
   @Override
-  public void onSubscribe(Flow.Subscription subscription) {
+  public void onStart(ElementFeed subscription) {
     subscription.request(Long.MAX_VALUE);
   }
 
-  @Override
-  public void onEvent(OrderedEvent event) {
+  private void onEvent(OrderedEvent event) {
     StreamId current = event.origin().stream();
     if (!current.equals(stream)) {
       stream = current;
@@ -141,8 +136,12 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
   }
 
   @Override
-  public void onNext(Received received) {
-    if (received instanceof Received.Missed(long count)) {
+  public void onElement(Element received) {
+    if (received instanceof OrderedEvent event) {
+      onEvent(event);
+      return;
+    }
+    if (received instanceof Element.Gap(long count)) {
       addMissed(count);
       return;
     }
@@ -167,12 +166,12 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
   }
 
   @Override
-  Backlog.@Nullable Task<Object> poll() {
+  Backlog.@Nullable Task<Element> poll() {
     return group.poll();
   }
 
   @Override
-  void complete(Backlog.Task<Object> task) {
+  void complete(Backlog.Task<Element> task) {
     group.complete(task);
   }
 

@@ -2,61 +2,40 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.services.core.Backlog;
-import io.kaiku.streams.internal.OrderedEvent;
-import io.kaiku.streams.topic.Received;
-import java.util.concurrent.Flow;
+import io.kaiku.streams.internal.Element;
+import io.kaiku.streams.topic.ElementReceiver;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * The subscriber of a consumer that handles events by key, in parallel or as a member of a group.
  * It queues the events, and its workers decode and handle them.
  */
-abstract class KeyedSubscriber<T> implements Flow.Subscriber<Received>, OrderedEvent.Receiver {
-  private static final Flow.Subscription UNLIMITED =
-      new Flow.Subscription() {
-        @Override
-        public void request(long n) {}
+abstract class KeyedSubscriber<T> implements ElementReceiver {
+  final WorkerPool<ElementReceiver> workers;
 
-        @Override
-        public void cancel() {}
-      };
-
-  final MessageSubscriber.Options<T> options;
-  final WorkerPool<MessageSubscriber<T>> workers;
-
-  private final HandlerCalls calls;
+  private final LiveConsumer<T> consumer;
   private final AtomicLong missed = new AtomicLong();
 
-  KeyedSubscriber(
-      EventTopic<T> topic,
-      MessageSubscriber.Options<T> options,
-      int concurrency,
-      MessageHandler<T> handler) {
-    HandlerCalls shared = topic.newHandlerCalls();
-    this.options = options;
-    this.calls = shared;
+  KeyedSubscriber(LiveApplication<T> application) {
+    this.consumer = application.consumer();
     this.workers =
         new WorkerPool<>(
-            concurrency,
-            () -> {
-              var worker =
-                  new MessageSubscriber<>(
-                      topic.newDecoder(),
-                      shared,
-                      options,
-                      new HandlerSubscriber<Message<T>>(shared, handler::on));
-              worker.onSubscribe(UNLIMITED);
-              return worker;
-            },
+            application.policy().concurrency(),
+            () ->
+                application
+                    .consumer()
+                    .forMessages(message -> application.handler().on(List.of(message))),
             this::nextWork);
   }
 
-  /** Starts the next event, an {@link OrderedEvent} or a {@code TopicMessage}, or returns null. */
-  abstract Backlog.@Nullable Task<Object> poll();
+  /** Starts the next event, or returns null. */
+  abstract Backlog.@Nullable Task<Element> poll();
 
-  abstract void complete(Backlog.Task<Object> task);
+  abstract void complete(Backlog.Task<Element> task);
 
   /** Returns the number of events that the queue has lost since the last call. */
   abstract long takeMissed();
@@ -72,19 +51,19 @@ abstract class KeyedSubscriber<T> implements Flow.Subscriber<Received>, OrderedE
   /** Logs the events that the end of the peer has cut off. */
   final void logUnhandled(int count) {
     if (count > 0) {
-      calls.logUnhandled(count);
+      consumer.topic().counters().count("close.unhandled", count);
+      LoggerFactory.getLogger(EventHandler.class)
+          .warn(
+              "{} queued events of topic {} were not handled here because the peer closed first",
+              count,
+              consumer.topic().name());
     }
   }
 
   /** Blocks, so that the subscription ends only when the workers have finished. */
   @Override
-  public final void onComplete() {
-    drain();
-  }
-
-  @Override
-  public final void onError(Throwable cause) {
-    calls.logFailedSubscription(cause);
+  public final void onEnd(@Nullable Throwable cause) {
+    consumer.logFailure(cause);
     drain();
   }
 
@@ -93,27 +72,23 @@ abstract class KeyedSubscriber<T> implements Flow.Subscriber<Received>, OrderedE
     return workers.runsOn(thread);
   }
 
-  private @Nullable Consumer<MessageSubscriber<T>> nextWork() {
+  private @Nullable Consumer<ElementReceiver> nextWork() {
     long gap = missed.getAndSet(0);
     long count = gap > 0 ? gap : takeMissed();
     if (count > 0) {
-      return worker -> worker.onNext(new Received.Missed(count));
+      return worker -> worker.onElement(new Element.Gap(count));
     }
-    Backlog.Task<Object> task = poll();
+    Backlog.Task<Element> task = poll();
     return task == null ? null : worker -> handle(worker, task);
   }
 
-  private void handle(MessageSubscriber<T> worker, Backlog.Task<Object> task) {
+  private void handle(ElementReceiver worker, Backlog.Task<Element> task) {
     // A codec that throws an Error must not stop the bucket.
-    calls.call(
-        event -> {
-          if (event instanceof OrderedEvent ordered) {
-            worker.onEvent(ordered);
-          } else {
-            worker.onNext((Received) event);
-          }
-        },
-        task.event());
+    try {
+      worker.onElement(task.event());
+    } catch (RuntimeException | Error e) {
+      consumer.failures().onThrown(task.event(), e);
+    }
     complete(task);
   }
 }

@@ -78,8 +78,8 @@ public interface Message<T> {
 
   /**
    * Returns the number of events that this consumer has missed since the previous message. It
-   * counts the events of all publishers and subjects. A named subscription reports the number again
-   * if the call of its handler fails.
+   * counts the events of all publishers and subjects. A consumer that can repeat a message reports
+   * the number again if the call of its handler fails.
    */
   long missed();
 

@@ -2,6 +2,7 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
 import java.time.Instant;
 import java.util.Map;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param event the part that {@link EventTopic#subscribe} delivers
  * @param position the event in its stream; null if it is not ordered
  * @param plainId the ID of an event that is not ordered
- * @param turn null unless a durable consumer handles it
+ * @param turn null for a first attempt without a fencing token
  */
 record ReceivedMessage<T>(
     Event<T> event,
@@ -24,8 +25,16 @@ record ReceivedMessage<T>(
     @Nullable Turn turn)
     implements Message<T> {
 
-  /** The call of a durable consumer's handler. */
+  /** One call of a handler for the event. */
   record Turn(int bucket, int attempt, long token) {}
+
+  /** Returns the message for a decoded element of a live subscription. */
+  static <T> Message<T> of(
+      Event<T> event, EventAttributes attributes, Element source, @Nullable Turn turn) {
+    return source instanceof Element.Plain plain
+        ? new ReceivedMessage<>(event, attributes, null, plain.id(), turn)
+        : new ReceivedMessage<>(event, attributes, (OrderedEvent) source, Bytes.EMPTY, turn);
+  }
 
   @Override
   public T value() {

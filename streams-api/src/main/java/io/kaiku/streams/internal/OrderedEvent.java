@@ -5,8 +5,6 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.nio.ByteBuffer;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 
 /**
  * An event of an ordered stream on its way to a subscriber.
@@ -15,7 +13,8 @@ import java.util.concurrent.CompletionStage;
  * @param index its position in that batch
  * @param attributes the encoded key, subject and headers
  */
-public record OrderedEvent(Origin origin, int index, Bytes attributes, Bytes payload) {
+public record OrderedEvent(Origin origin, int index, Bytes attributes, Bytes payload)
+    implements Element {
 
   /**
    * The header of a batch, without its events.
@@ -44,30 +43,6 @@ public record OrderedEvent(Origin origin, int index, Bytes attributes, Bytes pay
     }
   }
 
-  /** A subscriber that takes ordered events with their attributes, in place of {@code onNext}. */
-  public interface Receiver {
-
-    /** Receives an event, which uses one unit of demand. */
-    void onEvent(OrderedEvent event);
-
-    /**
-     * Returns whether the subscriber discards all plain messages, because it filters by subject.
-     */
-    default boolean ignoresPlainMessages() {
-      return false;
-    }
-
-    /** Returns whether the subscriber runs the application's code on a further thread. */
-    default boolean runsOn(Thread thread) {
-      return false;
-    }
-
-    /** Announces a close, and returns a stage that completes when no further event is needed. */
-    default CompletionStage<Void> beforeClose() {
-      return CompletableFuture.completedFuture(null);
-    }
-  }
-
   /**
    * Returns an event of a batch. A small payload is copied, so that an application that keeps it
    * does not keep the whole batch.
@@ -84,5 +59,16 @@ public record OrderedEvent(Origin origin, int index, Bytes attributes, Bytes pay
   public Bytes id() {
     byte[] seqno = ByteBuffer.allocate(Long.BYTES).putLong(origin.firstSeqno + 2L * index).array();
     return origin.stream.author().bytes().concat(Bytes.wrap(seqno));
+  }
+
+  @Override
+  public int contentBytes() {
+    return attributes.size() + payload.size();
+  }
+
+  /** Omits the content, which does not belong in a log. */
+  @Override
+  public String toString() {
+    return "event " + (origin.first + index) + " of " + origin.stream.author();
   }
 }

@@ -1,5 +1,6 @@
 package io.kaiku.streams.topic;
 
+import io.kaiku.kernel.queue.Job;
 import io.kaiku.streams.KaikuException;
 
 /**
@@ -22,7 +23,7 @@ import io.kaiku.streams.KaikuException;
  */
 public record Buffer(Overflow overflow, int events, long bytes, boolean own) {
   /** The bytes charged for each event in addition to its payload. */
-  static final int EVENT_BYTES = 256;
+  static final int EVENT_BYTES = Job.OVERHEAD_BYTES;
 
   /**
    * Validates the capacity.

@@ -3,9 +3,11 @@ package io.kaiku.streams.topic;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.limit.Saturating;
+import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -15,6 +17,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A spilling buffer keeps the batches of ordered streams whole. Beyond its capacity and its
  * share of the spill area, it keeps only their references into the repair cache.
+ *
+ * <p>Events that have moved on to the queue of a consumer still use the capacity.
  */
 final class MessageBuffer {
 
@@ -25,6 +29,7 @@ final class MessageBuffer {
   private final SpillBudget spillBudget;
   private final Deque<Entry> entries = new ArrayDeque<>();
 
+  private QueueLoad queued = QueueLoad.EMPTY;
   private int messages;
   private long bytes;
   private long spilledBytes;
@@ -42,16 +47,22 @@ final class MessageBuffer {
   /** One or more messages, and the size of the gap before them. */
   private static final class Entry {
 
-    /** A {@link TopicMessage}, an {@link OrderedEvent} or a {@link BatchReader}. */
-    final Object content;
+    // Exactly one of these two is set.
+    final @Nullable Element single;
+    final @Nullable BatchReader reader;
 
     int messages;
     long bytes;
     long spilledBytes;
     long missedBefore;
 
-    Entry(Object content, int messages, long bytes) {
-      this.content = content;
+    Entry(Element single) {
+      this(single, null, 1, sizeOf(single));
+    }
+
+    Entry(@Nullable Element single, @Nullable BatchReader reader, int messages, long bytes) {
+      this.single = single;
+      this.reader = reader;
       this.messages = messages;
       this.bytes = bytes;
     }
@@ -66,8 +77,8 @@ final class MessageBuffer {
    * Adds a message or records it as missed. Returns false if the policy is {@code FAIL} and the
    * buffer is full.
    */
-  boolean offer(TopicMessage message) {
-    return offer(new Entry(message, 1, (long) message.data().size() + Buffer.EVENT_BYTES));
+  boolean offer(Element message) {
+    return offer(new Entry(message));
   }
 
   /**
@@ -83,8 +94,7 @@ final class MessageBuffer {
     }
     int count = 0;
     for (int i = events.next(0); i >= 0; i = events.next(i + 1)) {
-      OrderedEvent event = OrderedEvent.of(origin, batch, i);
-      if (!offer(new Entry(event, 1, sizeOf(event)))) {
+      if (!offer(OrderedEvent.of(origin, batch, i))) {
         break;
       }
       count++;
@@ -95,7 +105,8 @@ final class MessageBuffer {
   private int offerWhole(OrderingEvent.Deliver events, OrderedEvent.Origin origin) {
     var reader = new BatchReader(events, origin);
     int count = events.count();
-    var entry = new Entry(reader, count, reader.eventBytes() + (long) count * Buffer.EVENT_BYTES);
+    var entry =
+        new Entry(null, reader, count, reader.eventBytes() + (long) count * Buffer.EVENT_BYTES);
     if (!fits(entry) && !spill(entry)) {
       reader.release();
       references++;
@@ -127,15 +138,12 @@ final class MessageBuffer {
     return true;
   }
 
-  /**
-   * Removes and returns the next element: a {@link Received} or an {@link OrderedEvent}. Returns
-   * null if there is none.
-   */
-  @Nullable Object poll() {
+  /** Removes and returns the next element, or returns null. */
+  @Nullable Element poll() {
     Entry head = entries.peek();
-    while (head != null && head.content instanceof BatchReader reader && reader.isReleased()) {
+    while (head != null && head.reader != null && head.reader.isReleased()) {
       references--;
-      if (!reader.reload()) {
+      if (!head.reader.reload()) {
         entries.remove();
         evicted += head.messages;
         addGapAtFront(drop(head));
@@ -145,17 +153,17 @@ final class MessageBuffer {
     long gap = head == null ? missedAtEnd : head.missedBefore;
     if (head == null) {
       missedAtEnd = 0;
-      return gap == 0 ? null : new Received.Missed(gap);
+      return gap == 0 ? null : new Element.Gap(gap);
     }
     if (gap > 0) {
       head.missedBefore = 0;
-      return new Received.Missed(gap);
+      return new Element.Gap(gap);
     }
-    Object next = head.content instanceof BatchReader reader ? reader.next() : head.content;
+    Element next = head.reader == null ? Objects.requireNonNull(head.single) : head.reader.next();
     if (head.messages == 1) {
       discount(entries.remove());
     } else {
-      long size = sizeOf((OrderedEvent) next);
+      long size = sizeOf(next);
       head.messages--;
       head.bytes -= size;
       messages--;
@@ -169,7 +177,7 @@ final class MessageBuffer {
     long gap = 0;
     for (int remaining = references == 0 ? 0 : entries.size(); remaining > 0; remaining--) {
       Entry entry = entries.remove();
-      if (entry.content instanceof BatchReader reader && reader.isEvicted()) {
+      if (entry.reader != null && entry.reader.isEvicted()) {
         references--;
         evicted += entry.messages;
         gap = Saturating.add(gap, drop(entry));
@@ -194,7 +202,9 @@ final class MessageBuffer {
     return entries.isEmpty() && missedAtEnd == 0;
   }
 
+  /** Drops all messages. They count as missed, but leave no gap to report. */
   void clear() {
+    miss(messages);
     while (!entries.isEmpty()) {
       discount(entries.remove());
     }
@@ -221,12 +231,32 @@ final class MessageBuffer {
     missed = Saturating.add(missed, count);
   }
 
-  private static long sizeOf(OrderedEvent event) {
-    return (long) event.attributes().size() + event.payload().size() + Buffer.EVENT_BYTES;
+  QueueLoad queued() {
+    return queued;
+  }
+
+  void setQueued(QueueLoad load) {
+    queued = load;
+  }
+
+  /** See {@link ElementFeed#isOverfull}. */
+  boolean isOverfull() {
+    return options.overflow() == Overflow.DROP_OLDEST && !hasRoom(queued.waiting(), queued.bytes());
+  }
+
+  static long sizeOf(Element event) {
+    return (long) event.contentBytes() + Buffer.EVENT_BYTES;
   }
 
   private boolean fits(Entry entry) {
-    return entry.messages <= options.events() - messages && bytes + entry.bytes <= options.bytes();
+    // Under DROP_OLDEST, the queue makes room when it takes the entry.
+    return options.overflow() == Overflow.DROP_OLDEST
+        ? hasRoom(entry.messages, entry.bytes)
+        : hasRoom((long) entry.messages + queued.waiting(), entry.bytes + queued.bytes());
+  }
+
+  private boolean hasRoom(long moreMessages, long moreBytes) {
+    return messages + moreMessages <= options.events() && bytes + moreBytes <= options.bytes();
   }
 
   private boolean spill(Entry entry) {

@@ -9,11 +9,10 @@ import io.kaiku.node.concurrent.SerialExecutor;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
-import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.Element;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Flow;
 import java.util.function.Function;
 import java.util.function.IntSupplier;
 import java.util.function.LongConsumer;
@@ -29,17 +28,17 @@ import org.slf4j.LoggerFactory;
  * thread delivers them according to the subscriber's demand. A slow subscriber therefore affects no
  * other subscriber or peer. This class is thread-safe.
  */
-public final class Subscription implements AutoCloseable {
+public final class Subscription implements ConsumerHandle {
   private static final Logger LOG = LoggerFactory.getLogger(Subscription.class);
 
   private final String topic;
   private final Buffer options;
-  private final Flow.Subscriber<? super Received> subscriber;
+  private final ElementReceiver receiver;
   private final SerialExecutor deliveryTask;
   private final MessageBuffer buffer;
   private final TopicCounters.@Nullable Counts topicCounts;
   private final LongConsumer onEvicted;
-  private final OrderedEvent.Receiver eventReceiver;
+  private final boolean hasQueue;
   private final Object lock = new Object();
   private final CompletableFuture<Done> ended = new CompletableFuture<>();
   private final LogThrottle lossLog = new LogThrottle();
@@ -54,16 +53,25 @@ public final class Subscription implements AutoCloseable {
   private Registration joinRegistration = () -> {};
   private volatile @Nullable Thread deliveryThread;
 
-  /** Whether {@code onSubscribe} has been called. Only the delivery task uses this field. */
+  /** Whether the application or the peer has asked to end, so that a drop is no overflow. */
+  private volatile boolean discarding;
+
+  /** The size of the last event that was passed to a receiver with a queue. */
+  private long lastPassedBytes;
+
+  /** Whether {@code onStart} has been called. Only the delivery task uses this field. */
   private boolean subscribed;
 
   /**
    * The counters of a subscription since it started.
    *
    * @param offered the total of delivered, missed and waiting events
-   * @param delivered the events passed to the subscriber
-   * @param missed the events that were dropped, whether or not the subscriber has been notified yet
-   * @param waiting the events in the buffer
+   * @param delivered the events passed to the subscriber or handler, each counted once, and those
+   *     that a subject filter or a queue group has passed over
+   * @param missed the events that were dropped, also by a close, whether or not the subscriber has
+   *     been notified yet
+   * @param waiting the events in the buffer, including those that wait for their key or a free
+   *     handler
    * @param waitingBytes their size, with 256 bytes of overhead for each
    */
   public record Counts(long offered, long delivered, long missed, int waiting, long waitingBytes) {}
@@ -73,8 +81,8 @@ public final class Subscription implements AutoCloseable {
    *
    * @param options a buffer whose limits are both positive
    * @param topicCounts the topic's counters for metrics, or null if it has no metrics
-   * @param onEvicted receives the number of events that the repair cache has evicted before the
-   *     subscriber read them
+   * @param onEvicted receives the number of events that the repair cache or the receiver's queue
+   *     has evicted before the subscriber read them
    * @param executor runs the subscriber, on one thread at a time
    */
   Subscription(
@@ -83,17 +91,14 @@ public final class Subscription implements AutoCloseable {
       MessageBuffer.SpillBudget spillBudget,
       TopicCounters.@Nullable Counts topicCounts,
       LongConsumer onEvicted,
-      Flow.Subscriber<? super Received> subscriber,
+      ElementReceiver receiver,
       Executor executor) {
     this.onEvicted = onEvicted;
-    this.eventReceiver =
-        subscriber instanceof OrderedEvent.Receiver receiver
-            ? receiver
-            : event -> subscriber.onNext(TopicMessage.of(event));
     this.topic = topic;
     this.options = options;
     this.topicCounts = topicCounts;
-    this.subscriber = subscriber;
+    this.receiver = receiver;
+    this.hasQueue = receiver.hasQueue();
     this.deliveryTask = new SerialExecutor(executor, this::drain);
     this.buffer = new MessageBuffer(options, spillBudget);
   }
@@ -105,10 +110,26 @@ public final class Subscription implements AutoCloseable {
     synchronized (lock) {
       buffer.removeEvicted();
       evicted = buffer.takeEvicted();
-      counts = new Counts(offered, delivered, buffer.missed(), buffer.messages(), buffer.bytes());
+      QueueLoad queued = buffer.queued();
+      counts =
+          new Counts(
+              offered,
+              hasQueue ? queued.delivered() : delivered,
+              Saturating.add(buffer.missed(), queued.dropped()),
+              buffer.messages() + queued.waiting(),
+              buffer.bytes() + queued.waitingBytes());
     }
     reportEvicted(evicted);
     return counts;
+  }
+
+  /**
+   * Returns a stage that completes once the subscription receives the events that reach this peer.
+   * It does not wait for other peers to learn of the subscription; {@link Topic#ready} does.
+   */
+  @Override
+  public CompletionStage<Done> ready() {
+    return receiver.ready().thenApply(none -> Done.getInstance());
   }
 
   /**
@@ -116,29 +137,42 @@ public final class Subscription implements AutoCloseable {
    * KaikuException.Overflowed} after an overflow under {@link Overflow#FAIL}, or with the exception
    * that the subscriber threw.
    */
+  @Override
   public CompletionStage<Done> ended() {
     return ended.copy();
   }
 
   /**
+   * Calls {@link #close}, and returns a stage that completes with {@link #ended} but never fails.
+   */
+  @Override
+  public CompletionStage<Done> stop() {
+    close();
+    return ended.exceptionally(cause -> Done.getInstance());
+  }
+
+  /**
    * Discards the buffered events, and completes the subscriber. The peer leaves the topic if this
    * was its last use. Does not wait for a running callback. Idempotent. A member of a queue group
-   * first passes its share on.
+   * first passes its share on, and a consumer with a concurrency first handles the events that it
+   * has queued.
    */
   @Override
   public void close() {
-    var unused = eventReceiver.beforeClose().thenRun(() -> finish(null, true));
+    discarding = true;
+    var unused = receiver.beforeClose().thenRun(() -> finish(null, true));
   }
 
   /** Ends the subscription, counts its buffered events as missed, and returns their number. */
   int abandon() {
+    discarding = true;
     int waiting;
     synchronized (lock) {
       closing = true;
       waiting = buffer.messages();
-      buffer.miss(waiting);
       buffer.clear();
     }
+    waiting += receiver.abandon();
     if (topicCounts != null) {
       topicCounts.addMissed(waiting);
     }
@@ -147,7 +181,7 @@ public final class Subscription implements AutoCloseable {
   }
 
   /**
-   * Joins the topic, and schedules {@code onSubscribe}.
+   * Joins the topic, and schedules {@code onStart}.
    *
    * @param join registers a sink with the router
    */
@@ -170,7 +204,7 @@ public final class Subscription implements AutoCloseable {
 
   /** Returns whether the subscriber was last called on this thread, or runs on it as a worker. */
   boolean runsOn(Thread thread, boolean orWorker) {
-    return thread.equals(deliveryThread) || (orWorker && eventReceiver.runsOn(thread));
+    return thread.equals(deliveryThread) || (orWorker && receiver.runsOn(thread));
   }
 
   /** Returns the sink that the router calls. */
@@ -186,7 +220,8 @@ public final class Subscription implements AutoCloseable {
             : offer(
                 () ->
                     buffer.offer(
-                            TopicMessage.of(message.id(), message.message(), message.from(), nowMs))
+                            TopicMessage.toElement(
+                                message.id(), message.message(), message.from(), nowMs))
                         ? 1
                         : 0,
                 1,
@@ -206,7 +241,7 @@ public final class Subscription implements AutoCloseable {
 
       @Override
       public boolean ignoresPlainMessages() {
-        return eventReceiver.ignoresPlainMessages();
+        return receiver.ignoresPlainMessages();
       }
 
       @Override
@@ -387,25 +422,10 @@ public final class Subscription implements AutoCloseable {
   private void deliver() {
     if (!subscribed) {
       subscribed = true;
-      subscriber.onSubscribe(
-          new Flow.Subscription() {
-            @Override
-            public void request(long n) {
-              Subscription.this.request(n);
-            }
-
-            @Override
-            public void cancel() {
-              Subscription.this.cancel(null);
-            }
-          });
+      receiver.onStart(new Feed());
     }
-    for (Object next = next(); next != null; next = next()) {
-      if (next instanceof OrderedEvent event) {
-        eventReceiver.onEvent(event);
-      } else {
-        subscriber.onNext((Received) next);
-      }
+    for (Element next = next(); next != null; next = next()) {
+      receiver.onElement(next);
       deliveryTask.afterCallback();
     }
     Throwable cause;
@@ -416,16 +436,12 @@ public final class Subscription implements AutoCloseable {
       terminated = true;
       cause = failure;
     }
-    if (cause == null) {
-      subscriber.onComplete();
-    } else {
-      subscriber.onError(cause);
-    }
+    receiver.onEnd(cause);
   }
 
   /** Returns the next element if there is demand for it; see {@link MessageBuffer#poll}. */
-  private @Nullable Object next() {
-    Object next;
+  private @Nullable Element next() {
+    Element next;
     long evicted = 0;
     synchronized (lock) {
       next = terminated || demand == 0 ? null : buffer.poll();
@@ -433,16 +449,62 @@ public final class Subscription implements AutoCloseable {
         return null;
       }
       demand = demand == Long.MAX_VALUE ? demand : demand - 1;
-      if (next instanceof Received.Missed) {
+      if (next instanceof Element.Gap) {
         evicted = buffer.takeEvicted();
+      } else if (hasQueue) {
+        lastPassedBytes = MessageBuffer.sizeOf(next);
+        buffer.setQueued(buffer.queued().plus(lastPassedBytes));
       } else {
-        delivered++;
-        if (topicCounts != null) {
-          topicCounts.addDelivered(1);
-        }
+        addDelivered(1);
       }
     }
     reportEvicted(evicted);
     return next;
+  }
+
+  private void addDelivered(long count) {
+    delivered += count;
+    if (topicCounts != null) {
+      topicCounts.addDelivered(count);
+    }
+  }
+
+  private final class Feed implements ElementFeed {
+    @Override
+    public void request(long n) {
+      Subscription.this.request(n);
+    }
+
+    @Override
+    public void cancel() {
+      Subscription.this.cancel(null);
+    }
+
+    @Override
+    public Buffer options() {
+      return options;
+    }
+
+    @Override
+    public void report(QueueLoad load) {
+      QueueLoad before;
+      synchronized (lock) {
+        before = buffer.queued();
+        // One event may have left the buffer without having reached the queue.
+        buffer.setQueued(load.taken() < before.taken() ? load.plus(lastPassedBytes) : load);
+        // The metric must not fall when a member of a group takes events over.
+        addDelivered(Math.max(0, load.delivered() - delivered));
+      }
+      if (!discarding) {
+        reportEvicted(load.dropped() - before.dropped());
+      }
+    }
+
+    @Override
+    public boolean isOverfull() {
+      synchronized (lock) {
+        return buffer.isOverfull();
+      }
+    }
   }
 }

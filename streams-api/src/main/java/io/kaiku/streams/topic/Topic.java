@@ -16,7 +16,6 @@ import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
@@ -185,8 +184,7 @@ public final class Topic {
    * @param buffer the capacity and overflow policy for messages that await demand
    */
   public Subscription subscribe(Buffer buffer, Flow.Subscriber<? super Received> subscriber) {
-    Objects.requireNonNull(subscriber, "subscriber");
-    return checked(() -> manager.subscribe(this, buffer, subscriber));
+    return FlowReceiver.raw(subscriber).subscribeTo(this, buffer);
   }
 
   /** Returns a publisher that {@linkplain #subscribe subscribes} anew for each subscriber. */

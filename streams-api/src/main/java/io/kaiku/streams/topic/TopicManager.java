@@ -12,7 +12,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -140,7 +139,7 @@ public final class TopicManager {
     return config.maxBlockMs();
   }
 
-  Subscription subscribe(Topic topic, Buffer buffer, Flow.Subscriber<? super Received> subscriber) {
+  Subscription subscribe(Topic topic, Buffer buffer, ElementReceiver receiver) {
     TopicMetrics.Exported exported = metrics.get(topic.name());
     Subscription subscription =
         new Subscription(
@@ -149,7 +148,7 @@ public final class TopicManager {
             spillBudget,
             exported == null ? null : exported.counts(),
             count -> pubSub.recordMissed(topic.name(), count),
-            subscriber,
+            receiver,
             SUBSCRIBER_THREADS);
     subscription.start(topic::joinWith);
     trackUntilEnded(subscription, openSubscriptions);

@@ -4,6 +4,7 @@ import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -23,10 +24,19 @@ import org.jspecify.annotations.Nullable;
 public record TopicMessage(
     String topic, Bytes id, Optional<PeerId> author, PeerId from, Bytes data, long receivedAtMs)
     implements Received {
-  /** Converts a message that the router delivers or submits for validation. */
+  /** Converts a message that the router submits for validation. */
   static TopicMessage of(Bytes id, GossipMessage message, PeerId from, long nowMs) {
+    return of(toElement(id, message, from, nowMs));
+  }
+
+  static TopicMessage of(Element.Plain message) {
     return new TopicMessage(
-        message.topic(), id, authorOf(message.from()), from, message.data(), nowMs);
+        message.topic(),
+        message.id(),
+        Optional.ofNullable(message.author()),
+        message.from(),
+        message.payload(),
+        message.receivedAtMs());
   }
 
   /** Converts an event of an ordered stream. */
@@ -41,11 +51,17 @@ public record TopicMessage(
         origin.receivedAtMs());
   }
 
-  private static Optional<PeerId> authorOf(@Nullable Bytes author) {
+  /** Converts a message that the router delivers. */
+  static Element.Plain toElement(Bytes id, GossipMessage message, PeerId from, long nowMs) {
+    return new Element.Plain(
+        message.topic(), id, authorOf(message.from()), from, message.data(), nowMs);
+  }
+
+  private static @Nullable PeerId authorOf(@Nullable Bytes author) {
     try {
-      return author == null ? Optional.empty() : Optional.of(PeerId.fromBytes(author));
+      return author == null ? null : PeerId.fromBytes(author);
     } catch (MalformedException e) {
-      return Optional.empty();
+      return null;
     }
   }
 }

@@ -184,8 +184,8 @@ class QueueGroupTest {
         .hasMessageContaining("already a member");
     assertThatThrownBy(() -> orders(shop).consumer().group("g").publisher())
         .hasMessageContaining("use start");
-    assertThatThrownBy(() -> orders(shop).consumer().concurrency(65))
-        .hasMessageContaining("1 to 64");
+    assertThatThrownBy(() -> orders(shop).consumer().concurrency(4_097))
+        .hasMessageContaining("1 to 4096");
     assertThatThrownBy(
             () ->
                 bill(

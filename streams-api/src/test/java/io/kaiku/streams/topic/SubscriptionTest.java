@@ -37,7 +37,14 @@ class SubscriptionTest {
   /** Subscribes to a fake topic whose messages the test delivers. */
   private Subscription subscribe(Buffer options, Flow.Subscriber<? super Received> subscriber) {
     Subscription subscription =
-        new Subscription("t", options, spillBudget, null, evicted -> {}, subscriber, tasks::add);
+        new Subscription(
+            "t",
+            options,
+            spillBudget,
+            null,
+            evicted -> {},
+            FlowReceiver.raw(subscriber),
+            tasks::add);
     subscription.start(
         sink -> {
           sinks.add(sink);

@@ -1,0 +1,153 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.limit.Saturating;
+import io.kaiku.kernel.queue.Job;
+import io.kaiku.kernel.queue.KeyedQueue;
+import io.kaiku.kernel.queue.QueuePolicy;
+import io.kaiku.kernel.queue.Task;
+import io.kaiku.node.consumer.HandlerRunner;
+import io.kaiku.node.consumer.PermanentException;
+import io.kaiku.node.protocol.Tools;
+import io.kaiku.streams.internal.Element;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decodes the jobs of a live consumer, and passes them to the application's handler. Thread-safe.
+ */
+final class LiveApplication<T> {
+  private final LiveConsumer<T> consumer;
+  private final QueuePolicy policy;
+  private final String role;
+  private final BatchHandler<T> handler;
+
+  // The missed events that are still to be reported to the callback, and in a message.
+  private final AtomicLong missedForCallback = new AtomicLong();
+  private final AtomicLong missedForMessage = new AtomicLong();
+
+  LiveApplication(LiveConsumer<T> consumer, int maxBatch, String role, BatchHandler<T> handler) {
+    this.consumer = consumer;
+    this.policy = consumer.options().policy(maxBatch, 0);
+    this.role = role;
+    this.handler = handler;
+  }
+
+  LiveConsumer<T> consumer() {
+    return consumer;
+  }
+
+  BatchHandler<T> handler() {
+    return handler;
+  }
+
+  QueuePolicy policy() {
+    return policy;
+  }
+
+  /** See {@link io.kaiku.streams.internal.HandlerRole}. */
+  String role() {
+    return role;
+  }
+
+  /**
+   * Creates the runner for a queue.
+   *
+   * @param elementOf returns the event of a job, or the gap of a notice
+   */
+  <J extends Job<J>> HandlerRunner<J> newRunner(
+      KeyedQueue<J> queue, Function<J, Element> elementOf, Runnable wakeSource) {
+    Tools tools = consumer.topic().services().environment().peer().tools();
+    return new HandlerRunner<>(
+        queue,
+        runner -> new Calls<>(elementOf),
+        wakeSource,
+        consumer.failures(),
+        tools.clock()::nowMs,
+        tools.alarms());
+  }
+
+  /** Records missed events, which are reported at the start of the next task. */
+  void addMissed(long count) {
+    missedForCallback.accumulateAndGet(count, Saturating::add);
+  }
+
+  private static long take(AtomicLong count) {
+    return count.get() == 0 ? 0 : count.getAndSet(0);
+  }
+
+  private final class Calls<J extends Job<J>> implements HandlerRunner.Handler<J> {
+    private final Function<J, Element> elementOf;
+
+    /** Created on first use, because the codec must not be called under the runner's lock. */
+    private @Nullable EventDecoder<T> decoder;
+
+    Calls(Function<J, Element> elementOf) {
+      this.elementOf = elementOf;
+    }
+
+    @Override
+    public void handle(Task<J> task) throws Exception {
+      if (elementOf.apply(task.jobs().getFirst()) instanceof Element.Gap(long count)) {
+        addMissed(count);
+        reportMissed();
+        return;
+      }
+      reportMissed();
+      long gap = take(missedForMessage);
+      try {
+        List<Message<T>> messages = decode(task.jobs(), gap);
+        if (!messages.isEmpty()) {
+          // A call that can be repeated has reported the gap only when it has succeeded.
+          gap = policy.maxAttempts() > 1 || messages.size() > 1 ? gap : 0;
+          handler.on(messages);
+          gap = 0;
+        }
+      } catch (Exception e) {
+        throw consumer.options().classify(e);
+      } finally {
+        if (gap > 0) {
+          missedForMessage.accumulateAndGet(gap, Saturating::add);
+        }
+      }
+    }
+
+    private void reportMissed() {
+      long count = take(missedForCallback);
+      if (count > 0) {
+        missedForMessage.accumulateAndGet(count, Saturating::add);
+        consumer.reportMissed(count);
+      }
+    }
+
+    private List<Message<T>> decode(List<J> jobs, long gap) {
+      EventDecoder<T> current = decoder == null ? consumer.topic().newDecoder() : decoder;
+      decoder = current;
+      current.clearMissed();
+      current.onMissed(gap);
+      List<Message<T>> messages = new ArrayList<>(jobs.size());
+      for (J job : jobs) {
+        Element element = elementOf.apply(job);
+        Delivery<T> decoded = current.decode(element);
+        if (decoded instanceof Event<T> event) {
+          var turn =
+              job.attempts() == 0
+                  ? null
+                  : new ReceivedMessage.Turn(job.bucket(), job.attempts() + 1, 0);
+          messages.add(
+              ReceivedMessage.of(
+                  event, EventAttributes.decode(element.attributes()), element, turn));
+        } else if (jobs.size() == 1) {
+          consumer.reportUnreadable((Delivery.Unreadable<T>) decoded, element);
+        } else {
+          // The queue splits the batch, so that the event is reported once and at its position.
+          throw new PermanentException("the batch has an unreadable event");
+        }
+      }
+      return messages;
+    }
+  }
+}

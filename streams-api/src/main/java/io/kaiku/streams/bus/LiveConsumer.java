@@ -1,0 +1,171 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.node.consumer.FailureLog;
+import io.kaiku.streams.internal.Element;
+import io.kaiku.streams.topic.ElementFeed;
+import io.kaiku.streams.topic.ElementReceiver;
+import io.kaiku.streams.topic.FlowReceiver;
+import java.util.concurrent.Flow;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The options, callbacks and log of one live consumer. It creates the receivers that call the
+ * application directly on the subscription's thread, which saves a queue and a change of thread for
+ * each event. Thread-safe.
+ */
+final class LiveConsumer<T> {
+  private static final Logger LOG = LoggerFactory.getLogger(EventHandler.class);
+
+  private final EventTopic<T> topic;
+  private final ConsumerOptions options;
+  private final Consumer<Delivery.Unreadable<T>> onUnreadable;
+  private final FailureLog failures;
+  private final AtomicBoolean unreadableLogged = new AtomicBoolean();
+
+  @FunctionalInterface
+  private interface Callback<E> {
+    void accept(E value) throws Exception;
+  }
+
+  LiveConsumer(
+      EventTopic<T> topic, ConsumerOptions options, Consumer<Delivery.Unreadable<T>> onUnreadable) {
+    this.topic = topic;
+    this.options = options.copy();
+    this.onUnreadable = onUnreadable;
+    this.failures =
+        new FailureLog(LOG, topic.name(), "a consumer of topic " + topic.name(), topic.counters());
+  }
+
+  EventTopic<T> topic() {
+    return topic;
+  }
+
+  ConsumerOptions options() {
+    return options;
+  }
+
+  FailureLog failures() {
+    return failures;
+  }
+
+  ElementReceiver forEvents(EventHandler<T> handler) {
+    return new Direct<Delivery<T>>(
+        topic.newDecoder()::decode,
+        delivery -> {
+          switch (delivery) {
+            case Event<T> event -> handler.on(event);
+            case Delivery.Missed<T>(long count) -> handler.missed(count);
+            case Delivery.Unreadable<T> unreadable -> {
+              logUnreadable(unreadable);
+              handler.unreadable(unreadable);
+            }
+          }
+        });
+  }
+
+  ElementReceiver forMessages(MessageHandler<T> handler) {
+    EventDecoder<T> decoder = topic.newDecoder();
+    return new Direct<Message<T>>(element -> toMessage(decoder, element), handler::on);
+  }
+
+  ElementReceiver forSubscriber(Flow.Subscriber<? super Message<T>> subscriber) {
+    EventDecoder<T> decoder = topic.newDecoder();
+    return new FlowReceiver<Message<T>>(
+        subscriber, element -> toMessage(decoder, element), ignoresPlainMessages());
+  }
+
+  boolean ignoresPlainMessages() {
+    return !options.matches("");
+  }
+
+  void reportMissed(long count) {
+    call(options.onMissed()::accept, count, new Element.Gap(count));
+  }
+
+  void reportUnreadable(Delivery.Unreadable<T> event, Element source) {
+    logUnreadable(event);
+    call(onUnreadable::accept, event, source);
+  }
+
+  /** Logs the failure of the subscription, if there is one, because a handler cannot receive it. */
+  void logFailure(@Nullable Throwable cause) {
+    if (cause != null) {
+      LOG.atWarn()
+          .addKeyValue("topic", topic.name())
+          .setCause(cause)
+          .log("the subscription of a handler to topic {} has failed", topic.name());
+    }
+  }
+
+  /** Returns null for an element that is filtered out, or that goes to a callback. */
+  private @Nullable Message<T> toMessage(EventDecoder<T> decoder, Element element) {
+    EventAttributes attributes = EventAttributes.decode(element.attributes());
+    if (element instanceof Element.Gap || options.matches(attributes.subject())) {
+      switch (decoder.decode(element)) {
+        case Event<T> event -> {
+          return ReceivedMessage.of(event, attributes, element, null);
+        }
+        case Delivery.Missed<T>(long count) -> reportMissed(count);
+        case Delivery.Unreadable<T> unreadable -> reportUnreadable(unreadable, element);
+      }
+    }
+    return null;
+  }
+
+  private <E> void call(Callback<E> callback, E value, Element source) {
+    try {
+      callback.accept(value);
+    } catch (Exception | Error e) {
+      failures.onThrown(source, e);
+    }
+  }
+
+  /** Logs only the first unreadable event, because remote peers control how many there are. */
+  private void logUnreadable(Delivery.Unreadable<?> event) {
+    if (!unreadableLogged.getAndSet(true)) {
+      LOG.atWarn()
+          .addKeyValue("topic", topic.name())
+          .log("{}; further unreadable events are only counted", event.why().getMessage());
+    }
+  }
+
+  /** Calls a handler. Its demand is unbounded, because blocking the thread is its back-pressure. */
+  private final class Direct<E> implements ElementReceiver {
+    private final Function<Element, @Nullable E> converter;
+    private final Callback<E> handler;
+
+    Direct(Function<Element, @Nullable E> converter, Callback<E> handler) {
+      this.converter = converter;
+      this.handler = handler;
+    }
+
+    @Override
+    public void onStart(ElementFeed feed) {
+      feed.request(Long.MAX_VALUE);
+    }
+
+    @Override
+    public void onElement(Element element) {
+      E converted = converter.apply(element);
+      if (converted != null) {
+        call(handler, converted, element);
+      }
+    }
+
+    @Override
+    public void onEnd(@Nullable Throwable failure) {
+      logFailure(failure);
+    }
+
+    @Override
+    public boolean ignoresPlainMessages() {
+      return LiveConsumer.this.ignoresPlainMessages();
+    }
+  }
+}

@@ -1,0 +1,299 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.limit.Saturating;
+import io.kaiku.kernel.queue.Job;
+import io.kaiku.kernel.queue.KeyedQueue;
+import io.kaiku.kernel.queue.ProgressTracker;
+import io.kaiku.node.consumer.HandlerRunner;
+import io.kaiku.streams.internal.Element;
+import io.kaiku.streams.topic.Buffer;
+import io.kaiku.streams.topic.ElementFeed;
+import io.kaiku.streams.topic.ElementReceiver;
+import io.kaiku.streams.topic.Overflow;
+import io.kaiku.streams.topic.QueueLoad;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.Objects;
+import java.util.SequencedSet;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Feeds a {@link KeyedQueue} from a live subscription. The queue is the front part of the
+ * subscription's buffer: it takes events up to the buffer's capacity, and spilled ones stay behind.
+ * The runner's lock guards all state.
+ */
+final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueReceiver.LiveJob> {
+  private static final Logger LOG = LoggerFactory.getLogger(EventHandler.class);
+
+  private final LiveApplication<?> application;
+  private final KeyedQueue<LiveJob> queue;
+  private final HandlerRunner<LiveJob> runner;
+  private final CompletableFuture<Void> drained = new CompletableFuture<>();
+
+  /** The jobs that await their first call, the oldest first. */
+  private final SequencedSet<LiveJob> unstarted = new LinkedHashSet<>();
+
+  private @Nullable ElementFeed feed;
+  private State state = State.OPEN;
+  private boolean hasRequested;
+  private boolean hasEnded;
+  private boolean needsSweep;
+  private int cancelled;
+
+  // The components of the QueueLoad, which omits notices.
+  private long taken;
+  private long dropped;
+  private int waiting;
+  private long waitingBytes;
+  private long bytes;
+
+  private enum State {
+    OPEN,
+    /** Queued events get their first attempt, but no retry, which might never end. */
+    DRAINING,
+    /** No further call starts. */
+    DISCARDING
+  }
+
+  static final class LiveJob extends Job<LiveJob> {
+    private Element element;
+
+    private LiveJob(String key, long number, Element element) {
+      super(
+          key,
+          Math.floorMod(key.isEmpty() ? number : key.hashCode(), KeyedQueue.BUCKETS),
+          element.contentBytes());
+      this.element = element;
+    }
+
+    @Override
+    public boolean isNotice() {
+      return element instanceof Element.Gap;
+    }
+
+    @Override
+    public String toString() {
+      return element.toString();
+    }
+  }
+
+  QueueReceiver(LiveApplication<?> application) {
+    this.application = application;
+    this.queue = new KeyedQueue<>(application.policy(), this);
+    this.runner = application.newRunner(queue, job -> job.element, this::onWakeUp);
+  }
+
+  @Override
+  public void onStart(ElementFeed started) {
+    runner.update(() -> feed = started);
+  }
+
+  @Override
+  public void onElement(Element element) {
+    EventAttributes attributes = EventAttributes.decode(element.attributes());
+    boolean matches = application.consumer().options().matches(attributes.subject());
+    runner.update(
+        () -> {
+          hasRequested = false;
+          if (element instanceof Element.Gap(long count)) {
+            addGap(count);
+          } else if (matches) {
+            addEvent(new LiveJob(attributes.key(), ++taken, element));
+          } else {
+            taken++;
+          }
+        });
+  }
+
+  private void addEvent(LiveJob job) {
+    if (state != State.OPEN) {
+      dropped++;
+      return;
+    }
+    queue.add(job);
+    unstarted.add(job);
+    waiting++;
+    waitingBytes += job.bytes();
+    bytes += job.bytes();
+    ElementFeed source = Objects.requireNonNull(feed);
+    while (waiting > 0 && source.isOverfull()) {
+      LiveJob oldest = unstarted.getFirst();
+      drop(oldest);
+      application.addMissed(oldest.element instanceof Element.Gap(long count) ? count : 1);
+      report(source);
+    }
+    if (unstarted.isEmpty()) {
+      addGap(0); // No event is left whose task would report the loss.
+    }
+  }
+
+  /** Merges adjacent gaps, so that the events bound the number of notices. */
+  private void addGap(long count) {
+    if (!unstarted.isEmpty() && unstarted.getLast().element instanceof Element.Gap(long earlier)) {
+      unstarted.getLast().element = new Element.Gap(Saturating.add(earlier, count));
+    } else {
+      var notice = new LiveJob("", taken, new Element.Gap(count));
+      queue.add(notice);
+      unstarted.add(notice);
+    }
+  }
+
+  private void drop(LiveJob job) {
+    queue.remove(job);
+    dropped += stopWaiting(job) ? 1 : 0;
+    release(job);
+  }
+
+  /** Returns whether the job was an event that awaited its first call. */
+  private boolean stopWaiting(LiveJob job) {
+    if (!unstarted.remove(job) || job.isNotice()) {
+      return false;
+    }
+    waiting--;
+    waitingBytes -= job.bytes();
+    return true;
+  }
+
+  private void release(LiveJob job) {
+    bytes -= job.isNotice() ? 0 : job.bytes();
+  }
+
+  private void report(ElementFeed source) {
+    source.report(new QueueLoad(taken, dropped, waiting, waitingBytes, bytes));
+  }
+
+  @Override
+  public boolean admit(LiveJob job, long nowMs) {
+    if (isCancelled(job)) {
+      needsSweep = true;
+      return false;
+    }
+    stopWaiting(job);
+    return true;
+  }
+
+  @Override
+  public void onFailed(LiveJob job, long nowMs) {
+    needsSweep |= state != State.OPEN && !job.isGivenUp();
+  }
+
+  @Override
+  public void onFinished(LiveJob job, long nowMs) {
+    release(job);
+  }
+
+  /** Brings the subscription up to date, because the runner calls this after every change. */
+  @Override
+  public boolean takeWakeUp() {
+    if (feed != null) {
+      report(feed);
+      if (!hasRequested && hasRoom(feed.options())) {
+        hasRequested = true;
+        feed.request(1);
+      }
+    }
+    if (hasEnded && queue.size() == 0) {
+      drained.complete(null);
+    }
+    boolean wakes = needsSweep;
+    needsSweep = false;
+    return wakes;
+  }
+
+  private boolean hasRoom(Buffer buffer) {
+    return buffer.overflow() == Overflow.DROP_OLDEST
+        || (waiting < buffer.events() && bytes < buffer.bytes());
+  }
+
+  private void onWakeUp() {
+    runner.update(() -> cancelled += sweep());
+  }
+
+  private boolean isCancelled(LiveJob job) {
+    return state == State.DISCARDING || (state == State.DRAINING && job.attempts() > 0);
+  }
+
+  /**
+   * Drops the cancelled jobs, and the later ones of their keys, which must not overtake them.
+   * Returns the number of dropped events.
+   */
+  private int sweep() {
+    Set<String> keys = new HashSet<>();
+    int count = 0;
+    for (int bucket = 0; bucket < KeyedQueue.BUCKETS; bucket++) {
+      for (LiveJob job : queue.jobs(bucket)) {
+        if (!job.isRunning()
+            && (isCancelled(job) || (!job.key().isEmpty() && keys.contains(job.key())))) {
+          keys.add(job.key());
+          drop(job);
+          count += job.isNotice() ? 0 : 1;
+        }
+      }
+    }
+    return count;
+  }
+
+  @Override
+  public CompletionStage<Void> beforeClose() {
+    runner.update(
+        () -> {
+          if (state == State.OPEN) {
+            state = queue.policy().concurrency() > 1 ? State.DRAINING : State.DISCARDING;
+            cancelled += sweep();
+          }
+        });
+    return CompletableFuture.completedFuture(null);
+  }
+
+  @Override
+  public int abandon() {
+    var count = new AtomicInteger();
+    runner.update(
+        () -> {
+          state = State.DISCARDING;
+          count.set(sweep());
+        });
+    return count.get();
+  }
+
+  @Override
+  public void onEnd(@Nullable Throwable failure) {
+    application.consumer().logFailure(failure);
+    runner.update(() -> hasEnded = true);
+    drained.join();
+    runner.close();
+    int unhandled = runner.read(() -> state == State.DRAINING ? cancelled : 0);
+    if (unhandled > 0) {
+      String topic = application.consumer().topic().name();
+      LOG.atWarn()
+          .addKeyValue("topic", topic)
+          .log(
+              "dropped {} events of topic {} because their consumer was closed while they waited"
+                  + " for a retry",
+              unhandled,
+              topic);
+    }
+  }
+
+  @Override
+  public boolean hasQueue() {
+    return true;
+  }
+
+  @Override
+  public boolean ignoresPlainMessages() {
+    return application.consumer().ignoresPlainMessages();
+  }
+
+  @Override
+  public boolean runsOn(Thread thread) {
+    return runner.runsOn(thread);
+  }
+}

@@ -1,0 +1,60 @@
+package io.kaiku.streams.topic;
+
+import io.kaiku.streams.internal.Element;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The recipient of the elements of a {@link Subscription}. Its three signals follow the rules of
+ * Reactive Streams, and run on the subscription's virtual thread. It is internal, and is in this
+ * package only to reach the internals of {@link Topic}.
+ */
+public interface ElementReceiver {
+
+  void onStart(ElementFeed feed);
+
+  /** Receives an element, which uses one unit of demand. */
+  void onElement(Element element);
+
+  /** Receives the last signal. The subscription ends when this method returns. */
+  void onEnd(@Nullable Throwable failure);
+
+  /**
+   * Returns whether the receiver queues its events, and {@linkplain ElementFeed#report reports}
+   * them.
+   */
+  default boolean hasQueue() {
+    return false;
+  }
+
+  /** Returns whether the receiver discards all plain messages, as a filter by subject does. */
+  default boolean ignoresPlainMessages() {
+    return false;
+  }
+
+  /** Returns whether the receiver runs the application's code on a further thread. */
+  default boolean runsOn(Thread thread) {
+    return false;
+  }
+
+  /** Returns the stage behind {@link Subscription#ready}. */
+  default CompletionStage<Void> ready() {
+    return CompletableFuture.completedFuture(null);
+  }
+
+  /** Announces a close, and returns a stage that completes when no further event is needed. */
+  default CompletionStage<Void> beforeClose() {
+    return CompletableFuture.completedFuture(null);
+  }
+
+  /** Drops the queued events because the peer has stopped waiting, and returns their number. */
+  default int abandon() {
+    return 0;
+  }
+
+  /** Joins a topic, like {@link Topic#subscribe}. */
+  default Subscription subscribeTo(Topic topic, Buffer buffer) {
+    return topic.checked(() -> topic.manager().subscribe(topic, buffer, this));
+  }
+}
