@@ -12,7 +12,9 @@ import java.util.Comparator;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.OptionalLong;
+import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.ForkJoinWorkerThread;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -37,6 +39,7 @@ public final class HeapGuard {
 
   static {
     Thread.setDefaultUncaughtExceptionHandler(HeapGuard::onUncaught);
+    awaitWorkers(0); // Linking the call needs memory.
   }
 
   private HeapGuard() {}
@@ -87,6 +90,7 @@ public final class HeapGuard {
 
   /** Returns the error for a run that has filled the heap. */
   public static CommandException exhausted() {
+    awaitWorkers(60);
     return new CommandException(
         ExitCode.FAILED,
         String.format(
@@ -94,6 +98,11 @@ public final class HeapGuard {
             "the simulation has filled the heap of %,d MiB. Simulate less, or raise -Xmx in"
                 + " KAIKU_JAVA_OPTS",
             maxHeap() >> 20));
+  }
+
+  /** A worker that is still running keeps the simulation reachable, and so the heap full. */
+  private static void awaitWorkers(int seconds) {
+    ForkJoinPool.commonPool().awaitQuiescence(seconds, TimeUnit.SECONDS);
   }
 
   /** Collects garbage and returns the bytes in use; empty if the JVM ignores such requests. */
