@@ -77,6 +77,11 @@ final class DemandTarget<T> implements DurableApplication.Target<T>, Flow.Subscr
   @Override
   public void cancel() {
     subscriber = null;
+    stopConsumer();
+  }
+
+  /** Stops the consumer, whose end completes the stream. */
+  void stopConsumer() {
     var unused = consumer.thenCompose(DurableConsumer::stop);
   }
 

@@ -40,7 +40,10 @@ public final class LogStatus {
         result.reports().entrySet().stream()
             .filter(report -> manifest.isKeeper(report.getKey()))
             .map(Map.Entry::getValue)
-            .max(Comparator.comparing(KeeperStatus::upToDate).thenComparingLong(KeeperStatus::held))
+            .max(
+                Comparator.comparing(KeeperStatus::upToDate)
+                    .thenComparingLong(KeeperStatus::held)
+                    .thenComparingInt(LogStatus::rowsOf))
             .map(KeeperStatus::subscriptions)
             .orElse(List.of())
             .stream()
@@ -98,6 +101,17 @@ public final class LogStatus {
         + ", subscriptions="
         + subscriptions
         + ")";
+  }
+
+  /**
+   * Counts the details of a report. A keeper may not know of a retry yet, and one of release 1.0
+   * has no details.
+   */
+  private static int rowsOf(KeeperStatus status) {
+    return status.subscriptions().stream()
+        .map(KeeperStatus.Subscription::details)
+        .mapToInt(details -> details.retries() + details.members().size() + details.blockedCount())
+        .sum();
   }
 
   private static Optional<Instant> timeOf(long timeMs) {

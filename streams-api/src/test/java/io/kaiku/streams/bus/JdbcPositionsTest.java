@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -149,6 +150,29 @@ class JdbcPositionsTest extends JdbcFixture {
     for (int copy = 0; copy < 2; copy++) {
       Poll.done(Orders.of(keeper).publish(1, letters.getFirst().meta()));
     }
+    awaitCaughtUp(keeper);
+    assertThat(database.ledger()).containsExactly(2, 1);
+  }
+
+  @Test
+  void aRetriedDeadLetterIsAppliedOnce() {
+    publishWithOneKey(1, 2);
+    var isFixed = new AtomicBoolean();
+    consume(
+        keeper,
+        (message, connection) -> {
+          book(connection, message.value());
+          assertThat(message.value() == 2 || isFixed.get()).isTrue();
+        });
+    awaitCaughtUp(keeper);
+    List<Message<DeadLetter>> letters = new ArrayList<>();
+    Poll.done(Orders.of(keeper).deadLetters().replay(Start.beginning()).forEach(letters::add));
+
+    isFixed.set(true);
+    Poll.done(Orders.of(keeper).retryDeadLetters(letters));
+    Poll.until("it is applied", () -> database.ledger().contains(1));
+    Poll.done(Orders.of(keeper).resetSubscription("ledger", Start.beginning()));
+
     awaitCaughtUp(keeper);
     assertThat(database.ledger()).containsExactly(2, 1);
   }

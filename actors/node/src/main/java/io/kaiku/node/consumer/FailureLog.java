@@ -33,8 +33,8 @@ public final class FailureLog {
     this.counters = counters;
   }
 
-  /** Reports an exception of the handler. The event is named by its {@code toString}. */
-  public void onThrown(Object event, Throwable cause) {
+  /** Reports a failure of the handler. The event is named by its {@code toString}. */
+  public void onThrown(Object event, @Nullable Throwable cause) {
     counters.count("handler.threw");
     warn(
         failures,

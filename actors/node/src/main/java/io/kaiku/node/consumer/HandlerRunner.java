@@ -4,6 +4,7 @@ import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.queue.Job;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.Outcome;
+import io.kaiku.kernel.queue.ProgressTracker;
 import io.kaiku.kernel.queue.Task;
 import io.kaiku.node.concurrent.SerialExecutor;
 import io.kaiku.node.protocol.Alarms;
@@ -112,7 +113,13 @@ public final class HandlerRunner<J extends Job<J>> {
 
   /** Settles a task for the application. Returns false if that is too late. */
   public boolean settle(Task<J> task, Outcome outcome) {
-    return updateIfOpen(() -> queue.settle(task, outcome, clock.getAsLong()));
+    boolean isSettled = updateIfOpen(() -> queue.settle(task, outcome, clock.getAsLong()));
+    if (isSettled && outcome instanceof Outcome.Failed failed) {
+      log.onThrown(subjectOf(task) + ": " + failed.cause(), null);
+    } else if (isSettled && outcome instanceof Outcome.Rejected(String cause)) {
+      log.onRejected(subjectOf(task), cause);
+    }
+    return isSettled;
   }
 
   /** Sets the deadline of a task to some time from now. Returns false if that is too late. */
@@ -142,8 +149,8 @@ public final class HandlerRunner<J extends Job<J>> {
   }
 
   /**
-   * From now on, a call that throws in time leaves its event to the next consumer, because a
-   * shutdown is the likely cause.
+   * From now on, no task starts. A call that throws in time leaves its event to the next consumer,
+   * because a shutdown is the likely cause.
    */
   public void onHandOver() {
     handingOver = true;
@@ -196,7 +203,7 @@ public final class HandlerRunner<J extends Job<J>> {
   }
 
   private @Nullable Task<J> poll(long nowMs) {
-    return closed ? null : queue.poll(nowMs);
+    return closed || handingOver ? null : queue.poll(nowMs);
   }
 
   /**

@@ -87,7 +87,8 @@ public final class SubscriptionClient
     this.options = options;
     this.application = application;
     this.tools = environment.tools;
-    this.acknowledgementGraceMs = environment.stopTimeoutMs / 2;
+    // A peer that stops gives its members only half of the timeout.
+    this.acknowledgementGraceMs = environment.stopTimeoutMs / 4;
     this.description = "the subscription " + options.name() + " of topic " + topic;
     this.deadLetters =
         new DeadLetterWriter(this, options.name(), environment.pubSub, tools.counters());

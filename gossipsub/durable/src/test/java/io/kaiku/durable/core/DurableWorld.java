@@ -2,10 +2,14 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.client.Intervention;
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.durable.core.rpc.InterventionState;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
@@ -177,6 +181,19 @@ final class DurableWorld {
     runUntil("a change has a result", () -> !client.events.isEmpty());
     client.kill();
     return client.events.getFirst();
+  }
+
+  /** Skips an event, or else retries dead letters. */
+  List<InterventionState> intervene(EventRef skip, List<FailureState.Retry> retries) {
+    var client =
+        new SimClient<>(
+            this,
+            (config, own) -> new Intervention(config),
+            new Intervention.Request("billing", true, skip, retries));
+    runUntil("an intervention has a result", () -> !client.events.isEmpty());
+    client.kill();
+    assertThat(client.events.getFirst()).isInstanceOf(Intervention.Done.class);
+    return ((Intervention.Done) client.events.getFirst()).states();
   }
 
   /** Replays until nothing more arrives. */

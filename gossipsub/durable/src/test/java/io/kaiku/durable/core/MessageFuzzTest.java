@@ -2,6 +2,8 @@ package io.kaiku.durable.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.client.Inspection;
+import io.kaiku.durable.core.client.Intervention;
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
@@ -32,7 +34,8 @@ class MessageFuzzTest {
         seed -> {
           var world = new DurableWorld(seed, seed % 2 == 0 ? 1 : 3);
           world.addPublisher();
-          world.addMember();
+          SimMember failing =
+              world.addMember(member -> member.isPoison = event -> event.number() % 5 == 0);
           world.addMember();
           new SimClient<>(
               world,
@@ -49,7 +52,16 @@ class MessageFuzzTest {
                             : message;
                       });
 
-          world.publishFor(15_000);
+          world.publishFor(13_000);
+          new SimClient<>(
+                      world,
+                      (config, own) -> new Intervention(config),
+                      new Intervention.Request("billing", true, null, failing.retries()))
+                  .tamper =
+              failing.tamper;
+          new SimClient<>(
+              world, (config, own) -> new Inspection(config), new Inspection.Request(false));
+          world.publishFor(2_000);
 
           assertThat(kinds)
               .contains(Append.class, Page.class, Heartbeat.class, Grant.class, Located.class);

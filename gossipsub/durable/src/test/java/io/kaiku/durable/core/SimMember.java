@@ -6,10 +6,16 @@ import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.client.TrialLock;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.Outcome;
+import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import java.util.ArrayList;
@@ -30,7 +36,6 @@ final class SimMember
   Predicate<Event> isPoison = event -> false;
   Predicate<Event> crashesAt = event -> false;
   Predicate<Event> hangsAt = event -> false;
-  TrialLock trialLock = TrialLock.UNSHARED;
 
   /** Whether it has an ID of the kind that release 1.0 uses. */
   boolean hasPlainId;
@@ -48,7 +53,7 @@ final class SimMember
   String failure = "";
   String waiting = "";
   long mostQueuedBytes;
-  int lastAttempt;
+
   KeyedQueue<MemberJob> queue;
   private long timerMs;
 
@@ -63,7 +68,7 @@ final class SimMember
     stopped = false;
     failure = "";
     timerMs = Long.MAX_VALUE;
-    var member = new SubscriptionMember(config(), options, random, trialLock);
+    var member = new SubscriptionMember(config(), options, random, TrialLock.UNSHARED);
     queue = member.queue();
     return (in, nowMs, out) -> {
       member.prepare(in);
@@ -80,6 +85,31 @@ final class SimMember
   @Override
   SubscriptionMember.Command startCommand() {
     return new SubscriptionMember.Start();
+  }
+
+  void use(QueuePolicy policy) {
+    options =
+        new SubscriptionMember.Options(
+            "billing", List.of(), subject -> true, SubscriptionChange.BEGINNING, policy, "");
+  }
+
+  /** Returns the requests to retry all its dead letters. */
+  List<FailureState.Retry> retries() {
+    var letters =
+        new StreamId(
+            DeadLetterRecord.topicFor(DurableWorld.TOPIC),
+            id,
+            Bytes.wrap(new byte[StreamId.EPOCH_BYTES]));
+    List<FailureState.Retry> retries = new ArrayList<>();
+    for (MemberJob job : givenUp) {
+      retries.add(
+          new FailureState.Retry(
+              new EventRef(letters, retries.size() + 1),
+              job.event().ref(),
+              job.bucket(),
+              job.event().origin().timeMs()));
+    }
+    return retries;
   }
 
   /** Stops gracefully, and returns how long that took. */
@@ -131,7 +161,7 @@ final class SimMember
       later(0, () -> finish(task, true));
     } else if (!task.storesDeadLetter()) {
       world.checker.started(name(), job.bucket(), job.token());
-      lastAttempt = job.attempts() + 1;
+
       later(world.random.nextInt(minHandlerMs, maxHandlerMs), () -> call(task));
     } else if (commitsBeforeDeadLetter) {
       later(0, () -> finish(task, true));

@@ -38,7 +38,7 @@ final class SimPublisher
 
   @Nullable OpenStream resumed;
   int paddingBytes;
-  private long published;
+  long published;
 
   SimPublisher(DurableWorld world, String dataCentre) {
     super(world, dataCentre);

@@ -1,0 +1,240 @@
+package io.kaiku.durable.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.client.MemberJob;
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.DurableMessage.Leases;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.FailedEvent;
+import io.kaiku.durable.core.rpc.InterventionState;
+import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.kernel.queue.QueuePolicy;
+import io.kaiku.simkit.DurableHistoryChecker.Event;
+import io.kaiku.simkit.DurableHistoryChecker.Verdict;
+import java.util.List;
+import java.util.function.IntFunction;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Events that fail, hang or crash their consumer, and what an operator does about them. */
+class FailingEventsSimTest {
+  private static final QueuePolicy PATIENT = new QueuePolicy(16, QueuePolicy.UNLIMITED, 1_000);
+
+  private final DurableWorld world = new DurableWorld(1, 3).run(Leases.DURATION_MS);
+  private final SimPublisher publisher = world.addPublisher();
+
+  private SimMember addMember(QueuePolicy policy, Predicate<Event> isPoison) {
+    return world.addMember(
+        member -> {
+          member.use(policy);
+          member.isPoison = isPoison;
+        });
+  }
+
+  private void publish(int count, IntFunction<String> keyOf) {
+    for (int i = 0; i < count; i++) {
+      publisher.publish(keyOf.apply(i), "");
+      if (i % 500 == 499 || i == count - 1) {
+        world.runUntil("they are stored", publisher.open::isEmpty);
+      }
+    }
+  }
+
+  private KeeperStatus.Subscription status() {
+    return world.run(1_000).keeper(0).status().subscriptions().getFirst();
+  }
+
+  private FailedEvent blocked() {
+    return status().details().blocked().getFirst().failure();
+  }
+
+  private static long inOtherBuckets(int keys) {
+    return IntStream.range(0, keys)
+        .filter(i -> BucketOffsets.bucketOf("k" + i, 0) != BucketOffsets.bucketOf("bad", 0))
+        .count();
+  }
+
+  @Test
+  void aFailingKeyDelaysOnlyItselfAndARestartRepeatsNothing() {
+    publish(2_000, i -> "bad");
+    publish(1_000, i -> "k" + i);
+    SimMember member = addMember(PATIENT, event -> event.number() <= 2_000);
+
+    assertThat(world.runUntil("the others are handled", () -> member.handled.size() == 1_000))
+        .isLessThan(2_000);
+    member.stop();
+    assertThat(status().lag()).isEqualTo(2_000);
+    assertThat(blocked())
+        .returns("bad", FailedEvent::key)
+        .returns("poison", failure -> failure.attempts().error());
+
+    addMember(PATIENT, event -> false);
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+    assertThat(status().details())
+        .returns(0, SubscriptionDetails::blockedCount)
+        .returns(false, SubscriptionDetails::stalled);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"6000, 0", "80, 200000"})
+  void beyondItsBoundItDelaysOnlyItsBucket(int failing, int bytes) {
+    SimMember member = addMember(PATIENT, event -> event.number() <= failing);
+    publisher.paddingBytes = bytes;
+    publish(failing, i -> "bad");
+    publisher.paddingBytes = 0;
+    publish(1_000, i -> "k" + i);
+
+    assertThat(status().lag()).isEqualTo(failing + 1_000 - inOtherBuckets(1_000));
+    assertThat(member.handled).hasSize((int) inOtherBuckets(1_000));
+    assertThat(member.mostQueuedBytes).isLessThan(13 << 20);
+
+    member.isPoison = event -> false;
+    assertThat(world.publishFor(5_000).settle()).matches(Verdict::isExactlyOnce);
+  }
+
+  @Test
+  void aThousandKeysRunAtATime() {
+    publish(10_000, i -> "k" + i);
+    SimMember member = addMember(new QueuePolicy(1_000, 5, 1_000), event -> false);
+    member.minHandlerMs = 100;
+    member.maxHandlerMs = 101;
+    world.runUntil("it has begun", () -> member.queue.running() > 0);
+
+    assertThat(world.runUntil("all are handled", () -> member.handled.size() == 10_000))
+        .isLessThan(1_250);
+  }
+
+  @Test
+  void attemptsAndTheirDelayOutlastTheConsumerAndTheKeepers() {
+    SimMember member = addMember(new QueuePolicy(1, 2, 30_000), event -> true);
+    publish(1, i -> "bad");
+    world.run(2_000);
+    member.kill();
+    world.keepers.forEach(SimKeeper::cutPower);
+    world.processes.forEach(SimProcess::start);
+
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+    assertThat(member.failedCallsMs).hasSize(2);
+    assertThat(member.failedCallsMs.getLast() - member.failedCallsMs.getFirst())
+        .isBetween(29_800L, 31_000L);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 1, 1, 4", "16, 1, 5, 5", "4, 100, 2, 4"})
+  void anEventThatCrashesItsConsumerIsTheOnlyDeadLetter(
+      int concurrency, int batch, int attempts, int expectedCrashes) {
+    publish(601, i -> "k" + i % 100);
+    SimMember member =
+        addMember(new QueuePolicy(concurrency, batch, 0, attempts, 100, 0), event -> false);
+    member.maxHandlerMs = 1;
+    member.crashesAt = event -> event.number() == 301;
+
+    for (int crashes = 0; crashes < expectedCrashes; crashes++) {
+      world.runUntil("it crashes", () -> !member.isAlive());
+      member.start();
+    }
+
+    assertThat(world.settle()).matches(Verdict::isAtLeastOnce);
+    assertThat(member.deadLetters).extracting(Event::number).containsExactly(301L);
+    assertThat(member.givenUp.getFirst().error()).contains("crashed");
+  }
+
+  @Test
+  void crashesWithAnotherCauseMakeNoDeadLetter() {
+    SimMember member = addMember(new QueuePolicy(8, 1, 0), event -> false);
+    for (int crashes = 0; crashes < 5; crashes++) {
+      world.publishFor(12_000);
+      member.kill();
+      member.start();
+    }
+
+    assertThat(world.settle()).matches(Verdict::isAtLeastOnce);
+    assertThat(member.deadLetters).isEmpty();
+  }
+
+  @Test
+  void aStuckMemberGivesUpItsShareAndThenItsEvent() {
+    var policy = new QueuePolicy(1, 1, 0, 5, 100, 5_000);
+    SimMember stuck = addMember(policy, event -> false);
+    stuck.hangsAt = event -> true;
+    publish(1, i -> "bad");
+    world.runUntil("it hangs", () -> stuck.queue.running() > 0);
+    SimMember healthy = addMember(policy, event -> false);
+    publish(200, i -> "k" + i);
+
+    assertThat(
+            world.runUntil(
+                "the other buckets have moved",
+                () -> healthy.handled.size() == inOtherBuckets(200)))
+        .isLessThan(13_000);
+    assertThat(status().details().stalled()).isTrue();
+    assertThat(status().details().members())
+        .extracting(member -> member.load().stuck() + " " + member.buckets())
+        .containsExactly("true 1", "false 63");
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+    assertThat(healthy.deadLetters).extracting(Event::number).containsExactly(1L);
+  }
+
+  @Test
+  void membersHaveEqualSharesOnceAllOfThemCan() {
+    SimMember earlier = world.addMember(member -> member.hasPlainId = true);
+    IntStream.range(0, 5).forEach(i -> world.addMember());
+    assertThat(world.publishFor(2_000).settle()).matches(Verdict::isExactlyOnce);
+    earlier.stop();
+
+    assertThat(status().details().members())
+        .extracting(SubscriptionDetails.Member::buckets)
+        .containsExactlyInAnyOrder(13, 13, 13, 13, 12);
+  }
+
+  @Test
+  void anOperatorSkipsAnEventAndRetriesItOnceWhileItsConsumerIsDown() {
+    publish(100, i -> "k" + i % 10);
+    SimMember member = addMember(PATIENT, event -> event.number() == 8);
+    world.run(2_000);
+    member.stop();
+    EventRef event = blocked().event();
+
+    assertThat(world.intervene(event, List.of())).containsExactly(InterventionState.PENDING);
+    member.start();
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+    assertThat(member.givenUp)
+        .extracting(MemberJob::error)
+        .containsExactly("skipped by an operator: poison");
+    assertThat(world.intervene(event, List.of())).containsExactly(InterventionState.NO_EVENT);
+
+    member.stop();
+    assertThat(world.intervene(null, member.retries())).containsExactly(InterventionState.PENDING);
+    world.keepers.forEach(SimKeeper::cutPower);
+    world.keepers.forEach(SimKeeper::start);
+    SimMember fixed = addMember(PATIENT, other -> false);
+    world.run(13_000);
+    assertThat(world.intervene(null, member.retries())).containsExactly(InterventionState.RESOLVED);
+    assertThat(fixed.handled).extracting(Event::number).containsExactly(8L);
+  }
+
+  @Test
+  void moreRetriesThanCanWaitAreHandledOnceAndInOrder() {
+    publish(1_500, i -> "k" + i % 50);
+    SimMember failing = addMember(new QueuePolicy(16, 1, 0), event -> true);
+    world.settle();
+    failing.stop();
+    SimMember fixed = addMember(new QueuePolicy(1, 1, 0), event -> false);
+
+    assertThat(world.intervene(null, failing.retries()))
+        .hasSize(1_500)
+        .isSubsetOf(InterventionState.PENDING, InterventionState.RESOLVED);
+    fixed.stop();
+    fixed.start();
+    world.runUntil("none waits", () -> status().details().retries() == 0);
+
+    assertThat(fixed.handled).hasSize(1_500).doesNotHaveDuplicates();
+    assertThat(fixed.handled.stream().map(Event::number).filter(number -> number % 50 == 7))
+        .isSorted();
+  }
+}

@@ -1,0 +1,150 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Explicit acknowledgement, and the clearing of blocked events, against a lone keeper. */
+class AcknowledgementTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final Duration HOUR = Duration.ofHours(1);
+
+  @TempDir private static Path directory;
+  private static DurableTopic<Integer> orders;
+
+  @BeforeAll
+  static void publish() {
+    EventBus bus = BUSES.start("eu", Orders.keptIn(directory));
+    Orders.publish(bus, 1, 30);
+    orders = Orders.of(bus);
+  }
+
+  @AfterAll
+  static void close() {
+    BUSES.close();
+  }
+
+  private static LogStatus.Subscription awaitStatus(
+      String name, Predicate<LogStatus.Subscription> condition) {
+    List<LogStatus.Subscription> found = new ArrayList<>();
+    Poll.until(
+        "the status of " + name,
+        () ->
+            found.addAll(
+                Poll.done(orders.status()).subscriptions().stream()
+                    .filter(one -> one.name().equals(name))
+                    .filter(condition)
+                    .toList()));
+    return found.getFirst();
+  }
+
+  private static List<Message<DeadLetter>> lettersOf(String subscription) {
+    List<Message<DeadLetter>> letters = new ArrayList<>();
+    Poll.done(
+        orders.deadLetters().replay(Start.beginning()).subject(subscription).forEach(letters::add));
+    return letters;
+  }
+
+  @Test
+  void aKeyWaitsUntilItsMessageIsSettled() throws InterruptedException {
+    var received = new LinkedBlockingQueue<AcknowledgeableMessage<Integer>>();
+    DurableConsumer consumer =
+        orders
+            .consumer("manual")
+            .timeout(HOUR)
+            .retry(5, Duration.ZERO)
+            .startAcknowledging(received::add);
+    Poll.until("each key has a message", () -> received.size() == 10);
+    List<AcknowledgeableMessage<Integer>> open = new ArrayList<>();
+    received.drainTo(open);
+    List<Predicate<AcknowledgeableMessage<Integer>>> actions =
+        List.of(
+            AcknowledgeableMessage::acknowledge,
+            message -> message.retry("busy"),
+            AcknowledgeableMessage::release,
+            message -> message.giveUp("invalid"),
+            message -> message.extendDeadline(Duration.ofMillis(1)));
+
+    for (int i = 0; i < actions.size(); i++) {
+      assertThat(open.get(i)).matches(actions.get(i));
+      open.add(received.take());
+      assertThat(open.get(i).acknowledge()).as("a second result").isFalse();
+    }
+
+    assertThat(open.subList(10, 15))
+        .extracting(message -> message.value() + "/" + message.attempt())
+        .containsExactly("11/1", "2/2", "3/1", "14/1", "5/2");
+    assertThat(lettersOf("manual"))
+        .extracting(letter -> letter.value().reason())
+        .containsExactly("invalid");
+    var stopped = consumer.stop();
+    open.forEach(AcknowledgeableMessage::release);
+    Poll.done(stopped);
+    assertThat(awaitStatus("manual", any -> true).lag()).isEqualTo(28);
+  }
+
+  @Test
+  void aSourceTakesOnlyWhatIsPulledAndAcceptsAcknowledgementsAfterItsEnd() {
+    var taken =
+        Poll.done(orders.consumer("stream").source().take(4).runWith(Sink.seq(), BUSES.system()));
+
+    assertThat(taken).allMatch(AcknowledgeableMessage::acknowledge);
+    assertThat(awaitStatus("stream", status -> status.lag() == 26).blocked()).isEmpty();
+  }
+
+  @Test
+  void aBlockedEventIsShownSkippedAndRetried() {
+    var isFixed = new AtomicBoolean();
+    List<Integer> handled = new CopyOnWriteArrayList<>();
+    orders
+        .consumer("billing")
+        .retry(100, HOUR)
+        .start(
+            message -> {
+              if (message.value() == 8 && !isFixed.get()) {
+                throw new IOException("declined");
+              }
+              handled.add(message.value());
+            });
+    LogStatus.Subscription status = awaitStatus("billing", one -> one.lag() == 3);
+    BlockedEvent blocked = status.blocked().getFirst();
+    assertThat(blocked)
+        .hasToString(blocked.id() + " (key k8, 1 attempts: java.io.IOException: declined)");
+    assertThat(blocked.consumer()).contains(status.members().getFirst().id());
+
+    assertThat(Poll.done(orders.skip("billing", blocked.id()))).isTrue();
+    awaitStatus("billing", one -> one.lag() == 0);
+    assertThat(Poll.done(orders.skip("billing", blocked.id()))).isFalse();
+    assertThat(Orders.failureOf(orders.skip("unknown", blocked.id())))
+        .isInstanceOf(DurableException.NoSubscription.class);
+    assertThatThrownBy(() -> orders.skip("billing", "8"))
+        .hasMessageContaining("PUBLISHER/EPOCH/SEQUENCE");
+
+    List<Message<DeadLetter>> letters = lettersOf("billing");
+    assertThat(Poll.done(orders.deadLetterStates(letters))).containsExactly(DeadLetter.State.OPEN);
+    isFixed.set(true);
+    assertThat(Poll.done(orders.retryDeadLetters(letters)))
+        .containsAnyOf(DeadLetter.State.RETRYING, DeadLetter.State.RESOLVED);
+    awaitStatus("billing", one -> one.pendingRetries() == 0);
+    assertThat(Poll.done(orders.retryDeadLetters(letters)))
+        .containsExactly(DeadLetter.State.RESOLVED);
+    assertThat(handled).hasSize(30).doesNotHaveDuplicates().endsWith(18, 28, 8);
+  }
+}
