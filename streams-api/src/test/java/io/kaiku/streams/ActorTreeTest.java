@@ -75,8 +75,8 @@ class ActorTreeTest {
   }
 
   /**
-   * Lists the actors of a peer that has a connection, a validated topic, a kept one and a running
-   * lookup.
+   * Lists the actors of a peer that has a connection, a validated topic, a kept one, a queue group
+   * and a running lookup.
    */
   private static List<String> pathsOfABusyPeer(Path data) {
     CompletableFuture<Void> lookupStarted = new CompletableFuture<>();
@@ -108,6 +108,13 @@ class ActorTreeTest {
       Poll.done(remote.topic("orders").publish(Bytes.EMPTY));
       Poll.done(validated);
       Poll.done(EventBus.of(peer).topic("invoices", Codec.utf8()).durable().publish("42"));
+      Poll.done(
+          EventBus.of(peer)
+              .topic("jobs", Codec.utf8())
+              .consumer()
+              .group("workers")
+              .start(message -> {})
+              .ready());
 
       // The watcher runs in the lookup's actor, and keeps it alive by blocking.
       Dht paused =

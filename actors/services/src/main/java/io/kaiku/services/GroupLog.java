@@ -76,6 +76,14 @@ final class GroupLog {
     }
   }
 
+  void stuck(PeerId self) {
+    warn(
+        "group.stuck",
+        self,
+        "gives up its share until a call of its handler returns, because all calls have timed out"
+            + " and ignore their interrupt");
+  }
+
   void refusedBy(PeerId peer) {
     warn(
         "group.denied",

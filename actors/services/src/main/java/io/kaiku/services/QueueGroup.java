@@ -1,173 +1,175 @@
 package io.kaiku.services;
 
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.node.PeerHandle;
-import io.kaiku.services.call.CallFailure;
-import io.kaiku.services.call.CallLimits;
-import io.kaiku.services.call.CallRequest;
-import io.kaiku.services.call.Deadline;
-import io.kaiku.services.call.ServerCall;
+import io.kaiku.node.consumer.HandlerRunner;
+import io.kaiku.node.protocol.Carrier;
+import io.kaiku.node.protocol.Incarnation;
+import io.kaiku.node.protocol.Registration;
+import io.kaiku.node.protocol.StateMachineAdapter;
 import io.kaiku.services.call.ServiceProtocols;
-import io.kaiku.services.core.Backlog.Task;
-import io.kaiku.services.core.GroupFilter;
+import io.kaiku.services.core.GroupEvent;
+import io.kaiku.services.core.GroupEvent.Signal;
+import io.kaiku.services.core.GroupJob;
 import io.kaiku.services.core.GroupMember;
+import io.kaiku.services.core.GroupMember.Command;
+import io.kaiku.services.core.GroupMember.Tick;
 import io.kaiku.services.core.GroupNotice;
+import io.kaiku.services.core.GroupOptions;
 import io.kaiku.services.core.GroupStatus;
-import io.kaiku.services.core.Offer;
-import io.kaiku.services.core.Status;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
-import java.util.Objects;
-import java.util.Set;
+import io.kaiku.services.core.ShareLimit;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ThreadFactory;
-import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs one {@link GroupMember}: it offers the group in the directory, and exchanges its status with
- * each other member in a call. Thread-safe.
+ * Runs one {@link GroupMember} in an actor, and its queue in a {@link HandlerRunner}, whose lock
+ * guards both. If the actor fails, the peer joins again as a new member. Thread-safe.
  *
  * @param <E> the event type
  */
 public final class QueueGroup<E> {
-  private static final long EXCHANGE_TIMEOUT_MS = 2_000;
-
-  private static final int MAX_LOOKUPS = 10;
-
-  /** The most peers that are called, including those whose offers are stale. */
-  private static final int MAX_PEERS = 4 * GroupMember.MAX_MEMBERS;
-
-  private static final ThreadFactory THREADS = Thread.ofVirtual().name("kaiku-group").factory();
-
   private final Services services;
   private final PeerHandle peer;
-  private final String protocol;
+  private final GroupOptions options;
+  private final Application<E> application;
   private final GroupLog log;
-  private final Predicate<PeerId> members;
-  private final CallLimits limits;
-  private final Runnable onWork;
-  private final GroupMember<E> machine;
-  private final Map<PeerId, Exchange> exchanges = new HashMap<>();
+  private final GroupCalls calls;
+  private final CompletableFuture<Void> ready = new CompletableFuture<>();
   private final CompletableFuture<Void> handedOver = new CompletableFuture<>();
   private final CompletableFuture<Void> left = new CompletableFuture<>();
-  private Services.@Nullable Served served;
-  private boolean lookedUp;
 
-  /** The calls to one other member, of which one runs at a time. */
-  private static final class Exchange {
-    boolean running;
-    long startedMs;
+  /**
+   * Withdraws the offer before {@link #left} completes, so that the application can join again at
+   * once.
+   */
+  private final CompletableFuture<Void> ending = new CompletableFuture<>();
 
-    /** The counter of the group status that was last sent to the remote member. */
-    long counter;
+  /**
+   * It is replaced under the lock of this object, so that no event is added to a member that has
+   * failed.
+   */
+  private volatile Run<E> run;
+
+  private volatile @Nullable Adapter actor;
+  private volatile boolean joined;
+  private volatile boolean leaving;
+  private volatile boolean inputEnded;
+  private boolean overflowed;
+
+  /** The consumer of a member's events. */
+  public interface Application<E> {
+    /** Returns the runner for the queue of a new member. */
+    HandlerRunner<GroupJob<E>> newRunner(KeyedQueue<GroupJob<E>> queue, Runnable wakeSource);
+
+    /** Logs a loss, of which the handler is notified through its queue. It must not block. */
+    void onMissed(GroupEvent.Missed missed);
   }
+
+  private record Run<E>(GroupMember<E> member, HandlerRunner<GroupJob<E>> runner) {}
+
+  /**
+   * The message of the actor. Requests come from calls instead of a substream, so they are messages
+   * too.
+   */
+  private record Input(In<Command, GroupStatus, Tick> in) {}
 
   /**
    * Creates a member that has not joined yet.
    *
-   * @param compiler see {@link GroupMember#GroupMember}
    * @param members the peers that may be members; it must not block
-   * @param onWork called when {@link #poll} or {@link #takeMissed} may have a result; it must not
-   *     block
    */
   public QueueGroup(
       Services services,
       String topic,
       String group,
-      GroupFilter filter,
-      Function<List<String>, Predicate<String>> compiler,
+      GroupOptions options,
       Predicate<PeerId> members,
-      Runnable onWork) {
+      Application<E> application) {
     this.services = services;
     this.peer = services.environment().peer();
-    this.protocol = ServiceProtocols.group(topic, group);
+    this.options = options;
+    this.application = application;
     this.log =
-        new GroupLog(peer.tools().log(), services.environment().counters(), topic, group, filter);
-    this.members = members;
-    this.limits = services.settings().limits().withMaxMessageBytes(GroupStatus.MAX_BYTES);
-    this.onWork = onWork;
-    this.machine =
-        new GroupMember<>(
-            peer.tools().random().nextLong(),
-            filter,
-            compiler,
-            services.settings().maxBacklogBytes(),
-            nowMs());
+        new GroupLog(
+            peer.tools().log(), services.environment().counters(), topic, group, options.filter());
+    this.calls = new GroupCalls(services, ServiceProtocols.group(topic, group), members, log);
+    this.run = newRun();
+  }
+
+  private Run<E> newRun() {
+    var member =
+        new GroupMember<E>(peer.tools().random().nextLong(), options, calls::offered, nowMs());
+    return new Run<>(
+        member, application.newRunner(member.queue(), () -> send(new In.Do<>(Command.WAKE_UP))));
   }
 
   /** Joins the group. It fails like {@link Services#serve}. */
   public void join() {
-    Services.Served started =
-        services.serve(protocol, 0, members, this::answer, limits, this::handOver);
-    synchronized (this) {
-      served = started;
-    }
+    Services.Served served = calls.serve(this::send, this::handOver);
+    joined = true;
+    Registration supervised = services.groupModule().start(peer, Input.class, Adapter::new);
+    Registration tracked = services.onStop(this::end);
     var unused =
-        services
-            .environment()
-            .bootstrapped()
-            .get()
-            .thenCompose(done -> lookUp(MAX_LOOKUPS))
-            .thenRun(this::onLookedUp);
-    scheduleTick();
+        ending.thenCompose(
+            done -> {
+              supervised.close();
+              tracked.close();
+              return served.close();
+            });
   }
 
-  /** Records the next event of a stream. */
-  public void add(Bytes stream, long sequence, String key, String subject, E event, int size) {
-    boolean own;
-    synchronized (this) {
-      own = machine.add(stream, sequence, key, subject, event, size, nowMs());
-    }
-    if (own) {
-      onWork.run();
-    }
+  /** See {@link GroupMember#limitShare}. */
+  public synchronized void limitShare(ShareLimit limit) {
+    run.runner.update(() -> run.member.limitShare(limit));
   }
 
-  /** Starts the next event that this member has to handle, or returns null. */
-  public synchronized @Nullable Task<E> poll() {
-    return left.isDone() ? null : machine.poll();
+  /** See {@link GroupMember#add}. */
+  public synchronized boolean add(
+      Bytes stream, long sequence, String key, String subject, E event, int size) {
+    run.runner.update(
+        () ->
+            overflowed =
+                overflowed
+                    || !run.member.add(stream, sequence, key, subject, event, size, nowMs()));
+    return !overflowed;
   }
 
-  /** Records that an event has been handled. */
-  public void complete(Task<E> task) {
-    boolean passedOn;
-    synchronized (this) {
-      passedOn = machine.complete(task);
-    }
-    if (passedOn) {
-      advance();
-    }
+  /** See {@link GroupMember#addGap}. */
+  public synchronized void addGap(long count) {
+    run.runner.update(() -> run.member.addGap(count, nowMs()));
   }
 
-  /** See {@link GroupMember#takeMissed}. */
-  public synchronized long takeMissed() {
-    return machine.takeMissed();
+  public GroupMember.ShareCounts counts() {
+    Run<E> current = run;
+    return current.runner.read(current.member::counts);
   }
 
-  /** Returns the number of events that wait for this member. */
-  public synchronized int waiting() {
-    return machine.waiting();
+  /** Returns whether a call of the handler runs on a thread. */
+  public boolean runsOn(Thread thread) {
+    return run.runner.runsOn(thread);
   }
 
   /**
-   * Begins to pass this member's work on while it still receives events. The future completes when
+   * Returns a stage that completes, in an actor, when each bucket has an owner or the member has
+   * ended.
+   */
+  public CompletionStage<Void> ready() {
+    return ready;
+  }
+
+  /**
+   * Begins to pass this member's work on while it still receives events. The stage completes when
    * it needs no more.
    */
   public CompletionStage<Void> handOver() {
-    synchronized (this) {
-      if (lookedUp) {
-        machine.onOffered(offered());
-      }
-      machine.leave(false);
-    }
-    advance();
+    leaving = true;
+    sendDeparture();
     return handedOver;
   }
 
@@ -176,157 +178,129 @@ public final class QueueGroup<E> {
    * is done, or the peer has stopped.
    */
   public CompletableFuture<Void> leave() {
-    synchronized (this) {
-      machine.leave(true);
-      if (served == null) {
-        left.complete(null); // It has not joined, or has left.
-      }
-    }
-    advance();
+    inputEnded = true;
+    sendDeparture();
     return left;
   }
 
-  /** A lookup that times out must not make this member believe that it is the first. */
-  private CompletionStage<Boolean> lookUp(int attempts) {
-    return services
-        .environment()
-        .directory()
-        .lookUp(peer, protocol)
-        .thenCompose(
-            answered ->
-                answered || attempts == 1 || services.isStopping()
-                    ? CompletableFuture.completedFuture(answered)
-                    : lookUp(attempts - 1));
+  /** Ends the member without a hand-over. Returns the number of events that it had yet to start. */
+  public int abandon() {
+    Run<E> current = run;
+    current.runner.close();
+    int count = current.runner.read(current.member::abandon);
+    end();
+    return count;
   }
 
-  private synchronized void onLookedUp() {
-    lookedUp = true;
-  }
-
-  private void scheduleTick() {
-    var unused = peer.tools().alarms().in(GroupMember.TICK_MS, this::tick);
-  }
-
-  private void tick() {
-    synchronized (this) {
-      if (lookedUp) {
-        machine.onOffered(offered());
-      }
-      machine.tick(nowMs());
-    }
-    advance();
-    if (!left.isDone()) {
-      scheduleTick();
+  private void sendDeparture() {
+    if (!joined) {
+      end();
+    } else if (inputEnded || leaving) {
+      send(new In.Do<>(inputEnded ? Command.LEAVE : Command.HAND_OVER));
     }
   }
 
-  private Set<PeerId> offered() {
-    return services.environment().directory().index().providersOf(protocol).stream()
-        .map(Offer::peer)
-        .filter(members)
-        .limit(MAX_PEERS)
-        .collect(Collectors.toSet());
+  /** Passes an input to the actor. Returns false if none is running. */
+  private boolean send(In<Command, GroupStatus, Tick> in) {
+    Adapter current = actor;
+    if (current != null) {
+      current.send(in);
+    }
+    return current != null;
+  }
+
+  private void end() {
+    ending.complete(null);
+    run.runner.close();
+    ready.complete(null);
+    handedOver.complete(null);
+    left.complete(null);
   }
 
   /**
-   * Starts the calls that are due, and ends the membership once every member knows that it has
-   * left.
+   * Creates the next member at once, so that it has the events that arrive before its actor starts.
    */
-  private void advance() {
-    Services.Served ended = null;
-    List<GroupNotice> notices;
-    boolean needsNoEvents;
-    synchronized (this) {
-      notices = machine.takeNotices();
-      needsNoEvents = machine.hasHandedOver();
-      if (machine.hasLeft() || services.isStopped()) {
-        ended = served;
-        served = null;
-      } else if (served != null) {
-        Set<PeerId> alive = machine.peers();
-        alive.addAll(offered());
-        exchanges.keySet().retainAll(alive);
-        alive.forEach(this::startIfDue);
-      }
-    }
-    notices.forEach(log::report);
-    if (needsNoEvents) {
-      handedOver.complete(null);
-    }
-    if (ended != null) {
-      var unused = ended.close();
-      left.complete(null);
-    }
-    onWork.run();
-  }
-
-  private void startIfDue(PeerId other) {
-    Exchange exchange = exchanges.computeIfAbsent(other, unused -> new Exchange());
-    if (!exchange.running
-        && (machine.isOutdated(exchange.counter)
-            || nowMs() - exchange.startedMs >= GroupMember.STATUS_INTERVAL_MS)) {
-      exchange.running = true;
-      exchange.startedMs = nowMs();
-      GroupStatus status = machine.status(other, nowMs());
-      exchange.counter = status.counter();
-      THREADS.newThread(() -> call(other, exchange, status)).start();
-    }
-  }
-
-  private void call(PeerId other, Exchange exchange, GroupStatus status) {
-    var request =
-        new CallRequest(
-            "",
-            0,
-            Map.of(),
-            Map.of(),
-            List.of(status.encode()),
-            true,
-            true,
-            Deadline.inMs(EXCHANGE_TIMEOUT_MS),
-            true,
-            false,
-            members,
-            List.of(other));
-    try {
-      merge(other, services.client(protocol, limits).newCall(request).call());
-      synchronized (this) {
-        machine.onConfirmed(other, status.counter());
-      }
-    } catch (CallFailure failure) {
-      if (failure.status().code() == Status.PERMISSION_DENIED) {
-        log.refusedBy(other);
-      }
-    }
-    synchronized (this) {
-      exchange.running = false;
-    }
-    advance();
-  }
-
-  private void answer(ServerCall call) throws CallFailure {
-    merge(call.caller(), Objects.requireNonNullElse(call.receive(), Bytes.EMPTY));
-    GroupStatus status;
-    synchronized (this) {
-      status = machine.status(call.caller(), nowMs());
-    }
-    call.reply(status.encode());
-    advance();
-  }
-
-  private void merge(PeerId from, Bytes encoded) throws CallFailure {
-    try {
-      GroupStatus status = GroupStatus.decode(encoded);
-      synchronized (this) {
-        machine.onStatus(from, status, nowMs());
-      }
-    } catch (MalformedException e) {
-      throw new CallFailure(
-          Status.of(Status.INTERNAL, "malformed group status: " + e.getMessage()));
-    }
+  private synchronized void replaceMember() {
+    Run<E> failed = run;
+    failed.runner.close();
+    failed.runner.interrupt();
+    Run<E> next = newRun();
+    failed.runner.update(() -> next.member.succeed(failed.member, nowMs()));
+    run = next;
   }
 
   private long nowMs() {
     return peer.tools().clock().nowMs();
+  }
+
+  private final class Adapter extends StateMachineAdapter<Input, GroupStatus, Tick, GroupEvent> {
+    Adapter(Incarnation<Input, GroupStatus> incarnation) {
+      super(incarnation);
+      onStart(
+          () -> {
+            send(new In.Do<>(Command.START));
+            actor = this;
+            sendDeparture();
+          });
+      onStop(
+          () -> {
+            actor = null;
+            calls.failRequests();
+            if (!isOver()) {
+              replaceMember();
+            }
+          });
+    }
+
+    void send(In<Command, GroupStatus, Tick> in) {
+      submit(new Input(in));
+    }
+
+    @Override
+    @SuppressWarnings("unchecked") // Only In.Do has a value of the command type.
+    public Machine<Input, GroupStatus, Tick, GroupEvent> machine() {
+      Run<E> current = run;
+      return (in, nowMs, out) -> {
+        In<Command, GroupStatus, Tick> input =
+            in instanceof In.Do(Input message)
+                ? message.in
+                : (In<Command, GroupStatus, Tick>) (In<?, GroupStatus, Tick>) in;
+        if (!isOver()) {
+          current.runner.update(() -> current.member.handle(input, nowMs, out));
+        }
+      };
+    }
+
+    @Override
+    public Carrier<GroupStatus> carrier() {
+      return calls;
+    }
+
+    @Override
+    public void emitted(GroupEvent event) {
+      switch (event) {
+        case GroupNotice notice -> log.report(notice);
+        case GroupEvent.Missed missed -> application.onMissed(missed);
+        case Signal.LOOK_UP -> {
+          var unused =
+              calls
+                  .lookUp()
+                  .thenAccept(
+                      answered ->
+                          send(
+                              new In.Do<>(
+                                  answered ? Command.LOOKUP_ANSWERED : Command.LOOKUP_TIMED_OUT)));
+        }
+        case Signal.READY -> ready.complete(null);
+        case Signal.STUCK -> log.stuck(peer.id());
+        case Signal.HANDED_OVER -> handedOver.complete(null);
+        case Signal.LEFT -> end();
+      }
+    }
+
+    @Override
+    public boolean isOver() {
+      return ending.isDone();
+    }
   }
 }

@@ -7,6 +7,7 @@ import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.resume.PeerResumption;
 import io.kaiku.services.actor.DirectoryModule;
+import io.kaiku.services.actor.GroupModule;
 import io.kaiku.services.call.CallEnvironment;
 import io.kaiku.services.call.CallLimits;
 import io.kaiku.services.call.Endpoint;
@@ -18,6 +19,7 @@ import io.kaiku.services.core.Offer;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -46,6 +48,8 @@ public final class Services {
   private final PeerHandle peer;
   private final CallEnvironment environment;
   private final PeerNames names;
+  private final GroupModule groupModule;
+  private final Set<Runnable> stopActions = ConcurrentHashMap.newKeySet();
   private final Map<String, ServiceClient> clients = new ConcurrentHashMap<>();
 
   /** The local services, each with what it does when the peer begins to stop. */
@@ -110,12 +114,14 @@ public final class Services {
       PeerHandle peer,
       PeerResumption resumption,
       DirectoryModule directory,
+      GroupModule groupModule,
       Counters counters,
       Function<PeerId, CompletionStage<?>> dial,
       Supplier<CompletionStage<?>> bootstrap) {
     this.bootstrap = bootstrap;
     this.settings = settings;
     this.peer = peer;
+    this.groupModule = groupModule;
     this.names = new PeerNames(settings.addressBook());
     this.environment =
         new CallEnvironment(
@@ -128,6 +134,8 @@ public final class Services {
             new ByteBudget(settings.limits().maxBufferedBytes()),
             counters,
             this::bootstrapped);
+    // The actors can also end without a stop.
+    var unused = peer.stopped().whenComplete((done, failure) -> stopActions.forEach(Runnable::run));
   }
 
   public ServicesSettings settings() {
@@ -140,6 +148,19 @@ public final class Services {
 
   public CallEnvironment environment() {
     return environment;
+  }
+
+  GroupModule groupModule() {
+    return groupModule;
+  }
+
+  /** Runs an idempotent action when the peer stops, or at once if it has. */
+  Registration onStop(Runnable action) {
+    stopActions.add(action);
+    if (stopped) {
+      action.run();
+    }
+    return () -> stopActions.remove(action);
   }
 
   /** Returns whether the peer has begun to stop, so that it serves nothing new. */
@@ -254,6 +275,7 @@ public final class Services {
   /** Cancels what is still running, and closes all idle substreams. */
   public void stop() {
     stopped = true;
+    stopActions.forEach(Runnable::run);
     for (Served service : served.keySet()) {
       var unused = service.close();
       int running = service.endpoint.abort();

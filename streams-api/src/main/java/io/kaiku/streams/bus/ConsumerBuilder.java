@@ -74,6 +74,11 @@ public final class ConsumerBuilder<T> {
    * each side handles all that it receives.</b> Events that are published while the group has no
    * member are lost.
    *
+   * <p>An event that waits for a {@link #retry} moves with its key, and its attempts start again.
+   * If no other member can take it, a closing member retries it for up to 3 s, and then reports it
+   * as missed. A member gives its share up while all calls of its handler have passed their {@link
+   * #timeout} by 5 s.
+   *
    * @param name 1 to 128 characters; it is local to the topic
    */
   public ConsumerBuilder<T> group(String name) {
@@ -150,6 +155,10 @@ public final class ConsumerBuilder<T> {
    * Sets the buffer for the events that await the handler. The default is {@link Buffer#spilling}.
    * With a group, a concurrency, retries, a timeout or batches, an event counts towards the
    * buffer's bytes until its last call has ended.
+   *
+   * <p>In a group, the buffer applies to the events that arrive for this member's share, and not to
+   * those that it takes over. A spilling buffer extends to {@code
+   * kaiku.services.max-backlog-bytes}.
    */
   public ConsumerBuilder<T> buffer(Buffer limits) {
     buffer = Objects.requireNonNull(limits, "buffer");
@@ -174,7 +183,8 @@ public final class ConsumerBuilder<T> {
   /**
    * Subscribes a handler. If the consumer has a group or a concurrency, closing the subscription
    * lets it handle or pass on the events that it has queued, and {@link Subscription#ended}
-   * completes after that. Any other consumer discards them. Closing does not wait for retries.
+   * completes after that. Any other consumer discards them. Closing does not wait for retries,
+   * except briefly in a {@link #group}.
    *
    * @throws io.kaiku.streams.KaikuException.TopicRefused if the service is at its limit of topics
    */
@@ -267,8 +277,8 @@ public final class ConsumerBuilder<T> {
     }
     Subscription subscription = null;
     try {
-      var member = new GroupSubscriber<>(topic, name, members, application);
-      subscription = member.subscribeTo(topic.raw(), buffer);
+      var member = new GroupReceiver(topic, name, members, buffer, application);
+      subscription = member.subscribe(topic.raw());
       member.join();
       return subscription;
     } catch (KaikuException | IllegalArgumentException | IllegalStateException e) {

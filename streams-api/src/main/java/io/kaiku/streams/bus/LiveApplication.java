@@ -40,10 +40,6 @@ final class LiveApplication<T> {
     return consumer;
   }
 
-  BatchHandler<T> handler() {
-    return handler;
-  }
-
   QueuePolicy policy() {
     return policy;
   }

@@ -23,4 +23,7 @@ public interface ElementFeed extends Flow.Subscription {
    * applies the other policies itself, but the oldest events are in the queue.
    */
   boolean isOverfull();
+
+  /** Fails the subscription, for a receiver that applies {@link Overflow#FAIL} itself. */
+  void overflow();
 }

@@ -38,6 +38,11 @@ public interface ElementReceiver {
     return false;
   }
 
+  /** Returns the counts for the application, given those of the subscription. No lock is held. */
+  default Subscription.Counts counts(Subscription.Counts buffered) {
+    return buffered;
+  }
+
   /** Returns the stage behind {@link Subscription#ready}. */
   default CompletionStage<Void> ready() {
     return CompletableFuture.completedFuture(null);

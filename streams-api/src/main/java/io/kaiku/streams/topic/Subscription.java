@@ -63,11 +63,12 @@ public final class Subscription implements ConsumerHandle {
   private boolean subscribed;
 
   /**
-   * The counters of a subscription since it started.
+   * The counters of a subscription since it started. A member of a queue group counts only the
+   * events of its own share that match its subjects.
    *
    * @param offered the total of delivered, missed and waiting events
    * @param delivered the events passed to the subscriber or handler, each counted once, and those
-   *     that a subject filter or a queue group has passed over
+   *     that a subject filter has passed over
    * @param missed the events that were dropped, also by a close, whether or not the subscriber has
    *     been notified yet
    * @param waiting the events in the buffer, including those that wait for their key or a free
@@ -120,12 +121,14 @@ public final class Subscription implements ConsumerHandle {
               buffer.bytes() + queued.waitingBytes());
     }
     reportEvicted(evicted);
-    return counts;
+    return receiver.counts(counts);
   }
 
   /**
    * Returns a stage that completes once the subscription receives the events that reach this peer.
-   * It does not wait for other peers to learn of the subscription; {@link Topic#ready} does.
+   * It does not wait for other peers to learn of the subscription; {@link Topic#ready} does. A
+   * member of a queue group is ready when it knows the owner of each key, which takes the first
+   * member half a second.
    */
   @Override
   public CompletionStage<Done> ready() {
@@ -287,7 +290,7 @@ public final class Subscription implements ConsumerHandle {
       offered += accepted;
     }
     if (!fits) {
-      finish(new KaikuException.Overflowed(topic, options.events(), options.bytes()), false);
+      overflow();
       return 0;
     }
     deliveryTask.wake();
@@ -295,6 +298,10 @@ public final class Subscription implements ConsumerHandle {
       warnMissed(missed, nowMs);
     }
     return missed;
+  }
+
+  private void overflow() {
+    finish(new KaikuException.Overflowed(topic, options.events(), options.bytes()), false);
   }
 
   /** Logs an event that this peer published after the subscription was completed by a close. */
@@ -492,12 +499,16 @@ public final class Subscription implements ConsumerHandle {
         before = buffer.queued();
         // One event may have left the buffer without having reached the queue.
         buffer.setQueued(load.taken() < before.taken() ? load.plus(lastPassedBytes) : load);
-        // The metric must not fall when a member of a group takes events over.
-        addDelivered(Math.max(0, load.delivered() - delivered));
+        addDelivered(load.delivered() - delivered);
       }
       if (!discarding) {
         reportEvicted(load.dropped() - before.dropped());
       }
+    }
+
+    @Override
+    public void overflow() {
+      Subscription.this.overflow();
     }
 
     @Override

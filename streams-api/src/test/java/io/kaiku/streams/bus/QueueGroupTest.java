@@ -4,22 +4,32 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.simkit.GroupHistoryChecker;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.CapturedLog;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.topic.Buffer;
+import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Subscription;
 import io.kaiku.streams.topic.TopicRules;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
+import org.apache.pekko.actor.ActorRef;
+import org.apache.pekko.actor.typed.javadsl.Adapter;
+import org.apache.pekko.pattern.Patterns;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.ResourceLock;
 
 class QueueGroupTest {
   private static final MemoryBuses BUSES = new MemoryBuses();
@@ -126,31 +136,68 @@ class QueueGroupTest {
   }
 
   @Test
-  void aBlockedOrThrowingHandlerHoldsUpOnlyItsKey() {
-    var unblock = new CompletableFuture<Void>();
+  void aMemberWhoseActorIsKilledReportsItsQueueAndJoinsAgain() {
+    var missed = new AtomicLong();
     List<Integer> handled = new CopyOnWriteArrayList<>();
-    Subscription parallel =
+    Subscription member =
         orders(shop)
             .consumer()
-            .concurrency(2)
+            .group("billing")
+            .onMissed(missed::addAndGet)
             .start(
                 message -> {
-                  if (message.value() == 1) {
-                    unblock.get();
-                  } else if (message.value() == 3) {
-                    throw new AssertionError("planted");
+                  if (message.value() <= 5) {
+                    new CompletableFuture<Void>().get();
                   }
                   handled.add(message.value());
                 });
-    List<String> keys = List.of("slow", "slow", "fast", "fast");
-    IntStream.range(0, 4)
-        .forEach(i -> Poll.done(orders(shop).publish(i + 1, Meta.key(keys.get(i)))));
+    IntStream.range(0, 5).forEach(i -> publish());
+    Poll.until(
+        "the handler is blocked",
+        () ->
+            member.counts().delivered() == 1
+                && member.counts().offered() == 5
+                && member.counts().waiting() == 4);
 
-    Poll.until("the other key is handled", () -> handled.contains(4));
-    parallel.close();
+    for (String path : List.of("/queue_groups/member-*", "/queue_groups")) {
+      ActorRef actor =
+          Poll.done(
+              Adapter.toClassic(BUSES.system())
+                  .actorSelection("/system/kaiku-" + shop.id() + "-*" + path)
+                  .resolveOne(Duration.ofMinutes(1)));
+      Poll.done(Patterns.gracefulStop(actor, Duration.ofMinutes(1)));
+      publish();
+      Poll.until("the next event is handled", () -> handled.contains(published));
+    }
+
+    assertThat(handled).containsExactly(6, 7);
+    assertThat(missed).hasValueBetween(5, 6);
+  }
+
+  @Test
+  @ResourceLock(CapturedLog.LOCK)
+  void aFullBufferFailsTheMemberAfterItsQueuedEvents() {
+    var unblock = new CompletableFuture<Void>();
+    Subscription member =
+        orders(shop)
+            .consumer()
+            .group("billing")
+            .buffer(Buffer.of(Overflow.FAIL).withEvents(3))
+            .start(message -> unblock.get());
+    Poll.done(member.ready());
+    try (var log = new CapturedLog()) {
+      IntStream.range(0, 10).forEach(i -> publish());
+      log.awaitLine("topic orders has failed");
+    }
+    assertThat(member.counts())
+        .extracting(Subscription.Counts::delivered, Subscription.Counts::waiting)
+        .containsExactly(1L, 3);
+
     unblock.complete(null);
-    Poll.done(parallel.ended());
-    assertThat(handled).containsExactly(4, 1, 2);
+
+    Throwable cause = Poll.done(member.ended().handle((done, failure) -> failure));
+    assertThat(cause).hasCauseInstanceOf(KaikuException.Overflowed.class);
+    assertThat(member.counts()).isEqualTo(new Subscription.Counts(4, 4, 0, 0, 0));
   }
 
   @Test

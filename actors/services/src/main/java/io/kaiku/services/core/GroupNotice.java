@@ -7,7 +7,7 @@ import io.kaiku.kernel.id.PeerId;
  *
  * @param declared the subjects or the type that the member has declared, if these differ
  */
-public record GroupNotice(Kind kind, PeerId peer, String declared) {
+public record GroupNotice(Kind kind, PeerId peer, String declared) implements GroupEvent {
   /** What has been found. */
   public enum Kind {
     /** The member filters by other subjects. */

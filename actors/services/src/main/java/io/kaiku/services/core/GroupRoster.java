@@ -2,11 +2,11 @@ package io.kaiku.services.core;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.services.core.Backlog.Task;
 import io.kaiku.services.core.GroupNotice.Kind;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -21,6 +21,12 @@ import org.jspecify.annotations.Nullable;
  * thread-safe.
  */
 final class GroupRoster {
+  /** How long a member may be silent before its buckets are taken over. */
+  static final long SILENCE_MS = 3_000;
+
+  /** How long the first member waits for others that start at the same time. */
+  private static final long SETTLE_MS = 500;
+
   /** Release 1.0 rejects a status that has more than 4 KiB of fields that it does not know. */
   private static final int SHORT_FILTER_BYTES = 4_000;
 
@@ -32,6 +38,15 @@ final class GroupRoster {
 
   /** The members that have declared other subjects. Outside a rollout, there are none. */
   private final List<RemoteMember> differing = new ArrayList<>();
+
+  /** The time on {@link LocalMember#clockMs} since which each other peer offers the group. */
+  private final Map<PeerId, Long> offeredSinceMs = new HashMap<>();
+
+  /**
+   * The time on that clock before which no bucket without an owner is taken. It is set after the
+   * first lookup.
+   */
+  private long settledMs = Long.MAX_VALUE;
 
   GroupRoster(GroupFilter filter, Function<List<String>, Predicate<String>> compiler) {
     this.filter = filter;
@@ -51,10 +66,43 @@ final class GroupRoster {
     return new LinkedHashSet<>(members.keySet());
   }
 
-  /** Returns the members that are not leaving, the oldest first. */
+  /** Sets the other peers that offer the group, after a lookup in the directory. */
+  void onOffered(Set<PeerId> peers, long clockMs) {
+    settledMs = Math.min(settledMs, clockMs + SETTLE_MS);
+    offeredSinceMs.keySet().retainAll(peers);
+    peers.forEach(peer -> offeredSinceMs.putIfAbsent(peer, clockMs));
+  }
+
+  /** Returns whether a peer has just offered the group, and has not sent a status yet. */
+  boolean expectsMember(long clockMs) {
+    return offeredSinceMs.entrySet().stream()
+        .anyMatch(offer -> get(offer.getKey()) == null && clockMs - offer.getValue() < SILENCE_MS);
+  }
+
+  /** Returns whether all members that started before or with the local one should be known. */
+  boolean isSettled(long clockMs) {
+    return clockMs >= settledMs && !expectsMember(clockMs);
+  }
+
+  /** Returns whether an ID is that of the local member, or of another that is not silent. */
+  boolean isAlive(LocalMember self, long id) {
+    for (RemoteMember member : all()) {
+      if (member.id == id) {
+        return true;
+      }
+    }
+    return id == self.id;
+  }
+
+  /** Returns whether a member runs release 1.0. */
+  boolean hasOldRelease() {
+    return all().stream().anyMatch(RemoteMember::isOldRelease);
+  }
+
+  /** Returns the members that are neither leaving nor stuck, the oldest first. */
   List<RemoteMember> staying() {
     return all().stream()
-        .filter(member -> !member.leaving)
+        .filter(member -> !member.leaving && !member.stuck)
         .sorted(
             Comparator.<RemoteMember>comparingLong(member -> member.startedMs)
                 .thenComparingLong(member -> member.id))
@@ -103,7 +151,7 @@ final class GroupRoster {
 
   /** Returns the local filter, unless it is long and the recipient may run release 1.0. */
   GroupFilter filterFor(@Nullable RemoteMember recipient) {
-    return filterIsShort || (recipient != null && recipient.filter != null)
+    return filterIsShort || (recipient != null && !recipient.isOldRelease())
         ? filter
         : GroupFilter.WITHHELD;
   }
@@ -118,13 +166,13 @@ final class GroupRoster {
   }
 
   /** Returns whether some member wants an event that the local filter rejects. */
-  boolean anyWants(Task<?> task) {
-    return filtersDiffer() && differing.stream().anyMatch(member -> member.wants(task));
+  boolean anyWants(GroupJob<?> job) {
+    return filtersDiffer() && differing.stream().anyMatch(member -> member.wants(job));
   }
 
   /** Returns the members that can handle an event, with leaving ones only if no other can. */
-  List<RemoteMember> handlersOf(Task<?> task) {
-    List<RemoteMember> able = all().stream().filter(member -> member.canHandle(task)).toList();
+  List<RemoteMember> handlersOf(GroupJob<?> job) {
+    List<RemoteMember> able = all().stream().filter(member -> member.canHandle(job)).toList();
     List<RemoteMember> staying = able.stream().filter(member -> !member.leaving).toList();
     return staying.isEmpty() ? able : staying;
   }

@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * @param requested the recipient's buckets that the sender asks for, because it has events that the
  *     recipient lacks
  * @param delegated the events that the sender has skipped and the recipient is to handle
+ * @param ahead the events that are finished beyond the positions of the claims
+ * @param stuck whether the sender takes no share, because all calls of its handler hang
  */
 public record GroupStatus(
     long member,
@@ -29,11 +31,21 @@ public record GroupStatus(
     List<Claim> claims,
     @Nullable GroupFilter filter,
     long requested,
-    List<EventId> delegated) {
+    List<EventId> delegated,
+    List<Ahead> ahead,
+    boolean stuck) {
   /** The size limit of the encoding. */
   public static final int MAX_BYTES = 4 << 20;
 
-  static final int MAX_DELEGATED = Backlog.BUCKETS * SkippedEvents.MAX_EVENTS;
+  static final int MAX_DELEGATED = Buckets.COUNT * SkippedEvents.MAX_EVENTS;
+
+  /** The most open events that a status lists for one bucket. */
+  static final int MAX_OPEN = 4_096;
+
+  /** The most streams that those events belong to. */
+  static final int MAX_STREAMS_AHEAD = 256;
+
+  static final int MAX_AHEAD = Buckets.COUNT * MAX_STREAMS_AHEAD;
 
   private static final long MAX_NUMBER = 1L << 60;
 
@@ -60,6 +72,39 @@ public record GroupStatus(
    */
   public record Claim(long buckets, long term, long owner, List<Long> positions) {}
 
+  /**
+   * States that the events of one bucket and stream are finished up to a frontier, apart from the
+   * open ones.
+   *
+   * @param stream an index into {@link #streams}
+   * @param open in ascending order
+   */
+  public record Ahead(int bucket, int stream, long frontier, List<Long> open) {
+    private Wire.Ahead encode() {
+      var entry = Wire.Ahead.newBuilder().setBucket(bucket).setStream(stream).setFrontier(frontier);
+      long previous = 0;
+      for (long sequence : open) {
+        entry.addOpen(sequence - previous);
+        previous = sequence;
+      }
+      return entry.build();
+    }
+
+    private static Ahead decode(Wire.Ahead entry) throws MalformedException {
+      long frontier = inRange(entry.getFrontier());
+      List<Long> open = new ArrayList<>();
+      long sequence = 0;
+      for (long distance : entry.getOpenList()) {
+        sequence += inRange(distance);
+        if (distance == 0 || sequence > frontier) {
+          throw new MalformedException("the open events do not ascend up to their frontier");
+        }
+        open.add(sequence);
+      }
+      return new Ahead(entry.getBucket(), entry.getStream(), frontier, open);
+    }
+  }
+
   /** Returns the protobuf encoding. */
   public Bytes encode() {
     var status =
@@ -68,7 +113,9 @@ public record GroupStatus(
             .setStartedMs(startedMs)
             .setCounter(counter)
             .setLeaving(leaving)
-            .setRequested(requested);
+            .setRequested(requested)
+            .setStuck(stuck);
+    ahead.forEach(entry -> status.addAhead(entry.encode()));
     if (filter != null) {
       status.setFilter(
           Wire.Filter.newBuilder().setSubjects(filter.subjects()).setType(filter.type()));
@@ -143,7 +190,26 @@ public record GroupStatus(
             ? new GroupFilter(status.getFilter().getSubjects(), status.getFilter().getType())
             : null,
         status.getRequested(),
-        delegated);
+        delegated,
+        decodeAhead(status),
+        status.getStuck());
+  }
+
+  private static List<Ahead> decodeAhead(Wire.GroupStatus status) throws MalformedException {
+    List<Ahead> ahead = new ArrayList<>();
+    int[] open = new int[Buckets.COUNT];
+    for (Wire.Ahead entry : status.getAheadList()) {
+      if (Integer.toUnsignedLong(entry.getBucket()) >= Buckets.COUNT
+          || Integer.toUnsignedLong(entry.getStream()) >= status.getStreamsCount()) {
+        throw new MalformedException("a frontier refers to an unknown bucket or stream");
+      }
+      open[entry.getBucket()] += entry.getOpenCount();
+      if (open[entry.getBucket()] > MAX_OPEN) {
+        throw new MalformedException("a bucket has more than " + MAX_OPEN + " open events");
+      }
+      ahead.add(Ahead.decode(entry));
+    }
+    return ahead;
   }
 
   private static long inRange(long number) throws MalformedException {

@@ -2,8 +2,6 @@ package io.kaiku.services.core;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.services.core.Backlog.Source;
-import io.kaiku.services.core.Backlog.Task;
 import io.kaiku.services.core.GroupStatus.EventId;
 import io.kaiku.services.core.GroupStatus.StreamInfo;
 import java.util.HashMap;
@@ -13,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** What a member of a queue group knows of one run of another member. Not thread-safe. */
@@ -35,6 +34,7 @@ final class RemoteMember {
 
   long counter;
   boolean leaving;
+  boolean stuck;
 
   /** The local member's buckets that it asks for. */
   long requested;
@@ -51,7 +51,7 @@ final class RemoteMember {
   Predicate<String> subjects = subject -> false;
 
   /** For each stream that has stopped reaching it, the first event that it was found to lack. */
-  private final Map<Source, Long> stalls = new HashMap<>();
+  private final Map<GroupStream, Long> stalls = new HashMap<>();
 
   private Map<Bytes, Reception> streams = new HashMap<>();
   private Set<EventId> lastDelegations = new HashSet<>();
@@ -69,6 +69,7 @@ final class RemoteMember {
   void update(GroupStatus status, long nowMs) {
     counter = status.counter();
     leaving = status.leaving();
+    stuck = status.stuck();
     requested = status.requested();
     Map<Bytes, Reception> current = new HashMap<>();
     for (StreamInfo stream : status.streams()) {
@@ -107,47 +108,52 @@ final class RemoteMember {
     delegated.values().removeIf(first -> first <= confirmed);
   }
 
+  /** Returns whether it runs release 1.0. */
+  boolean isOldRelease() {
+    return filter == null;
+  }
+
   boolean isOlderThan(long otherStartedMs, long otherId) {
     return startedMs < otherStartedMs || (startedMs == otherStartedMs && id <= otherId);
   }
 
   /** Returns the first event of a stream that it has received, or 0. */
-  long began(Source source) {
+  long began(GroupStream source) {
     return reception(source).began;
   }
 
   /** Returns the last event of a stream that it has reported as received, or 0. */
-  long received(Source source) {
+  long received(GroupStream source) {
     return reception(source).received;
   }
 
   /** Returns whether it began to receive the stream of an event no later than at that event. */
-  boolean beganBy(Task<?> task) {
-    return began(task.source) != 0 && began(task.source) <= task.sequence;
+  boolean beganBy(GroupJob<?> job) {
+    return began(job.source) != 0 && began(job.source) <= job.sequence;
   }
 
   /** Returns whether it would handle an event, which it has received or may still receive. */
-  boolean wants(Task<?> task) {
-    Reception stream = reception(task.source);
-    return stream.began <= task.sequence
-        && (!leaving || task.sequence <= stream.cutoff)
-        && subjects.test(task.subject);
+  boolean wants(GroupJob<?> job) {
+    Reception stream = reception(job.source);
+    return stream.began <= job.sequence
+        && (!leaving || job.sequence <= stream.cutoff)
+        && subjects.test(job.subject);
   }
 
   /** Returns whether it has received an event and would handle it. */
-  boolean canHandle(Task<?> task) {
-    return received(task.source) >= task.sequence && wants(task);
+  boolean canHandle(GroupJob<?> job) {
+    return !stuck && received(job.source) >= job.sequence && wants(job);
   }
 
   /**
    * Marks the stream of an event as stalled if the event has waited for a time, in which the member
    * has received nothing of that stream.
    */
-  void checkStall(Task<?> task, long timeoutMs, long nowMs) {
-    if (nowMs - task.receivedMs >= timeoutMs
-        && received(task.source) < task.sequence
-        && nowMs - reception(task.source).progressMs >= timeoutMs) {
-      stalls.putIfAbsent(task.source, task.sequence);
+  void checkStall(GroupJob<?> job, long timeoutMs, long nowMs) {
+    if (nowMs - job.receivedMs >= timeoutMs
+        && received(job.source) < job.sequence
+        && nowMs - reception(job.source).progressMs >= timeoutMs) {
+      stalls.putIfAbsent(job.source, job.sequence);
     }
   }
 
@@ -156,11 +162,20 @@ final class RemoteMember {
   }
 
   /** Returns whether it lacks an event of a stream that has stopped reaching it. */
-  boolean isStalledBefore(Task<?> task) {
-    return stalls.containsKey(task.source) && received(task.source) < task.sequence;
+  boolean isStalledBefore(GroupJob<?> job) {
+    return stalls.containsKey(job.source) && received(job.source) < job.sequence;
   }
 
-  private Reception reception(Source source) {
+  /** Returns the buckets of those among some events for which {@link #isStalledBefore} holds. */
+  long stalledBuckets(Stream<? extends GroupJob<?>> jobs) {
+    return isStalled()
+        ? jobs.filter(this::isStalledBefore)
+            .mapToLong(job -> 1L << job.bucket())
+            .reduce(0, (first, second) -> first | second)
+        : 0;
+  }
+
+  private Reception reception(GroupStream source) {
     return streams.getOrDefault(source.id, NOTHING);
   }
 }

@@ -1,6 +1,5 @@
 package io.kaiku.services.core;
 
-import io.kaiku.services.core.Backlog.Task;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -17,40 +16,40 @@ final class SkippedEvents<E> {
   static final long TTL_MS = 30_000;
 
   /** The events that the position of the bucket had not passed when it was last checked. */
-  private final Deque<Task<E>> ahead = new ArrayDeque<>(0);
+  private final Deque<GroupJob<E>> ahead = new ArrayDeque<>(0);
 
   /** The events that the local member has moved the position past, and so may delegate. */
-  private final Deque<Task<E>> passed = new ArrayDeque<>(0);
+  private final Deque<GroupJob<E>> passed = new ArrayDeque<>(0);
 
-  void addAhead(Task<E> task) {
+  void addAhead(GroupJob<E> job) {
     makeRoom();
-    ahead.add(task);
+    ahead.add(job);
   }
 
-  void addPassed(Task<E> task) {
+  void addPassed(GroupJob<E> job) {
     makeRoom();
-    passed.add(task);
+    passed.add(job);
   }
 
   /** Records that the local member has moved the position. */
   void onPassedLocally() {
     if (!ahead.isEmpty()) {
-      passed.addAll(takeAhead(Task::isPassed));
+      passed.addAll(takeAhead(GroupJob::isPassed));
     }
   }
 
   /** Records that another member has moved the position. */
   void onPassedRemotely() {
-    ahead.removeIf(Task::isPassed);
+    ahead.removeIf(GroupJob::isPassed);
   }
 
   /** Removes and returns some of the events that the position has not passed. */
-  List<Task<E>> takeAhead(Predicate<Task<E>> selected) {
+  List<GroupJob<E>> takeAhead(Predicate<GroupJob<E>> selected) {
     return take(ahead, selected);
   }
 
   /** Removes and returns some of the events that the local member has passed. */
-  List<Task<E>> takePassed(Predicate<Task<E>> selected) {
+  List<GroupJob<E>> takePassed(Predicate<GroupJob<E>> selected) {
     return take(passed, selected);
   }
 
@@ -59,7 +58,7 @@ final class SkippedEvents<E> {
     expire(passed, nowMs);
   }
 
-  private void expire(Deque<Task<E>> queue, long nowMs) {
+  private void expire(Deque<GroupJob<E>> queue, long nowMs) {
     while (!queue.isEmpty() && nowMs - queue.element().receivedMs >= TTL_MS) {
       queue.remove();
     }
@@ -71,11 +70,11 @@ final class SkippedEvents<E> {
     }
   }
 
-  private List<Task<E>> take(Deque<Task<E>> queue, Predicate<Task<E>> selected) {
-    List<Task<E>> taken = new ArrayList<>(0);
+  private List<GroupJob<E>> take(Deque<GroupJob<E>> queue, Predicate<GroupJob<E>> selected) {
+    List<GroupJob<E>> taken = new ArrayList<>(0);
     for (int remaining = queue.size(); remaining > 0; remaining--) {
-      Task<E> task = queue.remove();
-      (selected.test(task) ? taken : queue).add(task);
+      GroupJob<E> job = queue.remove();
+      (selected.test(job) ? taken : queue).add(job);
     }
     return taken;
   }

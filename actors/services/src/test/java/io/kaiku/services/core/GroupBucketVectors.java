@@ -25,7 +25,7 @@ class GroupBucketVectors {
     "'', 4294967301, 5",
   })
   void anEventKeepsItsBucket(String key, long number, int bucket) {
-    assertThat(Backlog.bucketOf(key, number)).isEqualTo(bucket);
+    assertThat(Buckets.of(key, number)).isEqualTo(bucket);
   }
 
   @ParameterizedTest
@@ -35,7 +35,7 @@ class GroupBucketVectors {
     "7, 6134671472413122141713546613612734647742125345676737553653555222"
   })
   void aBucketKeepsItsOwner(int members, String ownerOfEachBucket) {
-    assertThat(GroupMember.assign(LongStream.rangeClosed(1, members).boxed().toList()))
+    assertThat(Buckets.assign(LongStream.rangeClosed(1, members).boxed().toList()))
         .containsExactly(ownerOfEachBucket.chars().mapToLong(digit -> digit - '0').toArray());
   }
 }

@@ -2,6 +2,7 @@ package io.kaiku.services.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.services.core.GroupSimulation.Node;
 import io.kaiku.simkit.GroupHistoryChecker.Verdict;
 import io.kaiku.simkit.SeedRunner;
@@ -130,6 +131,10 @@ class GroupFilterSimTest {
     var group = new GroupSimulation(seed);
     group.eventsPerStep = 1;
     group.maxHandlerMs = seed % 2 == 0 ? 10 : 100;
+    if (seed % 3 != 0) {
+      group.policy = new QueuePolicy(100, 1_000, 5);
+      group.fails = event -> group.random.nextInt(5) == 0;
+    }
     for (int i = 0; i < 8; i++) {
       List<Node> staying = group.nodes.stream().filter(node -> node.staying).toList();
       if (staying.size() < 3 || group.random.nextInt(3) == 0) {

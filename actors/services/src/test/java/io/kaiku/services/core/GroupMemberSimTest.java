@@ -2,6 +2,7 @@ package io.kaiku.services.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.services.core.GroupSimulation.Node;
 import io.kaiku.simkit.GroupHistoryChecker.Verdict;
 import io.kaiku.simkit.SeedRunner;
@@ -64,7 +65,7 @@ class GroupMemberSimTest {
     group.join();
     group.run(10_000).join();
     group.run(1_000);
-    assertThat(leaving.member.waiting()).isGreaterThan(300);
+    assertThat(leaving.member.unfinished()).isGreaterThan(300);
 
     leaving.leave();
 
@@ -206,7 +207,7 @@ class GroupMemberSimTest {
   void silentStreamsAreForgottenByAllMembers() {
     GroupSimulation group = threeMembers(1);
     group.finish();
-    IntStream.range(0, 30).forEach(i -> group.skip(Backlog.STREAM_TTL_MS / 30).run(1_000));
+    IntStream.range(0, 30).forEach(i -> group.skip(GroupStreams.TTL_MS / 30).run(1_000));
 
     assertThat(group.nodes).allMatch(node -> node.member.status(node.peer, 0).streams().isEmpty());
   }
@@ -222,9 +223,19 @@ class GroupMemberSimTest {
     SeedRunner.each(Integer.getInteger("kaiku.sim.seeds", 1_000), GroupMemberSimTest::churn);
   }
 
-  /** Odd seeds have crashes, which may repeat events. */
+  /**
+   * Odd seeds have crashes, which may repeat events. Most seeds have failing calls, and some have
+   * members with the wire format of release 1.0.
+   */
   private static void churn(long seed) {
-    GroupSimulation group = threeMembers(seed);
+    var group = new GroupSimulation(seed);
+    if (seed % 3 != 0) {
+      group.policy = new QueuePolicy(200, 1 + group.random.nextInt(3), 0, 1_000, 5, 0);
+      group.maxHandlerMs = 60;
+      group.fails = event -> event.key().hashCode() % 4 == 0 && group.random.nextInt(3) == 0;
+    }
+    IntStream.range(0, 3).forEach(i -> group.join().oldWireFormat = seed % 5 == 0 && i > 0);
+    group.run(2_000);
     boolean crashes = seed % 2 == 1;
     for (int i = 0; i < 12; i++) {
       List<Node> staying =
@@ -245,5 +256,6 @@ class GroupMemberSimTest {
 
     Verdict verdict = group.finish();
     assertThat(verdict).matches(crashes ? Verdict::isAtLeastOnce : Verdict::isExactlyOnce);
+    assertThat(group.nodes).noneMatch(node -> node.running && !node.staying);
   }
 }

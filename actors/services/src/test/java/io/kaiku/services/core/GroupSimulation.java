@@ -4,20 +4,36 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.services.core.Backlog.Task;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Out;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.machine.Reason;
+import io.kaiku.kernel.queue.Outcome;
+import io.kaiku.kernel.queue.QueuePolicy;
+import io.kaiku.kernel.queue.Task;
+import io.kaiku.services.core.GroupEvent.Signal;
+import io.kaiku.services.core.GroupMember.Command;
+import io.kaiku.services.core.GroupMember.Tick;
 import io.kaiku.simkit.GroupHistoryChecker;
 import io.kaiku.simkit.SimPeer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
@@ -27,12 +43,20 @@ import java.util.stream.IntStream;
 final class GroupSimulation {
   static final long STEP_MS = 10;
 
+  private static final long CALL_TIMEOUT_MS = 2_000;
+
   final GroupHistoryChecker checker = new GroupHistoryChecker();
   final List<Node> nodes = new ArrayList<>();
   final RandomGenerator random;
   int eventsPerStep = 3;
   int maxHandlerMs = 10;
   long backlogBytes = 64 << 20;
+  QueuePolicy policy = new QueuePolicy(8, 1, 0);
+  ShareLimit limit = ShareLimit.NONE;
+  int keys = 200;
+
+  /** Whether an attempt to handle an event fails. */
+  Predicate<Event> fails = event -> false;
 
   /** The subjects of the published events, of which each gets a random one. */
   List<String> subjects = List.of("placed");
@@ -59,8 +83,12 @@ final class GroupSimulation {
     boolean receiving = true;
     boolean staying = true;
     boolean frozen;
+    boolean overflowed;
     long handled;
     long missed;
+
+    /** Whether the calls of its handler do not return. */
+    boolean hangs;
 
     /** The delay of events on their way to this member. */
     int lagMs = 5;
@@ -76,19 +104,28 @@ final class GroupSimulation {
 
     private final long[] arrivalMs = new long[published.length];
     private final Deque<Runnable> inbox = new ArrayDeque<>();
-    private int busy;
-    private long statusMs;
-    private long sentCounter;
+    private final Map<Long, Consumer<GroupStatus>> callers = new HashMap<>();
+    private final List<Task<GroupJob<Event>>> hanging = new ArrayList<>();
 
     Node(String... patterns) {
       filter = filterOf(List.of(patterns));
-      member =
-          new GroupMember<>(
-              random.nextLong(),
-              GroupFilter.of(List.of(patterns), ""),
-              GroupSimulation::filterOf,
-              backlogBytes,
-              nowMs);
+      member = new GroupMember<>(random.nextLong(), options(patterns), this::offers, nowMs);
+      member.limitShare(limit);
+      after(0, this, () -> command(Command.START));
+    }
+
+    private Set<PeerId> offers() {
+      return nodes.stream()
+          .filter(other -> !other.equals(this) && other.running)
+          .map(other -> other.peer)
+          .collect(Collectors.toCollection(LinkedHashSet::new));
+    }
+
+    /** Lets the hanging calls fail. */
+    void recover() {
+      hangs = false;
+      hanging.forEach(task -> end(task, new Outcome.Failed("interrupted")));
+      hanging.clear();
     }
 
     void delayLookup(long delayMs) {
@@ -98,14 +135,14 @@ final class GroupSimulation {
     /** Leaves as a stopping peer does, which keeps its subscription at first. */
     void leave() {
       staying = false;
-      member.leave(false);
+      command(Command.HAND_OVER);
     }
 
     /** Ends the input before the hand-over, as a failed subscription does. */
     void closeSubscription() {
       staying = false;
       receiving = false;
-      member.leave(true);
+      command(Command.LEAVE);
     }
 
     private void perform(Runnable action) {
@@ -116,63 +153,138 @@ final class GroupSimulation {
     }
 
     private void step() {
-      perform(() -> {});
-      if (nowMs % GroupMember.TICK_MS == 0) {
-        if (nowMs >= lookedUpMs) {
-          member.onOffered(
-              nodes.stream()
-                  .filter(other -> !other.equals(this) && other.running)
-                  .map(other -> other.peer)
-                  .collect(Collectors.toSet()));
-        }
-        member.tick(nowMs);
-      }
-      if (receiving && member.hasHandedOver()) {
-        closeSubscription();
-      }
-      boolean left = member.hasLeft();
-      if (member.isOutdated(sentCounter) || nowMs - statusMs >= GroupMember.STATUS_INTERVAL_MS) {
-        statusMs = nowMs;
-        for (Node other :
-            nodes.stream().filter(node -> node.running && !node.equals(this)).toList()) {
-          GroupStatus status = member.status(other.peer, nowMs);
-          sentCounter = status.counter();
-          send(
-              this,
-              other,
-              status,
-              () ->
-                  send(
-                      other,
-                      this,
-                      other.member.status(peer, nowMs),
-                      () -> member.onConfirmed(other.peer, status.counter())));
-        }
-      }
-      running = !left;
-      missed += member.takeMissed();
-      member.takeNotices().forEach(notice -> notices.add(notice.kind()));
+      perform(
+          () -> {
+            member.queue().expire(nowMs);
+            work();
+          });
+    }
+
+    private void command(Command command) {
+      handle(new In.Do<>(command));
+    }
+
+    private void handle(In<Command, GroupStatus, Tick> in) {
+      var out = new Outbox<GroupStatus, Tick, GroupEvent>();
+      member.handle(in, nowMs, out);
+      out.drain(
+          effect -> {
+            switch (effect) {
+              case Out.After(long delayMs, Tick tick) ->
+                  after(delayMs, this, () -> handle(new In.Fired<>(tick)));
+              case Out.Ask(PeerId to, long exchange, GroupStatus status) ->
+                  call(
+                      nodes.stream().filter(node -> node.peer.equals(to)).findAny().orElseThrow(),
+                      exchange,
+                      status);
+              case Out.Reply(long exchange, GroupStatus status) ->
+                  Objects.requireNonNull(callers.remove(exchange)).accept(status);
+              case Out.Emit(GroupEvent event) -> onEvent(event);
+              default -> throw new AssertionError(effect);
+            }
+          });
       work();
     }
 
-    private void work() {
-      while (running && busy < 8) {
-        Task<Event> task = member.poll();
-        if (task == null) {
-          return;
-        }
-        busy++;
-        after(
-            random.nextInt(maxHandlerMs),
-            this,
-            () -> {
-              checker.handled("p" + task.event().publisher, task.event().number, task.event().key);
-              handled++;
-              busy--;
-              var unused = member.complete(task);
-              work();
-            });
+    private void onEvent(GroupEvent event) {
+      switch (event) {
+        case GroupNotice notice -> notices.add(notice.kind());
+        case Signal.LOOK_UP ->
+            after(Math.max(0, lookedUpMs - nowMs), this, () -> command(Command.LOOKUP_ANSWERED));
+        case Signal.HANDED_OVER -> after(0, this, this::closeSubscription);
+        case Signal.LEFT -> running = false;
+        default -> {}
       }
+    }
+
+    private void call(Node to, long exchange, GroupStatus status) {
+      var ended = new AtomicBoolean();
+      Consumer<In<Command, GroupStatus, Tick>> end =
+          result -> {
+            if (!ended.getAndSet(true)) {
+              handle(result);
+            }
+          };
+      after(
+          connected.test(this, to) ? CALL_TIMEOUT_MS : STEP_MS,
+          this,
+          () ->
+              end.accept(new In.Failed<>(exchange, new Reason(ErrorCode.NO_ERROR, "no response"))));
+      send(
+          this,
+          to,
+          status,
+          request -> {
+            long id = ++order;
+            to.callers.put(
+                id,
+                reply ->
+                    send(
+                        to,
+                        this,
+                        reply,
+                        response -> end.accept(new In.Answered<>(exchange, response))));
+            to.handle(new In.Asked<>(peer, id, request));
+          });
+    }
+
+    private void receive(Event event) {
+      if (receiving && !cutOffFrom.contains(event.publisher)) {
+        overflowed =
+            !member.add(
+                Bytes.utf8("p" + event.publisher),
+                event.number,
+                event.key,
+                event.subject,
+                event,
+                100,
+                nowMs);
+        if (overflowed) {
+          closeSubscription();
+        }
+        work();
+      }
+    }
+
+    /** Stands in for the threads of the handler. */
+    private void work() {
+      while (running) {
+        Task<GroupJob<Event>> task = member.queue().poll(nowMs);
+        if (task == null) {
+          break;
+        }
+        if (hangs) {
+          hanging.add(task);
+        } else {
+          after(
+              task.jobs().getFirst().isNotice() ? 0 : random.nextInt(maxHandlerMs),
+              this,
+              () -> end(task, run(task.jobs())));
+        }
+      }
+      if (member.queue().progress().takeWakeUp()) {
+        after(STEP_MS, this, () -> command(Command.WAKE_UP));
+      }
+    }
+
+    private Outcome run(List<GroupJob<Event>> jobs) {
+      if (jobs.getFirst().isNotice()) {
+        missed += jobs.getFirst().missed();
+      } else if (jobs.stream().map(GroupJob::event).anyMatch(fails)) {
+        return new Outcome.Failed("planted");
+      } else {
+        jobs.stream()
+            .map(GroupJob::event)
+            .forEach(event -> checker.handled("p" + event.publisher, event.number, event.key));
+        handled += jobs.size();
+      }
+      return Outcome.SUCCEEDED;
+    }
+
+    private void end(Task<GroupJob<Event>> task, Outcome outcome) {
+      member.queue().settle(task, outcome, nowMs);
+      member.queue().onReturned(task);
+      work();
     }
   }
 
@@ -183,6 +295,11 @@ final class GroupSimulation {
   /** Matches subjects literally. */
   static Predicate<String> filterOf(List<String> patterns) {
     return subject -> patterns.isEmpty() || patterns.contains(subject);
+  }
+
+  GroupOptions options(String... patterns) {
+    return new GroupOptions(
+        GroupFilter.of(List.of(patterns), ""), GroupSimulation::filterOf, policy, backlogBytes);
   }
 
   Node join(String... patterns) {
@@ -216,12 +333,16 @@ final class GroupSimulation {
   /** Stops publishing, and lets the group finish. */
   GroupHistoryChecker.Verdict finish() {
     eventsPerStep = 0;
-    run(8_000)
-        .runUntil(
-            () ->
-                nodes.stream()
-                    .allMatch(node -> !node.running || node.member.waiting() + node.busy == 0));
+    run(8_000).runUntil(this::isIdle);
     return checker.verdict();
+  }
+
+  /** Returns whether no member has work, and no bucket is on its way to another member. */
+  private boolean isIdle() {
+    List<Node> running = nodes.stream().filter(node -> node.running).toList();
+    return running.isEmpty()
+        || (running.stream().allMatch(node -> node.member.unfinished() == 0)
+            && running.stream().mapToInt(node -> node.member.buckets()).sum() == Buckets.COUNT);
   }
 
   private void publish() {
@@ -230,43 +351,23 @@ final class GroupSimulation {
         new Event(
             publisher,
             ++published[publisher],
-            random.nextInt(10) == 0 ? "" : "k" + random.nextInt(200),
+            random.nextInt(10) == 0 ? "" : "k" + random.nextInt(keys),
             subjects.get(subjects.size() == 1 ? 0 : random.nextInt(subjects.size())));
     checker.published("p" + publisher, event.number);
     for (Node node : nodes) {
       node.arrivalMs[publisher] =
           Math.max(node.arrivalMs[publisher], nowMs + node.lagMs + random.nextInt(20));
-      after(
-          node.arrivalMs[publisher] - nowMs,
-          node,
-          () -> {
-            if (node.receiving && !node.cutOffFrom.contains(publisher)) {
-
-              var unused =
-                  node.member.add(
-                      Bytes.utf8("p" + publisher),
-                      event.number,
-                      event.key,
-                      event.subject,
-                      event,
-                      100,
-                      nowMs);
-            }
-          });
+      after(node.arrivalMs[publisher] - nowMs, node, () -> node.receive(event));
     }
   }
 
-  private void send(Node from, Node to, GroupStatus status, Runnable then) {
+  private void send(Node from, Node to, GroupStatus status, Consumer<GroupStatus> recipient) {
     if (connected.test(from, to) && to.running) {
-      after(
-          random.nextInt(60),
-          to,
-          () -> {
-            GroupStatus sent =
-                from.oldWireFormat || to.oldWireFormat ? withOldFields(status) : status;
-            to.member.onStatus(from.peer, decode(sent.encode()), nowMs);
-            then.run();
-          });
+      GroupStatus sent = from.oldWireFormat || to.oldWireFormat ? withOldFields(status) : status;
+      if (to.oldWireFormat) {
+        assertThat(status.ahead()).as("fields that release 1.0 rejects").isEmpty();
+      }
+      after(random.nextInt(60), to, () -> recipient.accept(decode(sent.encode())));
     }
   }
 
@@ -292,7 +393,9 @@ final class GroupSimulation {
         status.claims(),
         null,
         0,
-        List.of());
+        List.of(),
+        List.of(),
+        false);
   }
 
   private static GroupStatus decode(Bytes encoded) {

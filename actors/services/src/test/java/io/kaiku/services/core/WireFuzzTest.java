@@ -7,11 +7,14 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.proto.ProtoLimits;
 import io.kaiku.simkit.SimPeer;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -116,7 +119,7 @@ class WireFuzzTest {
   }
 
   @Test
-  void noGroupStatusBreaksAMember() {
+  void noGroupStatusBreaksAMember() throws MalformedException {
     GroupSimulation group = new GroupSimulation(1);
     GroupMember<GroupSimulation.Event> sender = group.join().member;
     group.join();
@@ -130,24 +133,29 @@ class WireFuzzTest {
             sent.streams(),
             sent.claims(),
             GroupFilter.of(List.of("a", "b"), "Paid"),
-            Backlog.ALL,
-            List.of(new GroupStatus.EventId(Bytes.utf8("p0"), 1)));
+            -1,
+            List.of(new GroupStatus.EventId(Bytes.utf8("p0"), 1)),
+            List.of(new GroupStatus.Ahead(3, 0, 900, List.of(700L, 800L))),
+            true);
     Bytes valid = full.encode();
+    assertThat(GroupStatus.decode(valid)).isEqualTo(full);
     assertThat(sender.buckets()).isEqualTo(32);
 
     fuzz(
         valid,
         encoded -> {
-          var member =
-              new GroupMember<String>(1, GroupFilter.ALL, GroupSimulation::filterOf, 1 << 20, 0);
+          var member = new GroupMember<String>(1, group.options(), Set::of, 0);
           var unused = member.add(Bytes.utf8("p0"), 1, "k", "", "event", 1, 0);
-          member.onStatus(SimPeer.numbered(1), GroupStatus.decode(encoded), 0);
-          member.tick(100);
+          member.handle(
+              new In.Asked<>(SimPeer.numbered(1), 1, GroupStatus.decode(encoded)),
+              0,
+              new Outbox<>());
+          member.handle(new In.Fired<>(new GroupMember.Tick()), 100, new Outbox<>());
           assertThat(
                   member.status(SimPeer.numbered(1), 100).claims().stream()
                       .mapToInt(claim -> Long.bitCount(claim.buckets()))
                       .sum())
-              .isLessThanOrEqualTo(Backlog.BUCKETS);
+              .isLessThanOrEqualTo(Buckets.COUNT);
         });
   }
 }

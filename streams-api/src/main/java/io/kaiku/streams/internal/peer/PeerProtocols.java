@@ -29,6 +29,7 @@ import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.shaping.TrafficControl;
 import io.kaiku.overlay.actor.ReportRouterModule;
 import io.kaiku.services.actor.DirectoryModule;
+import io.kaiku.services.actor.GroupModule;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.StreamsConfig;
@@ -66,6 +67,7 @@ public record PeerProtocols(
     NatTraversal nat,
     SelfHealingModule selfHealing,
     DirectoryModule directory,
+    GroupModule groups,
     DurableModule durable,
     Optional<ReportRouterModule> overlay,
     UplinkSettings uplink,
@@ -164,6 +166,7 @@ public record PeerProtocols(
             nat,
             selfHealing,
             directory,
+            new GroupModule(),
             durable,
             streams.overlay() ? Optional.of(new ReportRouterModule()) : Optional.empty(),
             uplink,
@@ -192,7 +195,8 @@ public record PeerProtocols(
   /** Returns all modules, in the order in which they start. */
   List<ProtocolModule<?>> all() {
     List<ProtocolModule<?>> all =
-        new ArrayList<>(List.of(identify, ping, peerExchange, gossipsub, directory, durable));
+        new ArrayList<>(
+            List.of(identify, ping, peerExchange, gossipsub, directory, groups, durable));
     if (uplink.isDevice()) {
       all.removeAll(List.of(peerExchange, gossipsub));
       all.add(

@@ -316,6 +316,7 @@ public final class PeerRuntime {
             handle,
             resumption(),
             protocols.directory(),
+            protocols.groups(),
             counters("calls_and_groups"),
             dial,
             bootstrap);

@@ -6,18 +6,33 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Saturating;
+import io.kaiku.kernel.queue.KeyedQueue;
+import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.services.QueueGroup;
 import io.kaiku.services.Services;
-import io.kaiku.services.core.Backlog;
+import io.kaiku.services.core.GroupEvent;
 import io.kaiku.services.core.GroupFilter;
+import io.kaiku.services.core.GroupJob;
+import io.kaiku.services.core.GroupMember;
+import io.kaiku.services.core.GroupOptions;
+import io.kaiku.services.core.ShareLimit;
+import io.kaiku.services.core.ShareLimit.WhenFull;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
 import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.ElementFeed;
+import io.kaiku.streams.topic.ElementReceiver;
+import io.kaiku.streams.topic.Subscription;
+import io.kaiku.streams.topic.Topic;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
@@ -25,31 +40,41 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Handles this member's share of the events of a queue group. */
-final class GroupSubscriber<T> extends KeyedSubscriber<T> {
+/**
+ * Feeds a member of a queue group from a live subscription. It takes every event at once, because
+ * the member also keeps those of the others. The member applies the consumer's buffer to its own
+ * share.
+ */
+final class GroupReceiver implements ElementReceiver, QueueGroup.Application<Element> {
   private static final Logger LOG = LoggerFactory.getLogger(ConsumerBuilder.class);
 
   private final String topic;
   private final String name;
+  private final Buffer buffer;
+  private final LiveApplication<?> application;
   private final Services services;
   private final PubSub pubSub;
   private final QueueGroup<Element> group;
-  private final LogThrottle lossLog = new LogThrottle();
+  private final Map<GroupEvent.Loss, LogThrottle> lossLogs = new EnumMap<>(GroupEvent.Loss.class);
   private final LogThrottle plainLog = new LogThrottle();
 
   /** The topic's list of subscribers, or null for all. The group outlasts the topic's rules. */
   private volatile @Nullable Set<PeerId> subscribers;
 
+  private @Nullable ElementFeed feed;
+
   // The stream of the last event, and its ID within the group.
   private @Nullable StreamId stream;
   private Bytes streamId = Bytes.EMPTY;
 
-  GroupSubscriber(
-      EventTopic<T> topic,
+  GroupReceiver(
+      EventTopic<?> topic,
       String name,
       @Nullable List<String> members,
-      LiveApplication<T> application) {
-    super(application);
+      Buffer buffer,
+      LiveApplication<?> application) {
+    this.application = application;
+    this.buffer = buffer;
     this.topic = topic.name();
     this.name = name;
     this.services = topic.services();
@@ -72,10 +97,13 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
             services,
             topic.name(),
             name,
-            filter,
-            GroupSubscriber::compile,
+            new GroupOptions(
+                filter,
+                GroupReceiver::compile,
+                application.policy(),
+                services.settings().maxBacklogBytes()),
             permitted.and(this::maySubscribe),
-            workers::signal);
+            this);
   }
 
   /** Compiles the patterns of a member. If one is malformed, that member is given no events. */
@@ -91,6 +119,13 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
   private boolean maySubscribe(PeerId peer) {
     Set<PeerId> listed = subscribers;
     return listed == null || listed.contains(peer);
+  }
+
+  /** Subscribes with a buffer that spills, because the events of all members pass through it. */
+  Subscription subscribe(Topic raw) {
+    return subscribeTo(
+        raw,
+        new Buffer(Buffer.spilling().overflow(), buffer.events(), buffer.bytes(), buffer.own()));
   }
 
   /**
@@ -114,8 +149,18 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
   }
 
   @Override
-  public void onStart(ElementFeed subscription) {
-    subscription.request(Long.MAX_VALUE);
+  public void onStart(ElementFeed started) {
+    feed = started;
+    WhenFull whenFull =
+        switch (buffer.overflow()) {
+          case DROP_OLDEST -> WhenFull.DROP_OLDEST;
+          case DROP_NEWEST -> WhenFull.DROP_NEWEST;
+          case FAIL -> WhenFull.FAIL;
+          default -> WhenFull.SPILL;
+        };
+    group.limitShare(
+        new ShareLimit(whenFull, started.options().events(), started.options().bytes()));
+    started.request(Long.MAX_VALUE);
   }
 
   private void onEvent(OrderedEvent event) {
@@ -126,13 +171,10 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
     }
     long sequence = event.origin().first() + event.index();
     EventAttributes attributes = EventAttributes.decode(event.attributes());
-    group.add(
-        streamId,
-        sequence,
-        attributes.key(),
-        attributes.subject(),
-        event,
-        event.attributes().size() + event.payload().size());
+    if (!group.add(
+        streamId, sequence, attributes.key(), attributes.subject(), event, event.contentBytes())) {
+      Objects.requireNonNull(feed).overflow();
+    }
   }
 
   @Override
@@ -142,7 +184,7 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
       return;
     }
     if (received instanceof Element.Gap(long count)) {
-      addMissed(count);
+      group.addGap(count);
       return;
     }
     services.environment().counters().count("group.plain");
@@ -166,34 +208,66 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
   }
 
   @Override
-  Backlog.@Nullable Task<Element> poll() {
-    return group.poll();
+  public HandlerRunner<GroupJob<Element>> newRunner(
+      KeyedQueue<GroupJob<Element>> queue, Runnable wakeSource) {
+    return application.newRunner(
+        queue, job -> job.isNotice() ? new Element.Gap(job.missed()) : job.event(), wakeSource);
   }
 
   @Override
-  void complete(Backlog.Task<Element> task) {
-    group.complete(task);
-  }
-
-  @Override
-  long takeMissed() {
-    long count = group.takeMissed();
-    if (count > 0) {
-      services.environment().counters().count("group.missed", count);
-      long total = lossLog.record(count, System.nanoTime() / 1_000_000);
-      if (total > 0) {
-        LOG.atWarn()
-            .addKeyValue("topic", topic)
-            .log(
-                "the group {} has missed up to {} events of topic {}, because its backlog was full"
-                    + " or a member failed; make the handler faster, add members, or raise"
-                    + " kaiku.services.max-backlog-bytes",
-                name,
-                total,
-                topic);
-      }
+  public void onMissed(GroupEvent.Missed missed) {
+    services.environment().counters().count("group.missed", missed.count());
+    long total =
+        lossLogs
+            .computeIfAbsent(missed.cause(), cause -> new LogThrottle())
+            .record(missed.count(), System.nanoTime() / 1_000_000);
+    if (total > 0) {
+      LOG.atWarn()
+          .addKeyValue("topic", topic)
+          .log(
+              "the group {} has missed up to {} events of topic {}, because {}",
+              name,
+              total,
+              topic,
+              describe(missed.cause()));
     }
-    return count;
+  }
+
+  private static String describe(GroupEvent.Loss cause) {
+    return switch (cause) {
+      case BACKLOG ->
+          "its backlog was full or a member failed; make the handler faster, add members, or raise"
+              + " kaiku.services.max-backlog-bytes";
+      case BUFFER ->
+          "this member's buffer was full; make the handler faster or the buffer larger, or add"
+              + " members";
+      case RETRYING ->
+          "this member was closed while they waited for a retry, and no other member could take"
+              + " them";
+    };
+  }
+
+  @Override
+  public Subscription.Counts counts(Subscription.Counts buffered) {
+    GroupMember.ShareCounts share = group.counts();
+    long missed = Saturating.add(buffered.missed(), share.missed());
+    int waiting = buffered.waiting() + share.waiting();
+    return new Subscription.Counts(
+        Saturating.add(share.delivered() + waiting, missed),
+        share.delivered(),
+        missed,
+        waiting,
+        buffered.waitingBytes() + share.waitingBytes());
+  }
+
+  @Override
+  public boolean runsOn(Thread thread) {
+    return group.runsOn(thread);
+  }
+
+  @Override
+  public CompletionStage<Void> ready() {
+    return group.ready().thenRunAsync(() -> {}, ApiFutures::runCallback);
   }
 
   @Override
@@ -202,8 +276,14 @@ final class GroupSubscriber<T> extends KeyedSubscriber<T> {
   }
 
   @Override
-  void drain() {
+  public int abandon() {
+    return group.abandon();
+  }
+
+  /** Blocks until the queued events have been handled or passed on, or the peer has stopped. */
+  @Override
+  public void onEnd(@Nullable Throwable failure) {
+    application.consumer().logFailure(failure);
     group.leave().join();
-    logUnhandled(group.waiting());
   }
 }

@@ -1,0 +1,168 @@
+package io.kaiku.services;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.node.protocol.Carrier;
+import io.kaiku.services.call.CallFailure;
+import io.kaiku.services.call.CallLimits;
+import io.kaiku.services.call.CallRequest;
+import io.kaiku.services.call.Deadline;
+import io.kaiku.services.call.ServerCall;
+import io.kaiku.services.core.GroupMember;
+import io.kaiku.services.core.GroupMember.Command;
+import io.kaiku.services.core.GroupMember.Tick;
+import io.kaiku.services.core.GroupStatus;
+import io.kaiku.services.core.Offer;
+import io.kaiku.services.core.Status;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the other members of a queue group, and carries each exchange of statuses in a call.
+ * Thread-safe.
+ */
+final class GroupCalls implements Carrier<GroupStatus> {
+  private static final long TIMEOUT_MS = 2_000;
+
+  /** The most peers that are called, including those whose offers are stale. */
+  private static final int MAX_PEERS = 4 * GroupMember.MAX_MEMBERS;
+
+  private static final ThreadFactory THREADS = Thread.ofVirtual().name("kaiku-group").factory();
+
+  private final Services services;
+  private final String protocol;
+  private final Predicate<PeerId> members;
+  private final GroupLog log;
+  private final CallLimits limits;
+  private final Map<Long, CompletableFuture<@Nullable GroupStatus>> responses =
+      new ConcurrentHashMap<>();
+  private final AtomicLong requests = new AtomicLong();
+
+  GroupCalls(Services services, String protocol, Predicate<PeerId> members, GroupLog log) {
+    this.services = services;
+    this.protocol = protocol;
+    this.members = members;
+    this.log = log;
+    this.limits = services.settings().limits().withMaxMessageBytes(GroupStatus.MAX_BYTES);
+  }
+
+  /**
+   * Offers the group.
+   *
+   * @param machine takes a request, or returns false if no actor is running
+   */
+  Services.Served serve(
+      Predicate<In<Command, GroupStatus, Tick>> machine, Supplier<CompletionStage<Void>> onDrain) {
+    return services.serve(protocol, 0, members, call -> respond(call, machine), limits, onDrain);
+  }
+
+  /**
+   * Asks the neighbours for the group's offers. The result is false if they have not responded in
+   * time.
+   */
+  CompletionStage<Boolean> lookUp() {
+    var environment = services.environment();
+    return environment
+        .bootstrapped()
+        .get()
+        .thenCompose(done -> environment.directory().lookUp(environment.peer(), protocol));
+  }
+
+  Set<PeerId> offered() {
+    return services.environment().directory().index().providersOf(protocol).stream()
+        .map(Offer::peer)
+        .filter(members)
+        .limit(MAX_PEERS)
+        .collect(Collectors.toSet());
+  }
+
+  @Override
+  public CompletionStage<GroupStatus> ask(PeerId to, GroupStatus status) {
+    var response = new CompletableFuture<GroupStatus>();
+    THREADS
+        .newThread(
+            () -> {
+              try {
+                response.complete(call(to, status));
+              } catch (CallFailure | RuntimeException e) {
+                if (e instanceof CallFailure failure
+                    && failure.status().code() == Status.PERMISSION_DENIED) {
+                  log.refusedBy(to);
+                }
+                response.completeExceptionally(e);
+              }
+            })
+        .start();
+    return response;
+  }
+
+  private GroupStatus call(PeerId to, GroupStatus status) throws CallFailure {
+    var request =
+        new CallRequest(
+            "",
+            0,
+            Map.of(),
+            Map.of(),
+            List.of(status.encode()),
+            true,
+            true,
+            Deadline.inMs(TIMEOUT_MS),
+            true,
+            false,
+            members,
+            List.of(to));
+    return decode(services.client(protocol, limits).newCall(request).call());
+  }
+
+  /** Waits for the actor without a timeout, so that the limits on calls also bound its mailbox. */
+  private void respond(ServerCall call, Predicate<In<Command, GroupStatus, Tick>> machine)
+      throws CallFailure {
+    GroupStatus request = decode(Objects.requireNonNullElse(call.receive(), Bytes.EMPTY));
+    long id = requests.incrementAndGet();
+    var response = new CompletableFuture<@Nullable GroupStatus>();
+    responses.put(id, response);
+    GroupStatus status =
+        machine.test(new In.Asked<>(call.caller(), id, request)) ? response.join() : null;
+    responses.remove(id);
+    if (status == null) {
+      throw new CallFailure(
+          Status.of(Status.UNAVAILABLE, "the member of the group is not running"));
+    }
+    call.reply(status.encode());
+  }
+
+  @Override
+  public void reply(long requestId, GroupStatus status) {
+    CompletableFuture<@Nullable GroupStatus> response = responses.get(requestId);
+    if (response != null) {
+      response.complete(status);
+    }
+  }
+
+  /** Fails the requests that an actor has left without a response. */
+  void failRequests() {
+    responses.values().forEach(response -> response.complete(null));
+  }
+
+  private static GroupStatus decode(Bytes encoded) throws CallFailure {
+    try {
+      return GroupStatus.decode(encoded);
+    } catch (MalformedException e) {
+      throw new CallFailure(
+          Status.of(Status.INTERNAL, "malformed group status: " + e.getMessage()));
+    }
+  }
+}

@@ -1,0 +1,119 @@
+package io.kaiku.services.core;
+
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Decides when a leaving member of a queue group needs no further events, and when it may stop. Not
+ * thread-safe.
+ */
+final class Departure<E> {
+  /** How long a leaving member retries an event that it cannot pass on. */
+  private static final long RETRY_GRACE_MS = 3_000;
+
+  private final LocalMember self;
+  private final GroupRoster roster;
+  private final OwnerTable table;
+  private final GroupDispatcher<E> dispatcher;
+  private final Backlog<E> backlog;
+  private final GroupStreams streams;
+  private long beganMs;
+
+  Departure(LocalMember self, GroupRoster roster, OwnerTable table, GroupDispatcher<E> dispatcher) {
+    this.self = self;
+    this.roster = roster;
+    this.table = table;
+    this.dispatcher = dispatcher;
+    this.backlog = dispatcher.backlog;
+    this.streams = backlog.streams;
+  }
+
+  /**
+   * Begins to pass on all buckets.
+   *
+   * @param noMoreEvents whether the subscription has ended. Until then, a bucket is passed on only
+   *     once this member has received all that its successor has not.
+   */
+  void begin(boolean noMoreEvents, long nowMs) {
+    if (!self.leaving) {
+      beganMs = nowMs;
+      streams.all().forEach(source -> source.cutoff = source.received);
+    }
+    self.leaving = true;
+    self.inputEnded |= noMoreEvents;
+    self.announce();
+  }
+
+  /**
+   * Drops the events that keep failing and that no other member takes, because they could keep this
+   * one from ever leaving.
+   */
+  void endRetries(long nowMs) {
+    if (self.leaving
+        && (nowMs - beganMs >= RETRY_GRACE_MS || (roster.all().isEmpty() && hasHandedOver()))) {
+      dispatcher.dropFailingKeys(
+          job -> job.dueMs() - Math.max(beganMs, job.firstFailedMs) >= RETRY_GRACE_MS, nowMs);
+    }
+  }
+
+  /**
+   * Returns whether a leaving member needs no further events: it has no buckets, or no other member
+   * can take them.
+   */
+  boolean hasHandedOver() {
+    if (!self.leaving) {
+      return false;
+    }
+    if (roster.staying().isEmpty()) {
+      return !roster.expectsMember(self.clockMs);
+    }
+    // A successor that leaves at the same moment reports that in its response.
+    return table.owned() == 0
+        && roster.all().stream()
+            .allMatch(member -> member.leaving || !self.isOutdated(member.confirmed));
+  }
+
+  /**
+   * Returns whether this member may stop. Its buckets have been passed on, or have been handled if
+   * no other member can take them. The other members have acknowledged that, so none has crashed
+   * and left events that only this member has.
+   */
+  boolean hasLeft() {
+    if (!self.inputEnded
+        || backlog.ownEvents() > 0
+        || (dispatcher.queue.size() > 0 && !self.stuck)
+        || !hasHandedOver()) {
+      return false;
+    }
+    List<Long> owners = table.owners();
+    return table.isComplete()
+        && owners.stream().allMatch(owner -> roster.isAlive(self, owner))
+        && roster.all().stream()
+            .allMatch(
+                member ->
+                    (member.leaving && !owners.contains(member.id) && member.delegated.isEmpty())
+                        || !self.isOutdated(member.confirmed))
+        && owed().findAny().isEmpty();
+  }
+
+  /** Returns the number of events that this member has yet to finish. */
+  int unfinished() {
+    return backlog.ownEvents() + (self.leaving ? (int) owed().count() : 0);
+  }
+
+  /** Returns the events in the buckets of others that would be lost if this member stopped now. */
+  private Stream<GroupJob<E>> owed() {
+    List<RemoteMember> staying = roster.staying();
+    return roster.all().stream()
+        .filter(owner -> !owner.isOldRelease())
+        .flatMap(
+            owner ->
+                backlog
+                    .wantedAt(owner)
+                    .filter(
+                        job ->
+                            roster.anyRejects(job.subject)
+                                || owner.received(job.source) < job.sequence))
+        .filter(job -> staying.stream().noneMatch(member -> member.canHandle(job)));
+  }
+}

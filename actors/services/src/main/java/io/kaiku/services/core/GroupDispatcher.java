@@ -1,0 +1,288 @@
+package io.kaiku.services.core;
+
+import io.kaiku.kernel.limit.Saturating;
+import io.kaiku.kernel.queue.KeyedQueue;
+import io.kaiku.kernel.queue.ProgressTracker;
+import io.kaiku.services.core.GroupEvent.Loss;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps those events of a {@link Backlog} in a {@link KeyedQueue} that the local member may handle
+ * now, and follows what happens to them. Not thread-safe.
+ */
+final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
+  final KeyedQueue<GroupJob<E>> queue;
+  final Backlog<E> backlog;
+  final ShareBuffer<E> buffer;
+
+  private final LocalMember self;
+  private final Map<Loss, Long> losses = new EnumMap<>(Loss.class);
+
+  /** The buckets whose events run. */
+  private long active;
+
+  /** The buckets in which only the overtaken events run. */
+  private long catchingUp;
+
+  /** The notice that has not started, to which further gaps are added. */
+  private @Nullable GroupJob<E> notice;
+
+  private long delivered;
+  private long missed;
+  private int waiting;
+  private long waitingBytes;
+  private boolean overflowed;
+  private boolean needsStep;
+  private boolean hasRequestedStep;
+
+  GroupDispatcher(LocalMember self, OwnerTable table, GroupOptions options) {
+    this.self = self;
+    this.buffer = new ShareBuffer<>(options.maxBacklogBytes());
+    this.queue = new KeyedQueue<>(options.policy(), this);
+    this.backlog = new Backlog<>(self, table, options.maxBacklogBytes(), this::withdraw);
+  }
+
+  /**
+   * Adds an event as {@link Backlog#add} does. Returns false once a buffer that must not drop
+   * events has overflowed.
+   */
+  boolean add(GroupJob<E> job, boolean wanted, long nowMs) {
+    boolean runs =
+        Buckets.contains(active, job.bucket())
+            && !job.isPlaceholder()
+            && !job.isPassed()
+            && !backlog.hasPlaceholder(job.bucket());
+    overflowed |= runs && buffer.failsWhenFull() && !buffer.hasRoomFor(job);
+    if (overflowed) {
+      return false;
+    }
+    backlog.add(job, wanted);
+    if (runs) {
+      submit(job);
+      buffer.add(job);
+      for (GroupJob<E> excess = buffer.excess(); excess != null; excess = buffer.excess()) {
+        drop(excess, Loss.BUFFER, nowMs);
+      }
+    }
+    refresh(0, nowMs);
+    return !overflowed;
+  }
+
+  /**
+   * Sets which pending events run. Retained events always do.
+   *
+   * @param activeBuckets the buckets in which all run
+   * @param catchingUpBuckets the buckets in which the {@linkplain Backlog#overtaken overtaken} ones
+   *     run
+   */
+  void schedule(long activeBuckets, long catchingUpBuckets, long nowMs) {
+    long changed = (active ^ activeBuckets) | catchingUpBuckets;
+    active = activeBuckets;
+    catchingUp = catchingUpBuckets;
+    long paused = 0;
+    for (int bucket = 0; bucket < Buckets.COUNT; bucket++) {
+      if (!Buckets.contains(active | catchingUp, bucket) && queue.size(bucket) > 0) {
+        changed |= 1L << bucket;
+        // A running event cannot be withdrawn, and must not be retried here if it fails.
+        paused |= isRunning(bucket) && backlog.retained(bucket).isEmpty() ? 1L << bucket : 0;
+      }
+    }
+    refresh(changed, nowMs);
+    queue.pause(paused);
+    needsStep = false;
+    hasRequestedStep = false;
+  }
+
+  /** Applies the changes of the backlog to the queue, and checks some further buckets. */
+  private void refresh(long buckets, long nowMs) {
+    overflowed |= backlog.evictExcess() && buffer.failsWhenFull();
+    miss(Loss.BACKLOG, backlog.takeMissed(), nowMs);
+    long changed = buckets | backlog.takeRearranged();
+    if (changed == 0) {
+      return;
+    }
+    List<GroupJob<E>> added = new ArrayList<>();
+    for (; changed != 0; changed &= changed - 1) {
+      int bucket = Long.numberOfTrailingZeros(changed);
+      Set<GroupJob<E>> runnable = runnable(bucket);
+      for (GroupJob<E> job : queue.jobs(bucket)) {
+        if (!runnable.remove(job) && !job.isRunning()) {
+          withdraw(job);
+        }
+      }
+      added.addAll(runnable);
+    }
+    added.sort(Comparator.comparingLong(job -> job.order));
+    added.forEach(this::submit);
+  }
+
+  private Set<GroupJob<E>> runnable(int bucket) {
+    Set<GroupJob<E>> jobs = new LinkedHashSet<>(backlog.retained(bucket));
+    if (Buckets.contains(active, bucket)) {
+      backlog.unblocked(bucket).forEach(jobs::add);
+    } else if (Buckets.contains(catchingUp, bucket)) {
+      backlog.overtaken(bucket).forEach(jobs::add);
+    }
+    return jobs;
+  }
+
+  private void submit(GroupJob<E> job) {
+    job.queued = true;
+    countWaiting(job, 1);
+    queue.add(job);
+  }
+
+  private void withdraw(GroupJob<E> job) {
+    if (job.queued) {
+      job.queued = false;
+      countWaiting(job, -1);
+      buffer.remove(job);
+      queue.remove(job);
+    }
+  }
+
+  private void countWaiting(GroupJob<E> job, int sign) {
+    if (!job.delivered) {
+      waiting += sign;
+      waitingBytes += (long) sign * job.bytes();
+    }
+  }
+
+  /** Drops some of the events that wait for a retry, and the later ones of their keys. */
+  void dropFailingKeys(Predicate<GroupJob<E>> selected, long nowMs) {
+    for (long buckets = queue.failing(); buckets != 0; buckets &= buckets - 1) {
+      Set<String> keys = new HashSet<>();
+      for (GroupJob<E> job : queue.jobs(Long.numberOfTrailingZeros(buckets))) {
+        boolean fails =
+            (job.attempts() > 0 && selected.test(job))
+                || (!job.key().isEmpty() && keys.contains(job.key()));
+        if (fails && job.queued && !job.isRunning()) {
+          keys.add(job.key());
+          drop(job, Loss.RETRYING, nowMs);
+        }
+      }
+    }
+  }
+
+  private void drop(GroupJob<E> job, Loss cause, long nowMs) {
+    backlog.finish(job);
+    miss(cause, 1, nowMs);
+    missed -= job.delivered ? 1 : 0; // Each event has one place in the counts.
+  }
+
+  /** See {@link GroupMember#succeed}. */
+  void succeed(GroupDispatcher<E> failed, long nowMs) {
+    buffer.setLimit(failed.buffer.limit());
+    delivered = failed.delivered;
+    missed = failed.missed;
+    miss(Loss.BACKLOG, failed.backlog.eventsAtRisk(), nowMs);
+    if (failed.notice != null) {
+      reportGap(failed.notice.missed, nowMs);
+    }
+  }
+
+  /** Empties the queue, and counts its waiting events as missed without a notice. */
+  void abandon() {
+    active = 0;
+    missed = Saturating.add(missed, waiting);
+    for (int bucket = 0; bucket < Buckets.COUNT; bucket++) {
+      queue.jobs(bucket).forEach(this::withdraw);
+    }
+  }
+
+  /** Counts lost events, and reports them to the application. */
+  private void miss(Loss cause, long count, long nowMs) {
+    if (count > 0) {
+      missed = Saturating.add(missed, count);
+      losses.merge(cause, count, Saturating::add);
+      reportGap(count, nowMs);
+    }
+  }
+
+  void reportGap(long count, long nowMs) {
+    if (notice == null) {
+      notice = GroupJob.notice(count, nowMs);
+      queue.add(notice);
+    } else {
+      notice.missed = Saturating.add(notice.missed, count);
+    }
+  }
+
+  /** Reports the losses since the last call. */
+  void takeLosses(Consumer<GroupEvent> recipient) {
+    losses.forEach((cause, count) -> recipient.accept(new GroupEvent.Missed(cause, count)));
+    losses.clear();
+  }
+
+  boolean isRunning(int bucket) {
+    return Buckets.contains(queue.busy(), bucket);
+  }
+
+  /** Returns whether an event of a bucket is running in its last attempt. */
+  boolean runsLastAttempt(int bucket) {
+    return queue.jobs(bucket).stream()
+        .anyMatch(job -> job.isRunning() && job.attempts() + 1 >= queue.policy().maxAttempts());
+  }
+
+  GroupMember.ShareCounts counts() {
+    return new GroupMember.ShareCounts(delivered, missed, waiting, waitingBytes);
+  }
+
+  @Override
+  public boolean admit(GroupJob<E> job, long nowMs) {
+    if (job.equals(notice)) {
+      notice = null;
+    } else if (job.queued && !job.delivered) {
+      countWaiting(job, -1);
+      buffer.onStarted(job);
+      job.delivered = true;
+      delivered++;
+    }
+    return true;
+  }
+
+  @Override
+  public void onFinished(GroupJob<E> job, long nowMs) {
+    if (!job.isNotice()) {
+      backlog.finish(job);
+      checkHandOver(job.bucket());
+    }
+    if (self.leaving && queue.size() == 0) {
+      // A member that stops later takes over what is left, and needs the final positions.
+      self.announce();
+      needsStep = true;
+    }
+  }
+
+  @Override
+  public void onFailed(GroupJob<E> job, long nowMs) {
+    job.firstFailedMs = Math.min(job.firstFailedMs, nowMs);
+    checkHandOver(job.bucket());
+  }
+
+  /** Requests a step of the machine if a bucket may have become ready to be passed on. */
+  private void checkHandOver(int bucket) {
+    needsStep |=
+        !isRunning(bucket)
+            && (Buckets.contains(active, bucket)
+                ? backlog.blocker(bucket) != null
+                : backlog.retained(bucket).isEmpty());
+  }
+
+  @Override
+  public boolean takeWakeUp() {
+    boolean wakes = needsStep && !hasRequestedStep;
+    hasRequestedStep |= wakes;
+    return wakes;
+  }
+}

@@ -1,0 +1,59 @@
+package io.kaiku.services.core;
+
+/**
+ * The state of the local member of a queue group that the parts of {@link GroupMember} share. Not
+ * thread-safe.
+ */
+final class LocalMember {
+  final long id;
+  final long startedMs;
+
+  /** The time of the last tick. */
+  long tickMs;
+
+  /** A clock that does not run while the process is frozen. */
+  long clockMs;
+
+  /** The counter of its latest status. */
+  long counter;
+
+  /** The counter of the first status that has the last change made here. */
+  long dueCounter;
+
+  boolean leaving;
+  boolean inputEnded;
+
+  /** Whether all calls of its handler hang. */
+  boolean stuck;
+
+  LocalMember(long id, long nowMs) {
+    this.id = id;
+    this.startedMs = nowMs;
+    this.tickMs = nowMs;
+  }
+
+  /** Makes a status due for all other members. */
+  void announce() {
+    dueCounter = counter + 1;
+  }
+
+  /**
+   * Returns whether a member that was last sent the status with a counter should be sent the next
+   * at once.
+   */
+  boolean isOutdated(long sentCounter) {
+    return sentCounter < dueCounter;
+  }
+
+  boolean takesShare() {
+    return !leaving && !stuck;
+  }
+
+  /**
+   * Returns whether this member's filter accepts an event, and it came before the member began to
+   * leave.
+   */
+  boolean wants(GroupJob<?> job) {
+    return !job.isPlaceholder() && (!leaving || job.sequence <= job.source.cutoff);
+  }
+}

@@ -1,0 +1,276 @@
+package io.kaiku.services.core;
+
+import io.kaiku.services.core.OwnerTable.Ownership;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.IntFunction;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which buckets a member of a queue group takes and passes on. Not thread-safe.
+ *
+ * <p>Only the owner passes a bucket on. It does so when no event of the bucket is running, and the
+ * successor has received all that it leaves and can be told exactly which those are, so each event
+ * is handled once. The bucket of a member that has fallen silent goes to the oldest member, which
+ * has received the most. That one repeats what was handled after the last status.
+ *
+ * <p>A bucket leaves its assigned member while that cannot handle its events: because its filter
+ * rejects the next one, a stream does not reach it, or its handler is stuck.
+ */
+final class Rebalancer<E> {
+  /** How long an event waits for a successor that knows nothing of its stream. */
+  static final long ORPHAN_MS = 5_000;
+
+  /** How long a stream counts as active after an event. */
+  private static final long ACTIVE_MS = 1_000;
+
+  /** How long a bucket stays away from a member whose filter has rejected one of its events. */
+  private static final long HOLD_MS = 5_000;
+
+  /** How long an owner with waiting events keeps a bucket that another member asks for. */
+  private static final long TURN_MS = 1_000;
+
+  private static final int MAX_ASSIGNMENTS = 16;
+
+  private final LocalMember self;
+  private final GroupRoster roster;
+  private final OwnerTable table;
+  private final GroupDispatcher<E> dispatcher;
+  private final Backlog<E> backlog;
+  private final GroupStreams streams;
+
+  /** A cache of the results of {@link Buckets#assign}. */
+  private final Map<List<Long>, long[]> assignments = new HashMap<>();
+
+  /** The own buckets that are about to be passed on. */
+  private long releasing;
+
+  /** Those of them that must first finish their overtaken events. */
+  private long catchingUp;
+
+  Rebalancer(
+      LocalMember self, GroupRoster roster, OwnerTable table, GroupDispatcher<E> dispatcher) {
+    this.self = self;
+    this.roster = roster;
+    this.table = table;
+    this.dispatcher = dispatcher;
+    this.backlog = dispatcher.backlog;
+    this.streams = backlog.streams;
+  }
+
+  /** Keeps a bucket away for a while from the members whose filters reject a subject. */
+  void onDisputed(int bucket, String subject) {
+    table.get(bucket).disputedSubject = subject;
+    table.get(bucket).disputedUntilMs = self.clockMs + HOLD_MS;
+  }
+
+  /** Takes and passes on the buckets for which that is due, and lets the remaining own ones run. */
+  void rebalance(long nowMs) {
+    // Leaving members count, because all members must agree on the one that takes over.
+    if (roster.all().stream().noneMatch(other -> other.isOlderThan(self.startedMs, self.id))) {
+      takeOver();
+    }
+    releasing = 0;
+    catchingUp = 0;
+    List<RemoteMember> others = roster.staying();
+    IntFunction<@Nullable RemoteMember> targets = assignment(others, self.takesShare());
+    for (long owned = table.owned(); owned != 0; owned &= owned - 1) {
+      int bucket = Long.numberOfTrailingZeros(owned);
+      backlog.missEvicted(bucket);
+      unblock(bucket);
+      RemoteMember successor =
+          table.owns(bucket) ? successorOf(bucket, targets.apply(bucket), others) : null;
+      if (successor != null) {
+        release(bucket, successor);
+      }
+    }
+    dispatcher.schedule(table.owned() & ~releasing, catchingUp, nowMs);
+  }
+
+  /** Returns the member to which an own bucket should go now, or null. */
+  private @Nullable RemoteMember successorOf(
+      int bucket, @Nullable RemoteMember assigned, List<RemoteMember> staying) {
+    Ownership entry = table.get(bucket);
+    for (RemoteMember other : roster.all()) {
+      if (Buckets.contains(other.requested, bucket)
+          && (backlog.pending(bucket).isEmpty() || self.clockMs - entry.sinceMs >= TURN_MS)) {
+        return other;
+      }
+    }
+    RemoteMember target = assigned;
+    Predicate<RemoteMember> accepts = other -> other.subjects.test(entry.disputedSubject);
+    if (target != null && self.clockMs < entry.disputedUntilMs && !accepts.test(target)) {
+      target =
+          assignment(staying.stream().filter(accepts).toList(), self.takesShare()).apply(bucket);
+    }
+    if (target != null
+        && !target.isStalled()
+        && meets(bucket, target)
+        && canContinue(bucket, target)) {
+      return target;
+    }
+    if (self.takesShare()) {
+      return null;
+    }
+    return staying.stream()
+        .filter(other -> (self.inputEnded || meets(bucket, other)) && canContinue(bucket, other))
+        .findFirst()
+        .orElse(self.stuck ? assigned : null);
+  }
+
+  /** Shares the buckets among some members. The result is null for those that no other one gets. */
+  private IntFunction<@Nullable RemoteMember> assignment(
+      List<RemoteMember> others, boolean withThis) {
+    if (others.isEmpty()) {
+      return bucket -> null;
+    }
+    Map<Long, RemoteMember> byId = new HashMap<>();
+    others.forEach(other -> byId.put(other.id, other));
+    Set<Long> ids = new TreeSet<>(byId.keySet());
+    if (withThis) {
+      ids.add(self.id);
+    }
+    if (assignments.size() >= MAX_ASSIGNMENTS) {
+      assignments.clear();
+    }
+    long[] owners = assignments.computeIfAbsent(List.copyOf(ids), Buckets::assign);
+    return bucket -> byId.get(owners[bucket]);
+  }
+
+  /**
+   * Passes an own bucket on if its next event is one that only other members handle. It skips the
+   * event if none of them receives it in time.
+   */
+  private void unblock(int bucket) {
+    while (table.owns(bucket)) {
+      GroupJob<E> next = backlog.blocker(bucket);
+      if (next == null || dispatcher.isRunning(bucket)) {
+        return;
+      }
+      if (!table.get(bucket).overtaken) {
+        // Members interleave the streams differently, so each could otherwise wait for the other.
+        table.get(bucket).overtaken = true;
+        backlog.retainUnblocked(bucket);
+        continue;
+      }
+      boolean overdue = self.tickMs - next.receivedMs >= ORPHAN_MS;
+      RemoteMember handler = assignment(roster.handlersOf(next), false).apply(bucket);
+      if (handler != null) {
+        if (overdue || self.inputEnded || meets(bucket, handler)) {
+          // The events that the successor lacks start their streams, so they can run first.
+          backlog.trim(bucket, job -> !handler.beganBy(job));
+          release(bucket, handler);
+        }
+        return;
+      }
+      if (!overdue && roster.anyWants(next)) {
+        return;
+      }
+      next.abandoned |=
+          roster.all().stream()
+              .anyMatch(other -> other.wants(next) && other.knownSinceMs < next.receivedMs);
+      backlog.skip(next);
+    }
+  }
+
+  /**
+   * Returns whether another member receives all events that wait in a bucket, and accepts those
+   * that this one wants.
+   */
+  private boolean canContinue(int bucket, RemoteMember other) {
+    for (GroupJob<E> job : backlog.pending(bucket)) {
+      boolean rejects = roster.anyRejects(job.subject) && !other.subjects.test(job.subject);
+      if (!other.beganBy(job) || (self.wants(job) && (rejects || other.isStalledBefore(job)))) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Passes a bucket on, or prepares for that if it would now repeat an event. */
+  private void release(int bucket, RemoteMember successor) {
+    backlog.updateProgress(bucket);
+    if (self.stuck) {
+      // The successor makes the next attempt of a hanging call. If none is left, the queue is about
+      // to give the event up.
+      if (!dispatcher.runsLastAttempt(bucket)) {
+        pass(bucket, successor);
+      }
+      return;
+    }
+    // Any member may be the first to tell the successor, and release 1.0 forwards only positions.
+    boolean isExact = !roster.hasOldRelease() && streams.fitsInStatus(bucket);
+    List<GroupJob<E>> outstanding =
+        Stream.concat(
+                backlog.retained(bucket).stream(),
+                isExact ? Stream.empty() : backlog.overtaken(bucket))
+            .toList();
+    if (outstanding.isEmpty() && !dispatcher.isRunning(bucket)) {
+      pass(bucket, successor);
+    } else if (self.leaving || outstanding.stream().allMatch(job -> job.attempts() == 0)) {
+      // A member that stays does not hold up the other keys of a bucket for a failing one.
+      releasing |= 1L << bucket;
+      catchingUp |= isExact ? 0 : 1L << bucket;
+    }
+  }
+
+  private void pass(int bucket, RemoteMember successor) {
+    backlog.advanceIfIdle(bucket);
+    table.passTo(bucket, successor.id);
+  }
+
+  /**
+   * Returns whether this member has received each of its streams up to where another one begins.
+   * That is not known yet for an active stream of which the other has nothing.
+   */
+  private boolean meets(int bucket, RemoteMember successor) {
+    return streams.all().stream()
+        .allMatch(
+            source ->
+                source.received == 0
+                    || (successor.began(source) == 0
+                        ? self.tickMs - source.activeMs >= ACTIVE_MS
+                        : Math.max(source.received, source.position(bucket))
+                            >= successor.began(source) - 1));
+  }
+
+  /** Takes the buckets that have no owner, or whose owner is silent. */
+  private void takeOver() {
+    boolean settled = roster.isSettled(self.clockMs);
+    Map<GroupStream, Long> gaps = new HashMap<>();
+    for (int bucket = 0; bucket < Buckets.COUNT; bucket++) {
+      Ownership entry = table.get(bucket);
+      if (entry.term == 0
+          ? settled
+          : !roster.isAlive(self, entry.owner)
+              && self.clockMs - entry.sinceMs >= GroupRoster.SILENCE_MS) {
+        if (entry.term > 0) {
+          for (GroupStream source : streams.all()) {
+            gaps.merge(source, giveUpGap(source, bucket), Math::max);
+          }
+        }
+        table.passTo(bucket, self.id);
+      }
+    }
+    gaps.values().forEach(backlog::addMissed);
+  }
+
+  /**
+   * Returns at most how many events of a stream a failed owner has left in a bucket that this
+   * member has not received.
+   */
+  private long giveUpGap(GroupStream source, int bucket) {
+    long handled = source.position(bucket) > 0 ? source.position(bucket) : source.firstReported - 1;
+    long last = source.began == 0 ? source.lastReported : source.began - 1;
+    if (last > handled && roster.all().stream().allMatch(other -> other.began(source) == 0)) {
+      // No member has these events, and the next takeover must not report them again.
+      source.pass(bucket, last);
+    }
+    return Math.max(0, last - handled);
+  }
+}

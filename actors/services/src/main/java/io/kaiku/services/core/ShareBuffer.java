@@ -1,0 +1,76 @@
+package io.kaiku.services.core;
+
+import io.kaiku.services.core.ShareLimit.WhenFull;
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies a consumer's buffer to the events that arrive for its share of a queue group. Not
+ * thread-safe.
+ *
+ * <p>The events that a member inherits with a bucket do not count, because they do not show that
+ * its handler is slow. The backlog of one crashed member could otherwise make all others fail in
+ * turn.
+ */
+final class ShareBuffer<E> {
+  private final long maxBacklogBytes;
+  private final SequencedSet<GroupJob<E>> waiting = new LinkedHashSet<>();
+  private ShareLimit limit = ShareLimit.NONE;
+  private long maxBytes = Long.MAX_VALUE;
+  private long bytes;
+
+  ShareBuffer(long maxBacklogBytes) {
+    this.maxBacklogBytes = maxBacklogBytes;
+  }
+
+  ShareLimit limit() {
+    return limit;
+  }
+
+  void setLimit(ShareLimit next) {
+    limit = next;
+    maxBytes = Math.min(next.bytes(), maxBacklogBytes);
+  }
+
+  boolean failsWhenFull() {
+    return limit.whenFull() == WhenFull.FAIL;
+  }
+
+  boolean hasRoomFor(GroupJob<E> job) {
+    return waiting.size() < limit.events() && bytes + job.bytes() <= maxBytes;
+  }
+
+  void add(GroupJob<E> job) {
+    if (limit.whenFull() != WhenFull.SPILL) {
+      job.buffered = true;
+      waiting.add(job);
+      bytes += job.bytes();
+    }
+  }
+
+  /** Returns the next event to drop, or null if all fit. */
+  @Nullable GroupJob<E> excess() {
+    if (waiting.isEmpty() || (waiting.size() <= limit.events() && bytes <= maxBytes)) {
+      return null;
+    }
+    GroupJob<E> newest = waiting.getLast();
+    return limit.whenFull() == WhenFull.DROP_OLDEST && newest.bytes() <= maxBytes
+        ? waiting.getFirst()
+        : newest;
+  }
+
+  void onStarted(GroupJob<E> job) {
+    if (job.buffered) {
+      waiting.remove(job);
+    }
+  }
+
+  void remove(GroupJob<E> job) {
+    if (job.buffered) {
+      job.buffered = false;
+      waiting.remove(job);
+      bytes -= job.bytes();
+    }
+  }
+}

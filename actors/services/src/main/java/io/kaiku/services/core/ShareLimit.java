@@ -1,0 +1,21 @@
+package io.kaiku.services.core;
+
+/**
+ * The limit on the events that arrive for one member's share of a queue group.
+ *
+ * @param events the most that wait for their first call
+ * @param bytes the memory of all unfinished ones
+ */
+public record ShareLimit(WhenFull whenFull, int events, long bytes) {
+  static final ShareLimit NONE = new ShareLimit(WhenFull.SPILL, Integer.MAX_VALUE, Long.MAX_VALUE);
+
+  /** What happens to an event beyond the limit. */
+  public enum WhenFull {
+    /** It waits in the backlog. */
+    SPILL,
+    DROP_OLDEST,
+    DROP_NEWEST,
+    /** The member takes neither it nor any later event. */
+    FAIL
+  }
+}

@@ -1,0 +1,91 @@
+package io.kaiku.services.core;
+
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.services.core.GroupStatus.Ahead;
+import io.kaiku.services.core.GroupStatus.Claim;
+import io.kaiku.services.core.GroupStatus.StreamInfo;
+import io.kaiku.services.core.OwnerTable.Ownership;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Describes the state of the local member of a queue group to another member. Not thread-safe. */
+final class StatusWriter<E> {
+  private final LocalMember self;
+  private final GroupRoster roster;
+  private final OwnerTable table;
+  private final Backlog<E> backlog;
+  private final GroupStreams streams;
+
+  StatusWriter(LocalMember self, GroupRoster roster, OwnerTable table, Backlog<E> backlog) {
+    this.self = self;
+    this.roster = roster;
+    this.table = table;
+    this.backlog = backlog;
+    this.streams = backlog.streams;
+  }
+
+  /** Returns the next status for a peer. */
+  GroupStatus statusFor(PeerId peer, long nowMs) {
+    RemoteMember recipient = roster.get(peer);
+    // Release 1.0 accepts only a few unknown fields, and an unknown peer may run it.
+    boolean readsAhead = recipient != null && !recipient.isOldRelease();
+    Map<Claim, Long> rows = new LinkedHashMap<>();
+    List<Ahead> ahead = new ArrayList<>();
+    for (int bucket = 0; bucket < Buckets.COUNT; bucket++) {
+      backlog.updateProgress(bucket);
+      if (table.owns(bucket)) {
+        backlog.advanceIfIdle(bucket);
+      }
+      if (table.get(bucket).term > 0 && (recipient != null || !couldMisleadOwner(bucket))) {
+        rows.merge(rowOf(bucket), 1L << bucket, (first, second) -> first | second);
+        ahead.addAll(readsAhead ? streams.ahead(bucket) : List.of());
+      }
+    }
+    List<Claim> claims = new ArrayList<>();
+    rows.forEach(
+        (row, buckets) -> claims.add(new Claim(buckets, row.term(), row.owner(), row.positions())));
+    // Release 1.0 would return the buckets of a stuck member, unless it takes that for a leaving
+    // one.
+    boolean leaving = self.leaving || (self.stuck && recipient != null && recipient.isOldRelease());
+    return new GroupStatus(
+        self.id,
+        self.startedMs,
+        ++self.counter,
+        leaving,
+        streams.all().stream().map(source -> infoOf(source, nowMs)).toList(),
+        claims,
+        roster.filterFor(recipient),
+        recipient == null || self.stuck ? 0 : recipient.stalledBuckets(backlog.wantedAt(recipient)),
+        recipient == null ? List.of() : List.copyOf(recipient.delegated.keySet()),
+        ahead,
+        self.stuck);
+  }
+
+  /**
+   * Returns whether an unknown peer may be the new owner of a bucket, and would repeat events if it
+   * started from the positions.
+   */
+  private boolean couldMisleadOwner(int bucket) {
+    return !roster.isAlive(self, table.get(bucket).owner) && streams.openEvents(bucket) > 0;
+  }
+
+  private Claim rowOf(int bucket) {
+    Ownership entry = table.get(bucket);
+    return new Claim(
+        0,
+        entry.term,
+        entry.owner,
+        streams.all().stream().map(source -> source.position(bucket)).toList());
+  }
+
+  private static StreamInfo infoOf(GroupStream source, long nowMs) {
+    return new StreamInfo(
+        source.id,
+        Math.max(0, nowMs - source.activeMs),
+        source.began,
+        source.received,
+        source.cutoff);
+  }
+}
