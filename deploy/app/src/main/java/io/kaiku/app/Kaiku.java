@@ -9,6 +9,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.CommandProvider;
 import io.kaiku.app.cli.DeprecatedNames;
 import io.kaiku.app.cli.ErrorReporter;
+import io.kaiku.app.cli.ListOptions;
 import io.kaiku.app.cli.OptionDefaults;
 import io.kaiku.app.cli.ProcessInput;
 import io.kaiku.app.cli.Version;
@@ -146,6 +147,7 @@ public final class Kaiku {
         .registerConverter(String.class, ProcessInput::text)
         .setExecutionStrategy(
             parsed -> {
+              ListOptions.rejectUnknownOptions(parsed);
               ProxyMode.prepare(parsed);
               defaults.logWarnings();
               return new CommandLine.RunLast().execute(parsed);
