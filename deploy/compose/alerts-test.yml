@@ -95,6 +95,7 @@ tests:
       - {series: 'kaiku_subscription_oldest_age_seconds{topic="orders", subscription="live"}', values: 1x30}
       - {series: 'kaiku_subscription_lag{topic="orders", subscription="late"}', values: 90000-1000x30}
       - {series: 'kaiku_subscription_oldest_age_seconds{topic="orders", subscription="late"}', values: 800-10x30}
+      - {series: 'kaiku_subscription_stalled{topic="orders", subscription="live"}', values: 0x22 1x3 0x4}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 25m
@@ -118,11 +119,14 @@ tests:
       - {series: 'kaiku_subscription_lag{instance="b", topic="orders", subscription="billing"}', values: 0+500x30}
       - {series: 'kaiku_subscription_oldest_age_seconds{instance="a", topic="orders", subscription="billing"}', values: 2000+60x30}
       - {series: 'kaiku_subscription_oldest_age_seconds{instance="b", topic="orders", subscription="billing"}', values: 2000+60x30}
+      - {series: 'kaiku_subscription_stalled{instance="a", topic="orders", subscription="billing"}', values: 1x30}
+      - {series: 'kaiku_subscription_stalled{instance="b", topic="orders", subscription="billing"}', values: 1x30}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 25m
         exp_samples:
           - {labels: '{alertname="KaikuSubscriptionLagGrowing"}', value: 1}
+          - {labels: '{alertname="KaikuSubscriptionStalled"}', value: 1}
           - {labels: '{alertname="KaikuSubscriptionDelayed"}', value: 1}
           - {labels: '{alertname="KaikuSubscriptionNearRetention"}', value: 1}
           - {labels: '{alertname="KaikuDeadLetters"}', value: 1}

@@ -132,6 +132,13 @@ groups:
         annotations:
           summary: "The subscription {{ $labels.subscription }} of {{ $labels.topic }} keeps falling behind"
 
+      - alert: KaikuSubscriptionStalled
+        expr: max by (topic, subscription) (kaiku_subscription_stalled) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The subscription {{ $labels.subscription }} of {{ $labels.topic }} is stalled; `kaiku subscription show` names the cause"
+
       - alert: KaikuSubscriptionDelayed
         expr: max by (topic, subscription) (kaiku_subscription_oldest_age_seconds) > 900
         for: 5m

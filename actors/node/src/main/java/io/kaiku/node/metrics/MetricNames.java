@@ -253,6 +253,15 @@ public final class MetricNames {
   /** Gauge of the running consumers of a subscription; tags {@code peer, topic, subscription}. */
   public static final String SUBSCRIPTION_CONSUMERS = "kaiku.subscription.consumers";
 
+  /**
+   * Gauge of a subscription's failing events, for which their keys wait; tags {@code peer, topic,
+   * subscription}.
+   */
+  public static final String SUBSCRIPTION_BLOCKED = "kaiku.subscription.blocked";
+
+  /** Gauge that is 1 while a subscription is stalled; tags {@code peer, topic, subscription}. */
+  public static final String SUBSCRIPTION_STALLED = "kaiku.subscription.stalled";
+
   private static final long FIRST_SPEC_CODE = 0x1000;
   private static final long LAST_SPEC_CODE = 0x1008;
 

@@ -43,6 +43,10 @@ class DurableMetricsTest {
           .consumer("s01")
           .retry(1, Duration.ZERO)
           .start(message -> assertThat(message.value()).isNotEqualTo("2"));
+      topic
+          .consumer("s02")
+          .retry(Integer.MAX_VALUE, Duration.ofMillis(100))
+          .start(message -> assertThat(message.value()).isNotEqualTo("2"));
 
       await(telemetry, 3, "kaiku_durable_published_total", TOPIC, "result=\"stored\"");
       await(telemetry, 0, "kaiku_durable_published_total", TOPIC, "result=\"unknown\"");
@@ -56,6 +60,10 @@ class DurableMetricsTest {
       await(telemetry, 0, "kaiku_keeper_clock_lead_seconds", TOPIC);
       await(telemetry, 1, "kaiku_subscription_consumers", "subscription=\"s01\"");
       await(telemetry, 0, "kaiku_subscription_lag", "subscription=\"s01\"");
+      await(telemetry, 1, "kaiku_subscription_blocked", "subscription=\"s02\"");
+      await(telemetry, 1, "kaiku_subscription_stalled", "subscription=\"s02\"");
+      await(telemetry, 0, "kaiku_subscription_blocked", "subscription=\"s01\"");
+      await(telemetry, 0, "kaiku_subscription_stalled", "subscription=\"s01\"");
       await(telemetry, 3, "kaiku_subscription_lag", FIRST);
       await(telemetry, 3, "kaiku_subscription_lag", "subscription=\"other\"");
       assertThat(valuesOf(telemetry, "kaiku_subscription_lag", TOPIC)).hasSize(33);

@@ -29,7 +29,7 @@ final class KeeperMetrics {
   private static final int MAX_SUBSCRIPTIONS = 32;
 
   private static final String OTHER = "other";
-  private static final Backlog IDLE = new Backlog(0, 0, 0);
+  private static final Backlog IDLE = new Backlog(0, 0, 0, 0, false);
 
   private final Keeper.Config config;
   private final Map<String, String> tags;
@@ -44,14 +44,16 @@ final class KeeperMetrics {
   private volatile KeeperStatus status = KeeperStatus.unknown(0, null);
   private volatile Map<String, Backlog> backlogs = Map.of();
 
-  private record Backlog(long lag, long oldestMs, int consumers) {
-    /** Returns the worse lag and age of two subscriptions, and the consumers of both. */
+  private record Backlog(long lag, long oldestMs, int consumers, int blocked, boolean stalled) {
+    /** Returns the worse lag, age and state of two subscriptions, and the counts of both. */
     Backlog merge(Backlog other) {
       boolean isOlder = other.oldestMs == 0 || (oldestMs != 0 && oldestMs < other.oldestMs);
       return new Backlog(
           Math.max(lag, other.lag),
           isOlder ? oldestMs : other.oldestMs,
-          consumers + other.consumers);
+          consumers + other.consumers,
+          blocked + other.blocked,
+          stalled || other.stalled);
     }
   }
 
@@ -101,7 +103,12 @@ final class KeeperMetrics {
       for (KeeperStatus.Subscription subscription : sample.subscriptions()) {
         current.merge(
             seriesOf(subscription.name()),
-            new Backlog(subscription.lag(), subscription.oldestMs(), subscription.members()),
+            new Backlog(
+                subscription.lag(),
+                subscription.oldestMs(),
+                subscription.members(),
+                subscription.details().blockedCount(),
+                subscription.details().stalled()),
             Backlog::merge);
       }
     }
@@ -144,7 +151,9 @@ final class KeeperMetrics {
         Metrics.gauge(MetricNames.SUBSCRIPTION_LAG, all, () -> backlog.get().lag),
         Metrics.gaugeOfSeconds(
             MetricNames.SUBSCRIPTION_OLDEST_AGE, all, () -> ageS(backlog.get().oldestMs)),
-        Metrics.gauge(MetricNames.SUBSCRIPTION_CONSUMERS, all, () -> backlog.get().consumers));
+        Metrics.gauge(MetricNames.SUBSCRIPTION_CONSUMERS, all, () -> backlog.get().consumers),
+        Metrics.gauge(MetricNames.SUBSCRIPTION_BLOCKED, all, () -> backlog.get().blocked),
+        Metrics.gauge(MetricNames.SUBSCRIPTION_STALLED, all, () -> backlog.get().stalled ? 1 : 0));
   }
 
   private Map<String, String> tagsWith(String key, String value) {
