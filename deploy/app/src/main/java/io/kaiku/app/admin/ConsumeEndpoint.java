@@ -5,124 +5,146 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.AcknowledgeableMessage;
 import io.kaiku.streams.bus.DurableConsumerBuilder;
 import io.kaiku.streams.bus.DurableTopic;
-import io.kaiku.streams.bus.Message;
-import java.io.IOException;
+import io.kaiku.streams.internal.ConsumerDefaults;
 import java.time.Duration;
-import java.util.Map;
+import java.util.List;
 import java.util.Optional;
-import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
+import java.util.function.Predicate;
 
 /**
- * Makes each client a consumer of a named subscription. The handler sends an event as a server-sent
- * event, and returns only when a separate request has acknowledged it.
- *
- * <p>Only a rejection counts as a failed attempt. A timeout stops the consumer instead: writes to a
- * host that has died can succeed for minutes, in which its events would become dead letters.
+ * Makes each client a consumer of a named subscription. It receives the events as server-sent
+ * events, and settles them with separate requests.
  */
 final class ConsumeEndpoint {
   /** It is short, because a client that has disconnected holds its keys until a write fails. */
   private static final int KEEP_ALIVE_S = 1;
 
-  private static final int DEFAULT_ATTEMPTS = 5;
-  private static final Duration DEFAULT_BACKOFF = Duration.ofSeconds(1);
-  private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(30);
   private static final long MAX_DURATION_MS = 3_600_000;
-  private static final int MAX_CONCURRENCY = 64;
   private static final int MAX_REASON_CHARS = 500;
 
   private final EventStreams streams = new EventStreams(KEEP_ALIVE_S, "consuming; close one");
-
-  /** The result of each running handler, which is the reason of a rejection or else empty. */
-  private final Map<String, CompletableFuture<Optional<String>>> deliveries =
-      new ConcurrentHashMap<>();
+  private final Set<HttpConsumer> consumers = ConcurrentHashMap.newKeySet();
 
   void serve(HttpCall call, DurableTopic<Bytes> topic) {
     HttpParameters given = call.parameters();
+    Duration timeout = timeoutOf(call).orElse(Duration.ofMillis(ConsumerDefaults.TIMEOUT_MS));
+    boolean failsOnDisconnect = given.flag("failOnDisconnect");
     var builder =
         topic
             .consumer(call.variable(1))
             .from(DurableFormat.start(call))
-            .timeout(given.duration("timeoutMs", 1, MAX_DURATION_MS).orElse(DEFAULT_TIMEOUT))
-            .concurrency((int) given.number("concurrency", 1, MAX_CONCURRENCY).orElse(1))
+            .maxUnacknowledged(
+                (int) given.number("concurrency", 1, ConsumerDefaults.MAX_COUNT).orElse(1))
             .retry(
-                (int) given.number("attempts", 1, Integer.MAX_VALUE).orElse(DEFAULT_ATTEMPTS),
-                given.duration("backoffMs", 0, MAX_DURATION_MS).orElse(DEFAULT_BACKOFF));
+                (int)
+                    given
+                        .number("attempts", 1, Integer.MAX_VALUE)
+                        .orElse(ConsumerDefaults.ATTEMPTS),
+                given
+                    .duration("backoffMs", 0, MAX_DURATION_MS)
+                    .orElse(Duration.ofMillis(ConsumerDefaults.BACKOFF_MS)));
     given.all("subject").forEach(builder::subject);
-    streams.serve(call, client -> start(builder, topic.name(), client));
+    streams.serve(
+        call,
+        client -> {
+          builder.onMissed(count -> client.send("missed", EventFormat.missed(topic.name(), count)));
+          return start(new HttpConsumer(client, timeout), builder, failsOnDisconnect);
+        });
   }
 
   private Runnable start(
-      DurableConsumerBuilder<Bytes> builder, String topic, EventStreams.Client client) {
-    var stopping = new CompletableFuture<Void>();
-    var consumer =
-        builder
-            .onMissed(count -> client.send("missed", EventFormat.missed(topic, count)))
-            .start(message -> deliver(message, client, stopping));
-    var unusedReady =
-        consumer.ready().thenRun(() -> client.send("ready", JsonFields.event("ready")));
-    var unusedEnd = consumer.ended().whenComplete((done, failure) -> client.endWith(failure));
+      HttpConsumer consumer, DurableConsumerBuilder<Bytes> builder, boolean failsOnDisconnect) {
+    consumers.add(consumer); // The first acknowledgement can arrive before the start returns.
+    try {
+      consumer.start(builder);
+    } catch (RuntimeException e) {
+      consumers.remove(consumer);
+      throw e;
+    }
     return () -> {
-      // The handlers fail only after the stop, from which on a failure makes no dead letter.
-      var stopped = consumer.stop();
-      stopping.complete(null);
-      stopped.toCompletableFuture().join();
+      consumers.remove(consumer);
+      consumer.stop(failsOnDisconnect);
     };
   }
 
-  private void deliver(
-      Message<Bytes> message, EventStreams.Client client, CompletableFuture<Void> stopping)
-      throws IOException, ExecutionException {
-    String id = UUID.randomUUID().toString();
-    var result = new CompletableFuture<Optional<String>>();
-    deliveries.put(id, result);
-    try {
-      client.send("message", DurableFormat.delivery(message, id));
-      var unused = CompletableFuture.anyOf(result, stopping).get();
-    } catch (InterruptedException timeout) {
-      client.endWith(
-          new TimeoutException("the delivery " + id + " was not acknowledged within timeoutMs"));
-      stopping.join();
-    } finally {
-      deliveries.remove(id);
-    }
-    result.cancel(
-        false); // If the stream has ended first, this leaves the event to the next consumer.
-    Optional<String> rejection = result.join();
-    if (rejection.isPresent()) {
-      throw new IOException("the HTTP client has not handled the event: " + rejection.get());
-    }
+  void acknowledgeOne(HttpCall call) {
+    call.json(200, settleOne(call.variable(), AcknowledgeableMessage::acknowledge));
+  }
+
+  /** Fails an attempt. The body is the reason. */
+  void rejectOne(HttpCall call) {
+    call.respondWith(
+        call.body()
+            .thenApply(body -> describe(new String(body, UTF_8)))
+            .thenApply(reason -> settleOne(call.variable(), message -> message.retry(reason))));
   }
 
   void acknowledge(HttpCall call) {
-    call.json(200, settle(call.variable(), Optional.empty()));
+    settleAll(call, AcknowledgeableMessage::acknowledge);
   }
 
-  /** Fails an attempt. The body is the reason, which is logged and may go into a dead letter. */
   void reject(HttpCall call) {
-    call.respondWith(
-        call.body().thenApply(body -> settle(call.variable(), Optional.of(reasonIn(body)))));
+    String reason = describe(call.parameters().single("reason"));
+    var delay = call.parameters().duration("delayMs", 0, ConsumerDefaults.MAX_DURATION.toMillis());
+    settleAll(
+        call,
+        message ->
+            delay.isPresent() ? message.retryAfter(delay.get(), reason) : message.retry(reason));
   }
 
-  private static String reasonIn(byte[] body) {
-    String reason = new String(body, UTF_8).replaceAll("\\p{Cc}", " ").strip();
-    return reason.isEmpty()
-        ? "it gave no reason"
-        : reason.substring(0, Math.min(reason.length(), MAX_REASON_CHARS));
+  void giveUp(HttpCall call) {
+    String reason = describe(call.parameters().single("reason"));
+    settleAll(call, message -> message.giveUp(reason));
   }
 
-  private JsonFields settle(String id, Optional<String> rejection) {
-    var result = deliveries.get(id);
-    if (result == null || !result.complete(rejection)) {
+  void extend(HttpCall call) {
+    Optional<Duration> fromNow = timeoutOf(call);
+    applyToAll(call, id -> consumers.stream().anyMatch(consumer -> consumer.extend(id, fromNow)));
+  }
+
+  private static Optional<Duration> timeoutOf(HttpCall call) {
+    return call.parameters().duration("timeoutMs", 1, MAX_DURATION_MS);
+  }
+
+  private static String describe(String given) {
+    String reason = given.replaceAll("\\p{Cc}", " ").strip();
+    return "the HTTP client has not handled the event: "
+        + (reason.isEmpty()
+            ? "it gave no reason"
+            : reason.substring(0, Math.min(reason.length(), MAX_REASON_CHARS)));
+  }
+
+  private JsonFields settleOne(String id, Predicate<AcknowledgeableMessage<Bytes>> result) {
+    if (!settle(id, result)) {
       throw new HttpCall.NotFound(
           "the delivery is not pending at this node; it is settled, or its stream has ended and the"
               + " event will be delivered again");
     }
     return JsonFields.document();
+  }
+
+  private void settleAll(HttpCall call, Predicate<AcknowledgeableMessage<Bytes>> result) {
+    applyToAll(call, id -> settle(id, result));
+  }
+
+  private boolean settle(String id, Predicate<AcknowledgeableMessage<Bytes>> result) {
+    return consumers.stream().anyMatch(consumer -> consumer.settle(id, result));
+  }
+
+  /** Applies an action to each named delivery, and responds with those that were not pending. */
+  private static void applyToAll(HttpCall call, Predicate<String> action) {
+    List<String> ids = call.parameters().all("delivery");
+    if (ids.isEmpty()) {
+      throw new IllegalArgumentException(
+          "the parameter delivery is missing; give the field delivery of one or more messages");
+    }
+    call.json(
+        200,
+        JsonFields.document().put("notPending", ids.stream().filter(action.negate()).toList()));
   }
 }

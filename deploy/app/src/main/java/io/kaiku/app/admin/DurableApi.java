@@ -34,6 +34,8 @@ final class DurableApi {
   private final DurableStatusEndpoint status;
   private final ReplayEndpoint replays = new ReplayEndpoint();
   private final ConsumeEndpoint consumers = new ConsumeEndpoint();
+  private final PageEndpoint pages = new PageEndpoint();
+  private final RecoveryEndpoint recovery = new RecoveryEndpoint();
 
   DurableApi(EventBus bus) {
     this.bus = bus;
@@ -53,14 +55,37 @@ final class DurableApi {
             .withParameters("from", "subscription", "limit", "follow"),
         topicRoute("POST", TOPIC + "/dead-letters/{letter}/publish", this::publishAgain),
         topicRoute("POST", TOPIC + "/give-up", DurableApi::giveUp),
+        topicRoute("GET", TOPIC + "/events/page", pages::serveEvents)
+            .withParameters("from", "until", "key", "event", "limit", "cursor"),
+        topicRoute("GET", TOPIC + "/dead-letters/page", pages::serveDeadLetters)
+            .withParameters("from", "until", "key", "subscription", "limit", "cursor"),
+        topicRoute("GET", TOPIC + "/blocked", recovery::listBlocked).withParameters("subscription"),
+        topicRoute("POST", SUBSCRIPTION + "/skip", recovery::skip).withParameters("event"),
+        topicRoute("POST", SUBSCRIPTION + "/retry", recovery::retry)
+            .withParameters("letter", "from"),
         topicRoute("PUT", SUBSCRIPTION, DurableApi::create).withParameters("from", "subject"),
         topicRoute("POST", SUBSCRIPTION + "/reset", DurableApi::reset).withParameters("from"),
         topicRoute("DELETE", SUBSCRIPTION, DurableApi::delete),
         topicRoute("GET", SUBSCRIPTION + "/events", consumers::serve)
-            .withParameters("from", "subject", "concurrency", "attempts", "backoffMs", "timeoutMs"),
-        route("POST", "/api/deliveries/{delivery}/ack", Scope.ADMIN, consumers::acknowledge)
+            .withParameters(
+                "from",
+                "subject",
+                "concurrency",
+                "attempts",
+                "backoffMs",
+                "timeoutMs",
+                "failOnDisconnect"),
+        route("POST", "/api/deliveries/ack", Scope.ADMIN, consumers::acknowledge)
+            .withParameters("delivery"),
+        route("POST", "/api/deliveries/nack", Scope.ADMIN, consumers::reject)
+            .withParameters("delivery", "reason", "delayMs"),
+        route("POST", "/api/deliveries/give-up", Scope.ADMIN, consumers::giveUp)
+            .withParameters("delivery", "reason"),
+        route("POST", "/api/deliveries/extend", Scope.ADMIN, consumers::extend)
+            .withParameters("delivery", "timeoutMs"),
+        route("POST", "/api/deliveries/{delivery}/ack", Scope.ADMIN, consumers::acknowledgeOne)
             .withBody(Body.IGNORED),
-        route("POST", "/api/deliveries/{delivery}/nack", Scope.ADMIN, consumers::reject)
+        route("POST", "/api/deliveries/{delivery}/nack", Scope.ADMIN, consumers::rejectOne)
             .withBody(Body.PAYLOAD));
   }
 
@@ -111,7 +136,7 @@ final class DurableApi {
 
   private void publishAgain(HttpCall call, DurableTopic<Bytes> topic) {
     String id = call.variable(1);
-    Start start = DurableFormat.startOfLetter(id);
+    Start start = Start.at(LogFormat.timeOfLetter(id));
     var found = new CompletableFuture<DeadLetter>();
     var search =
         topic

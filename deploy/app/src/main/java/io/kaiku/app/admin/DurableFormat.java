@@ -15,8 +15,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The external form of durable topics in the HTTP API. */
 final class DurableFormat {
-  private static final Pattern LETTER_ID = Pattern.compile("([0-9]{1,18})-[0-9a-f]+");
-
   /** The space before a UTC offset, to which a query turns a plus sign that was not escaped. */
   private static final Pattern LOST_PLUS = Pattern.compile("(:\\d\\d(?:\\.\\d+)?) +(?=\\d\\d)");
 
@@ -29,12 +27,13 @@ final class DurableFormat {
         .orElse(Start.beginning());
   }
 
-  /** Rejects a local time, because the zone of the client is not known. */
   private static Start parseStart(String text) {
-    return text.isEmpty()
-        ? Start.beginning()
-        : Start.at(
-            TimeParser.start(LOST_PLUS.matcher(text).replaceFirst("$1+"), Instant.now(), null));
+    return text.isEmpty() ? Start.beginning() : Start.at(parseTime(text));
+  }
+
+  /** Rejects a local time, because the zone of the client is not known. */
+  static Instant parseTime(String text) {
+    return TimeParser.start(LOST_PLUS.matcher(text).replaceFirst("$1+"), Instant.now(), null);
   }
 
   /** Returns the result of creating or resetting a subscription. */
@@ -64,16 +63,6 @@ final class DurableFormat {
         .put("token", message.token());
   }
 
-  /** Returns the start of a replay that soon reaches a dead letter. */
-  static Start startOfLetter(String id) {
-    var parts = LETTER_ID.matcher(id);
-    if (!parts.matches()) {
-      throw new IllegalArgumentException(
-          "invalid ID of a dead letter; use the field id of its listing");
-    }
-    return Start.at(Instant.ofEpochMilli(Long.parseLong(parts.group(1))));
-  }
-
   static JsonFields status(LogStatus topic, LogStatus deadLetters) {
     return LogFormat.withManifest(JsonFields.document().put("name", topic.topic()), topic)
         .put(
@@ -89,9 +78,15 @@ final class DurableFormat {
                 .toList())
         .put(
             "subscriptions",
-            topic.subscriptions().stream()
-                .map(
-                    subscription -> LogFormat.withSubscription(JsonFields.document(), subscription))
+            topic.subscriptions().stream().map(DurableFormat::subscription).toList());
+  }
+
+  private static JsonFields subscription(LogStatus.Subscription subscription) {
+    return LogFormat.withSubscription(JsonFields.document(), subscription)
+        .put(
+            "members",
+            subscription.members().stream()
+                .map(member -> LogFormat.withConsumer(JsonFields.document(), member))
                 .toList());
   }
 }

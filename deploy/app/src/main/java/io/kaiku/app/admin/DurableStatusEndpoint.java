@@ -5,6 +5,8 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -18,6 +20,9 @@ final class DurableStatusEndpoint {
   /** The most topics whose status is being requested. Each takes two clients. */
   private static final int MAX_PENDING = 256;
 
+  /** The most topics that one listing requests at a time, so that it covers any number. */
+  private static final int LIST_WINDOW = MAX_PENDING / 2;
+
   private final EventBus bus;
   private final Map<String, CompletableFuture<JsonFields>> pending = new ConcurrentHashMap<>();
 
@@ -27,7 +32,14 @@ final class DurableStatusEndpoint {
 
   /** Lists the known topics, each with its status or with the reason why that is missing. */
   void serveAll(HttpCall call) {
-    var entries = bus.durableTopics().stream().map(this::entryOf).toList();
+    List<CompletableFuture<JsonFields>> entries = new ArrayList<>();
+    for (String name : bus.durableTopics()) {
+      int predecessor = entries.size() - LIST_WINDOW;
+      entries.add(
+          predecessor < 0
+              ? entryOf(name)
+              : entries.get(predecessor).thenCompose(done -> entryOf(name)));
+    }
     call.respondWith(
         CompletableFuture.allOf(entries.toArray(CompletableFuture[]::new))
             .thenApply(

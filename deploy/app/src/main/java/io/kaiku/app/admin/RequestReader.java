@@ -28,7 +28,12 @@ import org.slf4j.LoggerFactory;
 final class RequestReader {
   private static final String IGNORED_HEADER = "Kaiku-Ignored";
   private static final int MAX_IGNORED_CHARS = 500;
-  private static final int MAX_FORM_BYTES = 64 << 10;
+
+  /** It has room for the IDs of all deliveries that one consumer can have pending. */
+  private static final int MAX_FORM_BYTES = 256 << 10;
+
+  /** The parameters that mean nothing on other routes, where the URL of a webhook may have them. */
+  private static final Set<String> LOCAL_NAMES = Set.of("delivery", "event", "letter", "reason");
 
   /** The query parameters that tools add: cache busters, request IDs and tracking tags. */
   private static final Pattern EXTRA =
@@ -64,6 +69,7 @@ final class RequestReader {
     for (HttpRoute route : routes) {
       route.parameters().forEach(name -> vocabulary.add(name.toLowerCase(Locale.ROOT)));
     }
+    vocabulary.removeAll(LOCAL_NAMES);
   }
 
   /** Returns the call with its parameters. Throws or fails with the reason for a rejection. */

@@ -1,11 +1,16 @@
 package io.kaiku.app.peer;
 
 import io.kaiku.app.cli.JsonFields;
+import io.kaiku.streams.bus.BlockedEvent;
+import io.kaiku.streams.bus.ConsumerStatus;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -13,6 +18,8 @@ import java.util.stream.Stream;
  * HTTP API share.
  */
 public final class LogFormat {
+  private static final Pattern LETTER_ID = Pattern.compile("([0-9]{1,18})-[0-9a-f]+");
+
   private LogFormat() {}
 
   /**
@@ -20,6 +27,29 @@ public final class LogFormat {
    */
   public static String idOf(Message<DeadLetter> letter) {
     return EventFormat.millis(letter.publishedAt()) + "-" + letter.id().hex();
+  }
+
+  /** Returns the timestamp in the ID of a dead letter. */
+  public static Instant timeOfLetter(String id) {
+    var parts = LETTER_ID.matcher(id);
+    if (!parts.matches()) {
+      throw new IllegalArgumentException(
+          "invalid ID of a dead letter; use the field id of its listing");
+    }
+    return Instant.ofEpochMilli(Long.parseLong(parts.group(1)));
+  }
+
+  /** Returns the {@link BlockedEvent#id} that a stored event has while it is blocked. */
+  public static String eventIdOf(Message<?> event) {
+    return event.from() + "/" + event.epoch() + "/" + event.sequence();
+  }
+
+  /** Adds the result of retrying dead letters to some fields. */
+  public static JsonFields withRetries(JsonFields fields, Map<DeadLetter.State, Long> counts) {
+    return fields
+        .put("retrying", counts.getOrDefault(DeadLetter.State.RETRYING, 0L))
+        .put("resolved", counts.getOrDefault(DeadLetter.State.RESOLVED, 0L))
+        .put("expired", counts.getOrDefault(DeadLetter.State.EXPIRED, 0L));
   }
 
   public static JsonFields deadLetter(Message<DeadLetter> message) {
@@ -92,6 +122,38 @@ public final class LogFormat {
         .put("name", subscription.name())
         .put("consumers", subscription.consumers())
         .put("lag", subscription.lag())
-        .put("oldestMs", EventFormat.millis(subscription.oldest()));
+        .put("oldestMs", EventFormat.millis(subscription.oldest()))
+        .put("stalled", subscription.stalled())
+        .put("blockedCount", subscription.blockedCount())
+        .put("pendingRetries", subscription.pendingRetries());
+  }
+
+  /** Adds the state of a consumer to some fields. */
+  public static JsonFields withConsumer(JsonFields fields, ConsumerStatus consumer) {
+    return fields
+        .put("id", consumer.id())
+        .put("peer", consumer.peer())
+        .put("dataCentre", consumer.dataCentre())
+        .put("buckets", consumer.buckets())
+        .put("concurrency", consumer.concurrency())
+        .put("running", consumer.running())
+        .put("queued", consumer.queued())
+        .put("stuck", consumer.stuck());
+  }
+
+  /**
+   * Adds a blocked event to some fields. Its key and its error are as confidential as a payload.
+   */
+  public static JsonFields withBlocked(JsonFields fields, String subscription, BlockedEvent event) {
+    return fields
+        .put("subscription", subscription)
+        .put("id", event.id())
+        .put("key", EventFormat.emptyToNull(event.key()))
+        .put("publishedMs", event.publishedAt().toEpochMilli())
+        .put("attempts", event.attempts())
+        .put("error", EventFormat.emptyToNull(event.error()))
+        .put("sinceMs", event.since().toEpochMilli())
+        .put("nextAttemptMs", EventFormat.millis(event.nextAttempt()))
+        .put("consumer", event.consumer().orElse(null));
   }
 }

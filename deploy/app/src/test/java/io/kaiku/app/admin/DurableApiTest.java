@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.Keys;
+import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.codec.Codec;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -15,6 +18,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -31,7 +35,8 @@ class DurableApiTest {
     node =
         new KeeperNode(
             directory,
-            "durable.keep = [\"orders/eu\", managed, acked, slow, dead, gone]",
+            "durable.keep = [\"orders/eu\", managed, acked, slow, dead, gone, silent, crash, stuck,"
+                + " paged, hooks]",
             () -> "");
   }
 
@@ -85,7 +90,9 @@ class DurableApiTest {
     assertThat(created.path("lag").asLong()).isEqualTo(1);
     assertThat(created.path("oldestMs")).isEqualTo(stored.path("publishedMs"));
     assertThat(reset)
-        .hasToString("{\"name\":\"billing\",\"consumers\":0,\"lag\":0,\"oldestMs\":null}");
+        .hasToString(
+            "{\"name\":\"billing\",\"consumers\":0,\"lag\":0,\"oldestMs\":null,"
+                + "\"stalled\":false,\"blockedCount\":0,\"pendingRetries\":0,\"members\":[]}");
     assertThat(subscriptionsOf("managed")).isEmpty();
     assertFails(node.send("DELETE", billing, ""), 404, "does not exist");
     assertThat(
@@ -101,7 +108,7 @@ class DurableApiTest {
   void onlyTheStatusOfKnownTopicsIsOpenToReaders() {
     var list = KaikuProcess.json(node.sendAnonymously("GET", "/api/durable").body());
 
-    assertThat(list.path("topics")).hasSize(6).allMatch(topic -> topic.path("error").isNull());
+    assertThat(list.path("topics")).hasSize(11).allMatch(topic -> topic.path("error").isNull());
     assertFails(node.sendAnonymously("GET", "/api/durable/other"), 404, "no keeper");
     assertThat(node.bus.peer().topics()).noneMatch(topic -> topic.name().equals("other"));
     assertThat(new DurableApi(node.bus).routes())
@@ -143,17 +150,171 @@ class DurableApiTest {
   }
 
   @Test
-  void aTimeoutEndsTheStreamAndMakesNoDeadLetter() throws IOException {
-    var billing = "/api/durable/slow/subscriptions/billing/events?attempts=1";
-    node.call("POST", "/api/durable/slow/events", "one");
+  void aSlowEventBecomesADeadLetterAcrossConnectionsAndItsKeyGoesOn() throws IOException {
+    var billing = "/api/durable/slow/subscriptions/billing/events?attempts=2&backoffMs=0";
+    node.call("POST", "/api/durable/slow/events?key=a", "slow");
+    node.call("POST", "/api/durable/slow/events?key=a", "next");
 
-    var events = node.readAll(billing + "&timeoutMs=1");
-
-    assertThat(events.getLast().path("error").asText()).contains("not acknowledged");
-    try (var next = node.open(billing)) {
-      assertThat(next.next("message").path("data").asText()).isEqualTo("one");
+    for (int i = 0; i < 2; i++) {
+      assertThat(node.readAll(billing + "&timeoutMs=1").getLast().path("error").asText())
+          .contains("not acknowledged");
     }
-    assertThat(summaryOf(node.readAll("/api/durable/slow/dead-letters"))).containsExactly("end");
+
+    try (var consumer = node.open(billing);
+        var letters = node.open("/api/durable/slow/dead-letters?follow")) {
+      assertThat(consumer.next("message").path("data").asText()).isEqualTo("next");
+      var letter = letters.next("deadLetter");
+      assertThat(letter.path("attempts").asInt()).isEqualTo(2);
+      assertThat(letter.path("reason").asText()).contains("deadline");
+    }
+  }
+
+  @Test
+  void aSilentClientFailsOnlyOneOfItsDeliveries() throws IOException {
+    var billing =
+        "/api/durable/silent/subscriptions/billing/events?attempts=1&concurrency=100&timeoutMs=1h";
+    var topic = node.bus.topic("silent", Codec.utf8()).durable();
+    IntStream.range(0, 100)
+        .mapToObj(i -> topic.publish("" + i, Meta.key("k" + i)))
+        .toList()
+        .forEach(Wait::value);
+    try (var silent = node.open(billing)) {
+      node.call("POST", "/api/deliveries/extend?timeoutMs=1", deliveriesOf(silent, 100));
+      silent.next("error");
+      silent.awaitEnd();
+    }
+
+    try (var next = node.open(billing)) {
+      assertThat(node.call("POST", "/api/deliveries/ack?delivery=gone", deliveriesOf(next, 99)))
+          .hasToString("{\"notPending\":[\"gone\"]}");
+      Wait.until("all are finished", () -> subscriptionsOf("silent").at("/0/lag").asLong() == 0);
+    }
+    assertThat(node.call("GET", "/api/durable/silent", "").path("deadLetters").asLong()).isOne();
+  }
+
+  /** Reads some first attempts, and returns the body of a request for them all. */
+  private static String deliveriesOf(KeeperNode.Events stream, int count) {
+    var messages = Stream.generate(() -> stream.next("message")).limit(count).toList();
+    assertThat(messages).allMatch(message -> message.path("attempt").asInt() == 1);
+    return "{\"delivery\":"
+        + messages.stream().map(message -> message.path("delivery")).toList()
+        + "}";
+  }
+
+  @Test
+  void aDisconnectionCountsAsAnAttemptOnRequest() throws IOException {
+    node.call("POST", "/api/durable/crash/events", "fatal");
+    try (var crashing =
+        node.open("/api/durable/crash/subscriptions/billing/events?attempts=1&failOnDisconnect")) {
+      crashing.next("message");
+    }
+
+    try (var letters = node.open("/api/durable/crash/dead-letters?follow")) {
+      assertThat(letters.next("deadLetter").path("reason").asText()).contains("disconnected");
+    }
+  }
+
+  @Test
+  void aBlockedEventIsFoundSkippedAndRetriedOnce() throws IOException {
+    var topic = "/api/durable/stuck";
+    var billing = topic + "/subscriptions/billing";
+    node.call("POST", topic + "/events?key=secret-key", "bad");
+    node.call("POST", topic + "/events?key=secret-key", "invalid");
+    try (var consumer = node.open(billing + "/events?backoffMs=0")) {
+      node.call(
+          "POST", "/api/deliveries/nack?delayMs=1h&reason=secret-error", deliveriesOf(consumer, 1));
+      Wait.until(
+          "it is blocked", () -> subscriptionsOf("stuck").at("/0/blockedCount").asInt() == 1);
+      var blocked = node.call("GET", topic + "/blocked?subscription=billing", "").at("/blocked/0");
+      var event = "?event=" + blocked.path("id").asText();
+      assertThat(blocked.path("key").asText()).isEqualTo("secret-key");
+      assertThat(blocked.path("error").asText()).endsWith("secret-error");
+      assertThat(blocked.path("consumer"))
+          .isEqualTo(subscriptionsOf("stuck").at("/0/members/0/id"));
+      assertThat(node.sendAnonymously("GET", topic).body()).doesNotContain("secret");
+      assertThat(valuesOf(topic + "/events/page" + event, "data")).containsExactly("bad");
+
+      node.call("POST", billing + "/skip" + event, "");
+      node.call("POST", "/api/deliveries/give-up", deliveriesOf(consumer, 1));
+      awaitStates(topic, "open", "open");
+      Wait.until("none is blocked", () -> valuesOf(topic + "/blocked", "id").isEmpty());
+      assertFails(node.send("POST", billing + "/skip" + event, ""), 409, "not blocked");
+
+      var letter = "/retry?letter=" + valuesOf(topic + "/dead-letters/page", "id").getFirst();
+      assertFails(
+          node.send("POST", topic + "/subscriptions/audit" + letter, ""),
+          404,
+          "has no dead letter");
+      node.call("POST", billing + letter, "");
+      awaitStates(topic, "retrying", "open");
+      node.call("POST", "/api/deliveries/ack", deliveriesOf(consumer, 1));
+      awaitStates(topic, "resolved", "open");
+      assertThat(node.call("POST", billing + "/retry?from=beginning", ""))
+          .hasToString("{\"retrying\":1,\"resolved\":1,\"expired\":0,\"notFound\":[]}");
+      assertThat(consumer.next("message").path("data").asText()).isEqualTo("invalid");
+    }
+  }
+
+  private static void awaitStates(String topic, String... states) {
+    Wait.until(
+        "the states are " + List.of(states),
+        () -> valuesOf(topic + "/dead-letters/page", "state").equals(List.of(states)));
+  }
+
+  private static List<String> valuesOf(String path, String field) {
+    return node.call("GET", path, "").findValuesAsText(field);
+  }
+
+  @Test
+  void storedEventsAreSearchedByKeyAndTimeInPages() {
+    var search = "/api/durable/paged/events/page?key=k1&limit=2";
+    var topic = node.bus.topic("paged", Codec.utf8()).durable();
+    IntStream.range(0, 8)
+        .mapToObj(i -> topic.publish("" + i, Meta.key("k" + i % 2)))
+        .toList()
+        .forEach(Wait::value);
+
+    var first = node.call("GET", search, "");
+    var second = node.call("GET", search + "&cursor=" + first.path("next").asText(), "");
+
+    assertThat(first.findValuesAsText("data")).containsExactly("1", "3");
+    assertThat(second.findValuesAsText("data")).containsExactly("5", "7");
+    assertThat(second.path("next").isNull()).isTrue();
+    long firstMs = first.at("/items/0/publishedMs").asLong();
+    assertThat(valuesOf(search + "&from=" + firstMs + "&until=" + firstMs, "data")).startsWith("1");
+    assertThat(valuesOf(search + "&until=" + (firstMs - 1), "data")).isEmpty();
+  }
+
+  @Test
+  @Tag("long")
+  void deadLettersAreListedWithoutAMajority(@TempDir Path directory) throws IOException {
+    var homes = List.of(directory.resolve("first"), directory.resolve("second"));
+    var keepers =
+        "durable.topics.orders.keepers = "
+            + Stream.of("first", "second", "absent")
+                .map(
+                    home ->
+                        Keys.plain(directory.resolve(home + "/data/key")).loadOrCreate().peerId())
+                .toList();
+    try (var first = new KeeperNode(homes.getFirst(), keepers, () -> "")) {
+      try (var second = new KeeperNode(homes.getLast(), keepers, () -> "");
+          var consumer =
+              second.open("/api/durable/orders/subscriptions/billing/events?attempts=1")) {
+        Wait.value(second.bus.peer().connect(first.bus.peer().addresses().getFirst()));
+        second.call("POST", "/api/durable/orders/events", "bad");
+        second.call("POST", pathOf(consumer.next("message"), "nack"), "");
+        Wait.until(
+            "it is given up",
+            () ->
+                first.call("GET", "/api/durable/orders", "").at("/subscriptions/0/lag").asLong()
+                    == 0);
+      }
+
+      var page = first.call("GET", "/api/durable/orders/dead-letters/page", "");
+
+      assertThat(page.findValuesAsText("state")).containsExactly("unknown");
+      assertThat(page.path("error").asText()).contains("may hold further events");
+    }
   }
 
   @Test
@@ -219,7 +380,7 @@ class DurableApiTest {
             "GET managed/events?from=yesterday", "from must be",
             "GET managed/events?limit=0", "limit must be 1 to",
             "GET managed/events?subject=%3E.a", "misplaced wildcard",
-            "GET managed/subscriptions/a/events?concurrency=65", "concurrency must be 1 to 64",
+            "GET managed/subscriptions/a/events?concurrency=4097", "concurrency must be 1 to 4096",
             "GET managed/subscriptions/a/events?timeoutMs=-1", "timeoutMs must be",
             "PUT managed/subscriptions/a%20b", "invalid character",
             "POST managed/subscriptions/a/reset", "needs the parameter from",
@@ -231,6 +392,26 @@ class DurableApiTest {
               var parts = request.split(" ", 2);
               assertFails(node.send(parts[0], "/api/durable/" + parts[1], ""), 400, error);
             });
+  }
+
+  @Test
+  void incompleteInterventionsGetSpecificErrors() {
+    var topic = "/api/durable/managed";
+    assertFails(node.send("POST", "/api/deliveries/ack", ""), 400, "delivery is missing");
+    assertFails(node.send("POST", topic + "/subscriptions/a/skip", ""), 400, "needs the parameter");
+    assertFails(node.send("POST", topic + "/subscriptions/a/skip?event=7", ""), 400, "is invalid");
+    assertFails(
+        node.send("POST", topic + "/subscriptions/a/retry", ""), 400, "either letter or from");
+    assertFails(node.send("GET", topic + "/blocked?subscription=a", ""), 404, "does not exist");
+    assertFails(node.send("GET", topic + "/events/page?cursor=7", ""), 400, "cursor must be");
+  }
+
+  @Test
+  void aWebhookMayPublishWithParametersThatOnlyInterventionsRead() {
+    var response = node.send("POST", "/api/durable/hooks/events?event=push&reason=x", "one");
+
+    assertThat(response.statusCode()).isEqualTo(200);
+    assertThat(response.headers().firstValue("Kaiku-Ignored")).hasValue("event, reason");
   }
 
   @Test

@@ -1,0 +1,107 @@
+package io.kaiku.app.peer;
+
+import io.kaiku.streams.bus.DeadLetter;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventReplay;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.internal.flow.Blocking;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+
+/**
+ * The dead letters that a user has selected, by their IDs or by a start. It serves one replay, and
+ * its methods block.
+ */
+public final class LetterSelection {
+  private static final int PORTION_LETTERS = 256;
+  private static final int PORTION_BYTES = 4 << 20;
+
+  private final String subscription;
+  private final boolean isById;
+  private final Set<String> missing;
+  private final Start start;
+  private final List<Message<DeadLetter>> portion = new ArrayList<>();
+  private long portionBytes;
+
+  /**
+   * Creates a selection.
+   *
+   * @param subscription the subscription, or an empty string for all
+   * @param from applies if there are no IDs
+   * @throws IllegalArgumentException if an ID is malformed
+   */
+  public LetterSelection(String subscription, List<String> ids, Start from) {
+    this.subscription = subscription;
+    this.isById = !ids.isEmpty();
+    this.missing = new TreeSet<>(ids);
+    this.start =
+        ids.stream()
+            .map(LogFormat::timeOfLetter)
+            .min(Comparator.naturalOrder())
+            .map(Start::at)
+            .orElse(from);
+  }
+
+  /** Returns where the replay must start. */
+  public Start start() {
+    return start;
+  }
+
+  /**
+   * Passes on the selected letters in bounded portions, until the handler returns false. If the
+   * replay fails, the handler first receives what was read.
+   */
+  public void forEachPortion(
+      EventReplay<DeadLetter> replay, Predicate<List<Message<DeadLetter>>> handler) {
+    try {
+      Replays.forEachWhile(
+          subscription.isEmpty() ? replay : replay.subject(subscription),
+          letter -> {
+            if (!isById || missing.remove(LogFormat.idOf(letter))) {
+              portion.add(letter);
+              portionBytes += letter.value().bytes().size();
+            }
+            boolean hasRoom = portion.size() < PORTION_LETTERS && portionBytes < PORTION_BYTES;
+            return (hasRoom || flush(handler)) && !(isById && missing.isEmpty());
+          });
+    } finally {
+      flush(handler);
+    }
+  }
+
+  private boolean flush(Predicate<List<Message<DeadLetter>>> handler) {
+    var letters = List.copyOf(portion);
+    portion.clear();
+    portionBytes = 0;
+    return letters.isEmpty() || handler.test(letters);
+  }
+
+  /** Retries the selected letters, and returns how many are in each state afterwards. */
+  public Map<DeadLetter.State, Long> retry(DurableTopic<?> topic, EventReplay<DeadLetter> replay) {
+    Map<DeadLetter.State, Long> counts = new EnumMap<>(DeadLetter.State.class);
+    forEachPortion(
+        replay,
+        letters -> {
+          Blocking.join(topic.retryDeadLetters(letters))
+              .forEach(state -> counts.merge(state, 1L, Long::sum));
+          return true;
+        });
+    return counts;
+  }
+
+  /** Returns the IDs that the replay has not found. */
+  public List<String> missing() {
+    return List.copyOf(missing);
+  }
+
+  public String describeMissing() {
+    return "the subscription " + subscription + " has no dead letter " + String.join(", ", missing);
+  }
+}

@@ -1,0 +1,20 @@
+package io.kaiku.streams.internal;
+
+import java.time.Duration;
+
+/**
+ * The defaults and limits of a named subscription's consumer, for all interfaces that start one.
+ */
+public final class ConsumerDefaults {
+  public static final int ATTEMPTS = 5;
+  public static final long BACKOFF_MS = 1_000;
+  public static final long TIMEOUT_MS = 30_000;
+
+  /** The most calls at a time, events in a batch, and unacknowledged messages. */
+  public static final int MAX_COUNT = 4_096;
+
+  /** The longest timeout or delay. */
+  public static final Duration MAX_DURATION = Duration.ofDays(1);
+
+  private ConsumerDefaults() {}
+}
