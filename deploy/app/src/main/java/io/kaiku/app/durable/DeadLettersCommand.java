@@ -5,6 +5,8 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.peer.EventFormat;
+import io.kaiku.app.peer.LetterSelection;
+import io.kaiku.app.peer.LetterStates;
 import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DeadLetter;
@@ -20,48 +22,44 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
-import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/**
- * The {@code kaiku dead-letters} commands. They only read the dead letters, which expire by age.
- */
+/** The {@code kaiku dead-letters} commands. They delete no dead letters, which expire by age. */
 @Command(
     name = "dead-letters",
-    description = "List the events that subscriptions have given up, or publish them again.",
-    subcommands = {DeadLettersCommand.ListLetters.class, DeadLettersCommand.Republish.class},
+    description = "List the events that subscriptions have given up, and retry them.",
+    subcommands = {
+      DeadLettersCommand.ListLetters.class,
+      DeadLettersCommand.Retry.class,
+      DeadLettersCommand.Republish.class
+    },
     footer = {
       "",
       "Examples: kaiku dead-letters list orders --seed 127.0.0.1:4001",
-      "          kaiku dead-letters republish orders billing --from 2h --seed 127.0.0.1:4001"
+      "          kaiku dead-letters retry orders billing --from 2h --seed 127.0.0.1:4001"
     })
 public final class DeadLettersCommand extends CommandGroup {
 
-  /** Returns a replay of the dead letters of a subscription, or of all for an empty name. */
+  /** Returns a replay for a selection, which reports what it cannot read. */
   private static EventReplay<DeadLetter> replay(
-      DurableTopic<Bytes> topic, String subscription, Start from, Output output) {
+      DurableTopic<Bytes> topic, LetterSelection selection, Output output) {
     EventLog<DeadLetter> letters = topic.deadLetters();
-    var replay =
-        letters
-            .replay(from)
-            .onMissed(count -> ReplayCommand.printGap(letters.name(), count, output))
-            .onUnreadable(
-                event ->
-                    output.notice(
-                        JsonFields.event("unreadable").put("topic", letters.name()),
-                        () ->
-                            "skipped an event of "
-                                + letters.name()
-                                + " that is not a dead letter"));
-    return subscription.isEmpty() ? replay : replay.subject(subscription);
+    return letters
+        .replay(selection.start())
+        .onMissed(count -> ReplayCommand.printGap(letters.name(), count, output))
+        .onUnreadable(
+            event ->
+                output.notice(
+                    JsonFields.event("unreadable").put("topic", letters.name()),
+                    () -> "skipped an event of " + letters.name() + " that is not a dead letter"));
   }
 
   @Command(
       name = "list",
-      description = "Print each dead letter with its ID, its reason and its event.")
+      description = "Print each dead letter with its ID, its reason, its event and its state.")
   static final class ListLetters extends KeeperClientCommand {
     @Parameters(
         index = "1",
@@ -78,53 +76,74 @@ public final class DeadLettersCommand extends CommandGroup {
             "List only those that were given up since (default: beginning). " + StartConverter.HELP)
     private Start from = Start.beginning();
 
+    private boolean hasUnknown;
+    private @Nullable Message<DeadLetter> lastOpen;
     private long count;
 
     @Override
     int run(DurableTopic<Bytes> topic, Output output) {
-      ReplayCommand.forEachWhile(
-          replay(topic, subscription, from, output),
-          message -> {
-            count++;
-            print(message, output);
+      var selection = new LetterSelection(subscription, List.of(), from);
+      var states = new LetterStates(topic);
+      selection.forEachPortion(
+          replay(topic, selection, output),
+          letters -> {
+            states.forEach(letters, (letter, state) -> print(letter, state, output));
             return !output.isBroken();
           });
       output.event(
           JsonFields.event("deadLetters").put("count", count),
           () -> Output.count(count, "dead letter"));
+      if (hasUnknown) {
+        next(output)
+            .suggest(
+                "check the keepers, because states need a majority with a release after 1.0",
+                "topic",
+                "status",
+                topic.name());
+      }
+      if (lastOpen != null) {
+        next(output)
+            .suggest(
+                "retry the last open one (--from beginning instead of --id retries all)",
+                "dead-letters",
+                "retry",
+                topic.name(),
+                lastOpen.value().subscription(),
+                "--id",
+                LogFormat.idOf(lastOpen));
+      }
       return ExitCode.OK;
     }
 
-    private static void print(Message<DeadLetter> message, Output output) {
+    private void print(Message<DeadLetter> message, String state, Output output) {
+      count++;
+      hasUnknown |= state.equals("unknown");
+      lastOpen = state.equals("open") ? message : lastOpen;
       DeadLetter letter = message.value();
       output.event(
-          LogFormat.deadLetter(message),
+          LogFormat.deadLetter(message).put("state", state),
           () ->
               String.format(
                   Locale.ROOT,
-                  "%s  %s, after %s: %s%n  event %s%n  id    %s%n  by    %s",
+                  "%s  %s, after %s: %s%n  event %s%n  id    %s%n  by    %s%n  state %s",
                   Table.time(message.publishedAt()),
                   Output.escapeLine(letter.subscription()),
                   Output.count(letter.attempts(), "attempt"),
                   Output.escapeLine(letter.reason()),
                   Output.escapeLine(EventFormat.payload(letter.bytes())),
                   LogFormat.idOf(message),
-                  message.from()));
+                  message.from(),
+                  state));
     }
   }
 
-  @Command(
-      name = "republish",
-      description =
-          "Publish the events of dead letters again, with their keys, subjects and headers. Every"
-              + " subscription of the topic receives them again. The dead letters stay listed until"
-              + " they expire.")
-  static final class Republish extends KeeperClientCommand {
+  /** A command for some dead letters of one subscription. */
+  abstract static class Selecting extends KeeperClientCommand {
     @Parameters(
         index = "1",
         paramLabel = "SUBSCRIPTION",
         description = "The subscription that gave them up.")
-    private String subscription = "";
+    String subscription = "";
 
     @Option(
         names = "--id",
@@ -139,11 +158,6 @@ public final class DeadLettersCommand extends CommandGroup {
         description = "All that were given up since. " + StartConverter.HELP)
     private @Nullable Start from;
 
-    /** The epochs of this run. Its events may fail again, and must not be published in a loop. */
-    private final Set<String> ownEpochs = new HashSet<>();
-
-    private long count;
-
     @Override
     void validate() {
       if (subscription.isEmpty() || ids.isEmpty() == (from == null)) {
@@ -154,30 +168,81 @@ public final class DeadLettersCommand extends CommandGroup {
       }
     }
 
+    final LetterSelection selection() {
+      return new LetterSelection(subscription, ids, from == null ? Start.beginning() : from);
+    }
+
+    static void requireFound(LetterSelection selection) {
+      if (!selection.missing().isEmpty()) {
+        throw new CommandException(
+            ExitCode.FAILED,
+            selection.describeMissing() + "; `kaiku dead-letters list` shows the IDs");
+      }
+    }
+  }
+
+  @Command(
+      name = "retry",
+      description =
+          "Have dead letters handled again, only by the subscription that gave them up. Each is"
+              + " retried at most once, so the command can be repeated.")
+  static final class Retry extends Selecting {
     @Override
     int run(DurableTopic<Bytes> topic, Output output) {
-      var unseen = new TreeSet<>(ids);
-      ReplayCommand.forEachWhile(
-          replay(topic, subscription, from == null ? Start.beginning() : from, output),
-          message -> {
-            if ((ids.isEmpty() || unseen.remove(LogFormat.idOf(message)))
-                && !ownEpochs.contains(message.value().epoch())) {
-              publish(topic, message, output);
-            }
-            return ids.isEmpty() || !unseen.isEmpty();
+      LetterSelection selection = selection();
+      var counts = selection.retry(topic, replay(topic, selection, output));
+      long retrying = counts.getOrDefault(DeadLetter.State.RETRYING, 0L);
+      long resolved = counts.getOrDefault(DeadLetter.State.RESOLVED, 0L);
+      long expired = counts.getOrDefault(DeadLetter.State.EXPIRED, 0L);
+      output.event(
+          LogFormat.withRetries(JsonFields.event("retried"), counts),
+          () ->
+              String.format(
+                  Locale.ROOT,
+                  "retrying %s for %s; %d already resolved",
+                  Output.count(retrying, "dead letter"),
+                  subscription,
+                  resolved));
+      next(output).suggest("see their states", "dead-letters", "list", topic.name(), subscription);
+      requireFound(selection);
+      if (expired > 0) {
+        throw new CommandException(
+            ExitCode.FAILED,
+            Output.count(expired, "dead letter")
+                + " cannot be retried, because the event has expired or the subscription is"
+                + " deleted; `kaiku dead-letters republish` sends a copy to all subscriptions");
+      }
+      return ExitCode.OK;
+    }
+  }
+
+  @Command(
+      name = "republish",
+      description =
+          "Publish the events of dead letters again, with their keys, subjects and headers. Every"
+              + " subscription of the topic receives them again. The dead letters stay listed until"
+              + " they expire. Prefer `retry` while the events are stored.")
+  static final class Republish extends Selecting {
+    /** The epochs of this run. Its events may fail again, and must not be published in a loop. */
+    private final Set<String> ownEpochs = new HashSet<>();
+
+    private long count;
+
+    @Override
+    int run(DurableTopic<Bytes> topic, Output output) {
+      LetterSelection selection = selection();
+      selection.forEachPortion(
+          replay(topic, selection, output),
+          letters -> {
+            letters.stream()
+                .filter(letter -> !ownEpochs.contains(letter.value().epoch()))
+                .forEach(letter -> publish(topic, letter, output));
+            return true;
           });
       output.event(
           JsonFields.event("deadLetters").put("count", count),
           () -> "published " + Output.count(count, "dead letter") + " again, to all subscriptions");
-      if (!unseen.isEmpty()) {
-        throw new CommandException(
-            ExitCode.FAILED,
-            "the subscription "
-                + subscription
-                + " has no dead letter "
-                + String.join(", ", unseen)
-                + "; `kaiku dead-letters list` shows the IDs");
-      }
+      requireFound(selection);
       return ExitCode.OK;
     }
 

@@ -13,9 +13,13 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.codec.Codec;
+import java.util.Objects;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /** A command that starts a peer to send requests to the keepers of one topic. */
 public abstract class KeeperClientCommand implements Callable<Integer> {
@@ -25,7 +29,11 @@ public abstract class KeeperClientCommand implements Callable<Integer> {
   @Parameters(index = "0", paramLabel = "TOPIC", description = "The durable topic.")
   private String name = "";
 
-  @Mixin private final PeerOptions options = new PeerOptions();
+  @Spec private @Nullable CommandSpec spec;
+
+  @Mixin(name = NextCommand.PEER_OPTIONS)
+  private final PeerOptions options = new PeerOptions();
+
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
   /** Throws a usage error if the options lead to no other peer. */
@@ -65,6 +73,10 @@ public abstract class KeeperClientCommand implements Callable<Integer> {
 
   /** Sends the requests, and returns the exit code. */
   abstract int run(DurableTopic<Bytes> topic, Output output);
+
+  final NextCommand next(Output output) {
+    return new NextCommand(Objects.requireNonNull(spec), output);
+  }
 
   /** Returns whether the user has named the dead letters of a topic, as {@code TOPIC.dead}. */
   final boolean isDeadLetters() {

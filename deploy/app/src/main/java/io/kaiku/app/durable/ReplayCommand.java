@@ -6,14 +6,11 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.peer.EventFormat;
 import io.kaiku.app.peer.PrintOptions;
+import io.kaiku.app.peer.Replays;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventReplay;
-import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
-import io.kaiku.streams.internal.flow.Blocking;
-import java.util.concurrent.CancellationException;
-import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -61,7 +58,7 @@ public final class ReplayCommand extends KeeperClientCommand {
     for (String pattern : print.subjects()) {
       replay = replay.subject(pattern);
     }
-    forEachWhile(
+    Replays.forEachWhile(
         follow ? replay.following() : replay,
         message -> {
           EventFormat.printStored(message, print.metadata(), output);
@@ -73,22 +70,6 @@ public final class ReplayCommand extends KeeperClientCommand {
           () -> "no stored event of " + topic.name() + " matches");
     }
     return missed ? ExitCode.FAILED : ExitCode.OK;
-  }
-
-  /** Runs a replay until it ends or the handler returns false. */
-  static <T> void forEachWhile(EventReplay<T> replay, Predicate<Message<T>> handler) {
-    try {
-      var unused =
-          Blocking.join(
-              replay.forEach(
-                  message -> {
-                    if (!handler.test(message)) {
-                      throw new CancellationException();
-                    }
-                  }));
-    } catch (CancellationException e) {
-      // The handler has ended the replay.
-    }
   }
 
   static void printGap(String topic, long count, Output output) {

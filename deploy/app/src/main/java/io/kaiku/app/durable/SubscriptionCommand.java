@@ -12,6 +12,7 @@ import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.internal.flow.Blocking;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -21,35 +22,64 @@ import picocli.CommandLine.Parameters;
 /** The {@code kaiku subscription} commands, which manage named subscriptions. */
 @Command(
     name = "subscription",
-    description = "List, create, reset and delete the named subscriptions of a durable topic.",
+    description = "Inspect and manage the named subscriptions of a durable topic.",
     subcommands = {
       SubscriptionCommand.ListSubscriptions.class,
+      ShowSubscriptionCommand.class,
+      SubscriptionCommand.Skip.class,
       SubscriptionCommand.Create.class,
       SubscriptionCommand.Reset.class,
       SubscriptionCommand.Delete.class
     },
     footer = {
       "",
-      "Example: kaiku subscription reset orders billing --from 2h --seed 127.0.0.1:4001"
+      "Examples: kaiku subscription show orders billing --seed 127.0.0.1:4001",
+      "          kaiku subscription reset orders billing --from 2h --seed 127.0.0.1:4001"
     })
 public final class SubscriptionCommand extends CommandGroup {
   /** Prints the subscriptions of a topic. */
-  static void print(LogStatus status, Output output) {
-    var table = new Table("subscription", "consumers", "lag", "oldest unhandled");
-    for (var subscription : subscriptionsOf(status)) {
+  static void print(LogStatus status, Output output, NextCommand next) {
+    printTable(status.topic(), subscriptionsOf(status), output);
+    status.subscriptions().stream()
+        .filter(subscription -> subscription.stalled() || subscription.blockedCount() > 0)
+        .max(Comparator.comparing(LogStatus.Subscription::stalled))
+        .ifPresent(
+            worst ->
+                next.suggest(
+                    "see what the subscription waits for",
+                    "subscription",
+                    "show",
+                    status.topic(),
+                    worst.name()));
+  }
+
+  static void printTable(String topic, List<LogStatus.Subscription> subscriptions, Output output) {
+    var table =
+        new Table("subscription", "consumers", "lag", "oldest unhandled", "blocked", "state");
+    for (var subscription : subscriptions) {
       table.add(
           LogFormat.withSubscription(
-              JsonFields.event("subscription").put("topic", status.topic()), subscription),
+              JsonFields.event("subscription").put("topic", topic), subscription),
           subscription.name(),
           subscription.consumers(),
           subscription.lag(),
-          Table.time(subscription.oldest()));
+          Table.time(subscription.oldest()),
+          subscription.blockedCount(),
+          stateOf(subscription));
     }
-    table.print(output, status.topic() + " has no subscriptions");
+    table.print(output, topic + " has no subscriptions");
+  }
+
+  private static String stateOf(LogStatus.Subscription subscription) {
+    if (subscription.stalled()) {
+      return "stalled";
+    }
+    // A keeper of release 1.0 counts the consumers, but reports no details.
+    return subscription.consumers() > 0 && subscription.members().isEmpty() ? "unknown" : "ok";
   }
 
   /** Returns the subscriptions, and throws if no keeper has reported them. */
-  private static List<LogStatus.Subscription> subscriptionsOf(LogStatus status) {
+  static List<LogStatus.Subscription> subscriptionsOf(LogStatus status) {
     if (status.keepers().stream().noneMatch(LogStatus.Keeper::reported)) {
       throw new CommandException(
           ExitCode.FAILED, "no keeper has reported the subscriptions: " + status.keepers());
@@ -61,7 +91,48 @@ public final class SubscriptionCommand extends CommandGroup {
   static final class ListSubscriptions extends KeeperClientCommand {
     @Override
     int run(DurableTopic<Bytes> topic, Output output) {
-      print(Blocking.join(log(topic).status()), output);
+      print(Blocking.join(log(topic).status()), output, next(output));
+      return ExitCode.OK;
+    }
+  }
+
+  @Command(
+      name = "skip",
+      description =
+          "Make one blocked event a dead letter, so that its key goes on. No other event is skipped"
+              + " or repeated.")
+  static final class Skip extends KeeperClientCommand {
+    @Parameters(index = "1", paramLabel = "NAME", description = "The subscription.")
+    private String subscription = "";
+
+    @Parameters(
+        index = "2",
+        paramLabel = "EVENT",
+        description = "The ID of the event, as `show` prints it.")
+    private String event = "";
+
+    @Override
+    int run(DurableTopic<Bytes> topic, Output output) {
+      EventLog<?> log = log(topic);
+      if (!Blocking.join(log.skip(subscription, event))) {
+        throw new CommandException(
+            ExitCode.FAILED,
+            "the event is not blocked, and may have been handled or given up meanwhile; `kaiku"
+                + " subscription show` lists the blocked events");
+      }
+      output.event(
+          JsonFields.event("skipped")
+              .put("topic", log.name())
+              .put("subscription", subscription)
+              .put("id", event),
+          () ->
+              "the keepers have stored the skip; a running consumer of "
+                  + subscription
+                  + " now gives the event up");
+      if (!isDeadLetters()) {
+        next(output)
+            .suggest("see its dead letter", "dead-letters", "list", topic.name(), subscription);
+      }
       return ExitCode.OK;
     }
   }

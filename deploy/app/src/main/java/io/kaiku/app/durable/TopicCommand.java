@@ -52,7 +52,7 @@ public final class TopicCommand extends CommandGroup {
         printWarnings(status, deadLetterProblems, output.stream());
         output.stream().println();
       }
-      SubscriptionCommand.print(status, output);
+      SubscriptionCommand.print(status, output, next(output));
       boolean isHealthy =
           status.keepers().stream()
               .allMatch(

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
@@ -14,7 +15,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -152,6 +155,61 @@ class DurableCommandsTest {
 
   @Test
   @Tag("long")
+  void theSuggestedCommandsClearABlockedEvent() {
+    try (var bus = EventBus.builder().listen(KaikuProcess.LOOPBACK).seeds(seed).startBlocking()) {
+      var orders = bus.topic("orders", Codec.utf8()).durable();
+      var isFixed = new AtomicBoolean();
+      var handled = new CopyOnWriteArrayList<String>();
+      var unused =
+          orders
+              .consumer("billing")
+              .retry(5, Duration.ofHours(1))
+              .start(
+                  message -> {
+                    if (message.sequence() == 1 && !isFixed.get()) {
+                      throw new IllegalStateException("declined\n\033[2J");
+                    }
+                    handled.add(message.value());
+                  });
+      List.of("bad\n", "next")
+          .forEach(event -> Wait.value(orders.publish(event, Meta.key("k\033"))));
+      Wait.until(
+          "it is blocked",
+          () ->
+              Wait.value(orders.status()).subscriptions().stream()
+                  .anyMatch(known -> known.blockedCount() == 1));
+
+      var show = follow(client("topic", "status", "orders"));
+      assertThat(show.lines())
+          .anyMatch(line -> line.contains(bus.id() + "  "))
+          .containsSequence(
+              "  key       k\\u001b",
+              "  error     java.lang.IllegalStateException: declined\\u000a\\u001b[2J",
+              "  event     bad\\u000a");
+      var skip = follow(show);
+      Wait.until("the key goes on", () -> handled.contains("next"));
+      var list = follow(skip);
+      assertThat(list.lines()).contains("  state open");
+      isFixed.set(true);
+      var retry = follow(list);
+      Wait.until(
+          "the retry has ended",
+          () -> Wait.value(orders.status()).subscriptions().getFirst().pendingRetries() == 0);
+
+      assertThat(follow(retry).lines()).contains("  state resolved");
+      assertThat(handled).containsExactly("next", "bad\n");
+    }
+  }
+
+  /** Runs the command that another has suggested. */
+  private static KaikuProcess follow(KaikuProcess previous) {
+    assertThat(previous.exitCode()).as(previous.stderr()).isZero();
+    String suggestion = previous.awaitStderrLine(line -> line.startsWith("  kaiku "));
+    return KaikuProcess.run(suggestion.substring("  kaiku ".length()).split(" "));
+  }
+
+  @Test
+  @Tag("long")
   void listsAndRepublishesDeadLetters() throws InterruptedException {
     try (var bus = EventBus.builder().listen(KaikuProcess.LOOPBACK).seeds(seed).startBlocking()) {
       var orders = bus.topic("orders", Codec.json(Integer.class)).durable();
@@ -172,7 +230,7 @@ class DurableCommandsTest {
 
     List<String> listed = client("dead-letters", "list", "orders").lines();
     assertThat(listed.get(3)).startsWith("  by    12D3");
-    assertThat(listed).hasSize(9).containsSubsequence("  event 1", "  event 2", "2 dead letters");
+    assertThat(listed).hasSize(11).containsSubsequence("  event 1", "  event 2", "2 dead letters");
     assertThat(listed.getFirst())
         .endsWith(
             "billing, after 1 attempt: java.lang.IllegalStateException: declined\\u000a\\u001b[2J");
