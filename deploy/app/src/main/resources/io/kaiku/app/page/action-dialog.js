@@ -1,5 +1,6 @@
 /** `<action-dialog>`: confirms a request that needs the admin token, and sends it. */
 import { html, render } from './lit-html/lit-html.js';
+import { messageOf, sendAsAdmin } from './admin-request.js';
 
 /**
  * @typedef {object} Action
@@ -78,15 +79,10 @@ export class ActionDialog extends HTMLElement {
     let result;
     try {
       const { path, ...request } = action.request(form);
-      const headers = { Authorization: `Bearer ${sessionStorage.token}` };
-      const response = await fetch(path, { ...request, headers });
-      if (!response.ok) {
-        throw new Error((await response.json()).error);
-      }
-      result = await action.onSuccess(response);
+      result = await action.onSuccess(await sendAsAdmin(path, request));
       dialog.close();
     } catch (failure) {
-      result = `Error: ${failure instanceof Error ? failure.message : failure}.`;
+      result = messageOf(failure);
       this.#draw(dialog, action, result, false);
     }
     if (!dialog.open) {

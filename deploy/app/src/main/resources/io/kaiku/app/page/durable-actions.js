@@ -12,11 +12,8 @@ import { count, plural } from './words.js';
  * @property {number} attempts
  * @property {string} givenUpBy
  * @property {number} givenUpMs
- * @property {string | null} key
- * @property {string | null} subject
+ * @property {'open' | 'retrying' | 'resolved' | 'expired' | 'unknown'} state
  */
-
-const MAX_LETTERS = 50;
 
 /** @param {string[]} segments */
 export const pathOf = (...segments) => `api/durable/${segments.map(encodeURIComponent).join('/')}`;
@@ -113,26 +110,62 @@ export const giveUp = (topic, events) => ({
   onSuccess: () => 'The events are given up if all keepers confirm within ten seconds that they lack them.',
 });
 
-/** @type {(topic: string, onLoaded: (letters: DeadLetter[]) => void) => Action} */
-export const listDeadLetters = (topic, onLoaded) => ({
-  title: html`Dead letters of <bdi>${topic}</bdi>`,
-  consequence: `Lists the first ${MAX_LETTERS} from the start, without their payloads.`,
-  verb: 'List',
-  fields: html`${startInput('beginning')} ${input('Subscription (optional)', 'subscription')}`,
-  request: (form) => ({
-    method: 'GET',
-    path: `${pathOf(topic, 'dead-letters')}${queryOf(form, 'from', 'subscription')}&limit=${MAX_LETTERS}`,
+/** @type {(topic: string, event: import('./blocked.js').BlockedEvent) => Action} */
+export const skip = (topic, { id, subscription, key, consumer }) => ({
+  title: html`Skip this event${key ? html` of <bdi>${key}</bdi>` : ''}?`,
+  consequence: html`It becomes a dead letter of <bdi>${subscription}</bdi>, which can be retried later, and the next
+    events of its key are handled without it. No other event is skipped or repeated.`,
+  verb: 'Skip',
+  isDestructive: true,
+  request: () => ({
+    method: 'POST',
+    path: `${pathOf(topic, 'subscriptions', subscription, 'skip')}?${new URLSearchParams({ event: id })}`,
   }),
-  async onSuccess(response) {
-    const lines = (await response.text()).split('\n').filter((line) => line.startsWith('data: '));
-    const events = lines.map((line) => JSON.parse(line.slice('data: '.length)));
-    if (events.at(-1)?.event !== 'end') {
-      throw new Error(events.at(-1)?.error ?? 'the response is incomplete');
-    }
-    const letters = events.filter(({ event }) => event === 'deadLetter');
-    onLoaded(letters);
-    return `Listed ${plural(letters.length, 'dead letter')}.`;
-  },
+  onSuccess: () => `The event becomes a dead letter${consumer ? '' : ' when a consumer runs'}.`,
+});
+
+/** @param {Response} response */
+async function describeRetries(response) {
+  const { retrying, resolved, expired } = await response.json();
+  const parts = [
+    `Retrying ${plural(retrying, 'dead letter')}`,
+    resolved && `${count(resolved)} already resolved`,
+    expired && `${count(expired)} expired, which can only be published again`,
+  ];
+  return `${parts.filter(Boolean).join('; ')}.`;
+}
+
+/** @type {(topic: string, letter: DeadLetter) => Action} */
+export const retry = (topic, { id, subscription }) => ({
+  title: 'Retry this event?',
+  consequence: html`Only <bdi>${subscription}</bdi> handles it again, possibly after later events of its key. If that
+    fails too, it gets a new dead letter.`,
+  verb: 'Retry',
+  request: () => ({
+    method: 'POST',
+    path: `${pathOf(topic, 'subscriptions', subscription, 'retry')}?${new URLSearchParams({ letter: id })}`,
+  }),
+  onSuccess: describeRetries,
+});
+
+/** @type {(topic: string, subscriptions: string[]) => Action} */
+export const retryAll = (topic, subscriptions) => ({
+  title: html`Retry dead letters of <bdi>${topic}</bdi>`,
+  consequence: 'One subscription handles all open dead letters again that it has given up since the start, whatever their keys.',
+  verb: 'Retry',
+  fields: html`<label>
+      Subscription
+      <select name="subscription" required>
+        ${subscriptions.length > 1 ? html`<option value="">Choose one</option>` : ''}
+        ${subscriptions.map((name) => html`<option>${name}</option>`)}
+      </select>
+    </label>
+    ${startInput('beginning')}`,
+  request: (form) => ({
+    method: 'POST',
+    path: pathOf(topic, 'subscriptions', String(form.get('subscription')), 'retry') + queryOf(form, 'from'),
+  }),
+  onSuccess: describeRetries,
 });
 
 /** @type {(topic: string, letter: DeadLetter) => Action} */

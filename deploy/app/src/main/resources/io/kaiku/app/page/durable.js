@@ -1,14 +1,16 @@
-/** `<durable-view>`: the durable topics, and the keepers, subscriptions and dead letters of one. */
+/** `<durable-view>`: the durable topics, and the keepers, subscriptions and events of one. */
 import { html, render } from './lit-html/lit-html.js';
-import { repeat } from './lit-html/directives/repeat.js';
 import { ActionDialog } from './action-dialog.js';
 import * as actions from './durable-actions.js';
+import { Poller } from './poller.js';
+import { consumerTable, subscriptionTable } from './subscriptions.js';
+import { age, cell, table } from './table.js';
+import { TopicEvents } from './topic-events.js';
 import { read } from './views.js';
-import { bytes, count, dateAndTime, duration, link, plural } from './words.js';
+import { bytes, count, duration, link, plural } from './words.js';
 
 /**
- * @typedef {import('./durable-actions.js').DeadLetter} DeadLetter
- * @typedef {{ name: string, consumers: number, lag: number, oldestMs: number | null }} Subscription
+ * @typedef {import('./subscriptions.js').Subscription} Subscription
  * @typedef {{ name: string, status: Status | null, error: string | null }} Topic
  */
 
@@ -42,10 +44,14 @@ import { bytes, count, dateAndTime, duration, link, plural } from './words.js';
  * @property {Subscription[]} subscriptions
  */
 
-const POLL_MS = 3000;
+/**
+ * @typedef {object} Controls What the view offers to its parts.
+ * @property {(label: string, action: () => import('./action-dialog.js').Action, object?: string) => unknown} button
+ * @property {(id: string) => unknown} peer Returns a link to a peer.
+ * @property {() => void} draw
+ */
 
-/** The share of the retention from which an unhandled event is highlighted. */
-const NEAR_RETENTION = 0.8;
+const POLL_MS = 3000;
 
 class DurableView extends HTMLElement {
   /** @type {(id: string) => string} */
@@ -53,19 +59,19 @@ class DurableView extends HTMLElement {
   #chosen = '';
   /** @type {Topic[] | null} */
   #topics = null;
-  /** @type {DeadLetter[]} */
-  #letters = [];
   #problem = '';
   #result = '';
   #dialog = new ActionDialog();
-  #timer = 0;
-  /** Numbers the polls, so that only the latest takes effect. */
-  #lastPoll = 0;
+  #poller = new Poller(POLL_MS, () => loadTopics(this.#chosen), (topics) => this.#onLoaded(topics));
+  /** @type {Controls} */
+  #controls = { button: this.#button.bind(this), peer: this.#peer.bind(this), draw: this.#draw.bind(this) };
+  #events = new TopicEvents('', this.#controls);
 
   constructor() {
     super();
     this.#dialog.addEventListener('done', (event) => {
       this.#result = /** @type {CustomEvent<string>} */ (event).detail;
+      this.#events.reload();
       this.#poll();
     });
   }
@@ -73,7 +79,7 @@ class DurableView extends HTMLElement {
   /** @param {string} name The topic whose details are shown, or an empty string. */
   set topic(name) {
     this.#chosen = name;
-    this.#letters = [];
+    this.#events = new TopicEvents(name, this.#controls);
     this.#result = '';
     if (this.isConnected) {
       this.#poll();
@@ -85,29 +91,36 @@ class DurableView extends HTMLElement {
   }
 
   disconnectedCallback() {
-    clearTimeout(this.#timer);
-    this.#lastPoll++;
+    this.#poller.stop();
   }
 
-  async #poll() {
-    clearTimeout(this.#timer);
-    const poll = ++this.#lastPoll;
+  #poll() {
     this.#draw();
-    const topics = await loadTopics(this.#chosen).catch(() => null);
-    if (poll === this.#lastPoll) {
-      this.#topics = topics ?? this.#topics;
-      this.#problem = topics ? '' : 'The node does not respond, so this view may be outdated.';
-      this.#draw();
-      this.#timer = window.setTimeout(() => this.#poll(), POLL_MS);
+    this.#poller.start();
+  }
+
+  /** @param {Topic[] | null} topics */
+  #onLoaded(topics) {
+    this.#topics = topics ?? this.#topics;
+    this.#problem = topics ? '' : 'The node does not respond, so this view may be outdated.';
+    const status = this.#status();
+    if (topics && status) {
+      this.#events.update(status);
     }
+    this.#draw();
+  }
+
+  #status() {
+    return this.#topics?.find(({ name }) => name === this.#chosen)?.status;
   }
 
   #draw() {
-    const chosen = this.#topics?.find(({ name }) => name === this.#chosen);
+    const status = this.#status();
     render(
-      html`<section aria-labelledby="durable">
+      html`<p class="serious" role="status">${this.#problem}</p>
+        ${this.#chosen ? this.#chosenTopic(status) : ''}
+        <section aria-labelledby="durable">
           <h2 id="durable" tabindex="-1">Durable topics</h2>
-          <p class="serious" role="status">${this.#problem}</p>
           ${this.#topics ? topicTable(this.#topics, this.#chosen) : html`<p>Waiting for the keepers…</p>`}
           <form class="buttons" @submit=${openTopic}>
             <label for="other-topic">Another topic</label>
@@ -115,22 +128,29 @@ class DurableView extends HTMLElement {
             <button>Open</button>
           </form>
         </section>
-        ${chosen?.status ? this.#details(chosen.status) : ''}
         <p class="result" role="status">${this.#result}</p>
         ${this.#dialog}`,
       this,
     );
   }
 
+  /** @param {Status | null | undefined} status */
+  #chosenTopic(status) {
+    const error = this.#topics?.find(({ name }) => name === this.#chosen)?.error;
+    return html`<section aria-labelledby="durable-topic">
+      <div class="buttons">
+        <h2 id="durable-topic" tabindex="-1"><bdi>${this.#chosen}</bdi></h2>
+        ${status ? this.#button('Publish…', () => actions.publish(this.#chosen)) : ''}
+      </div>
+      ${status ? this.#details(status) : html`<p class="serious"><bdi>${error}</bdi></p>`}
+    </section>`;
+  }
+
   /** @param {Status} status */
   #details(status) {
     const { name, copies, dataCentres, maxAgeMs, maxBytes, keepers } = status;
     const unavailable = unavailableIn(keepers);
-    return html`<section aria-labelledby="durable-topic">
-      <div class="buttons">
-        <h2 id="durable-topic"><bdi>${name}</bdi></h2>
-        ${this.#button('Publish…', () => actions.publish(name))}
-      </div>
+    return html`
       <p>
         An event is acknowledged by ${plural(copies, 'keeper')} in ${plural(dataCentres, 'data centre')}, and kept for
         ${duration(maxAgeMs)}${maxBytes ? `, within ${bytes(maxBytes)}` : ''}.
@@ -143,6 +163,8 @@ class DurableView extends HTMLElement {
             </p>`
           : ''
       }
+      ${this.#events.renderBlocked(status)} ${subscriptionTable(status, this.#controls)}
+      ${consumerTable(status, this.#controls)}
       <h3>Keepers</h3>
       ${table(
         'Keepers',
@@ -150,8 +172,8 @@ class DurableView extends HTMLElement {
         ['Events', 'Size', 'Oldest event', 'Behind', 'Unavailable', 'Under-replicated'],
         keepers.map((keeper) => this.#keeperRow(keeper)),
       )}
-      ${this.#subscriptions(status)} ${this.#deadLetters(status)}
-    </section>`;
+      ${this.#events.renderDeadLetters(status)} ${this.#events.renderStored()}
+    `;
   }
 
   /** @param {Keeper} keeper */
@@ -172,62 +194,6 @@ class DurableView extends HTMLElement {
           : html`<td colspan="6"></td>`
       }
     </tr>`;
-  }
-
-  /** @param {Status} status */
-  #subscriptions({ name: topic, maxAgeMs, subscriptions }) {
-    /** @param {Subscription} subscription */
-    const row = ({ name, consumers, lag, oldestMs }) => {
-      const isAtRisk = oldestMs !== null && Date.now() - oldestMs > NEAR_RETENTION * maxAgeMs;
-      return html`<tr>
-        <th scope="row"><bdi>${name}</bdi></th>
-        ${cell(count(consumers), !consumers && lag > 0)} ${cell(count(lag))}
-        ${cell(isAtRisk ? `${age(oldestMs)}, expires soon` : age(oldestMs), isAtRisk)}
-        ${cell(
-          html`${this.#button('Reset…', () => actions.reset(topic, name), name)}
-          ${this.#button('Delete…', () => actions.remove(topic, name), name)}`,
-        )}
-      </tr>`;
-    };
-    const rows = repeat(subscriptions, (/** @type {Subscription} */ { name }) => name, row);
-    return html`<div class="buttons">
-        <h3>Subscriptions</h3>
-        ${this.#button('Create…', () => actions.create(topic), 'a subscription')}
-      </div>
-      ${
-        subscriptions.length
-          ? table('Subscriptions', ['Subscription'], ['Consumers', 'Lag', 'Oldest unhandled event', 'Actions'], rows)
-          : html`<p>The topic has no subscriptions.</p>`
-      }`;
-  }
-
-  /** @param {Status} status */
-  #deadLetters({ name: topic, deadLetters, deadLetterProblems }) {
-    /** @param {DeadLetter[]} letters */
-    const show = (letters) => {
-      this.#letters = topic === this.#chosen ? letters : this.#letters;
-    };
-    const rows = this.#letters.map(
-      (letter) =>
-        html`<tr>
-          <th scope="row">${dateAndTime(letter.givenUpMs)}</th>
-          <td><bdi>${letter.subscription}</bdi></td>
-          <td>${this.#peer(letter.givenUpBy)}</td>
-          <td><bdi>${letter.key}</bdi></td>
-          <td><bdi>${letter.subject}</bdi></td>
-          <td><bdi>${letter.reason}</bdi></td>
-          ${cell(count(letter.attempts))}
-          ${cell(this.#button('Publish again…', () => actions.publishAgain(topic, letter)))}
-        </tr>`,
-    );
-    const columns = ['Given up', 'Subscription', 'Consumer', 'Key', 'Subject', 'Reason'];
-    return html`<div class="buttons">
-        <h3>Dead letters</h3>
-        ${deadLetters ? this.#button('List…', () => actions.listDeadLetters(topic, show), 'dead letters') : ''}
-      </div>
-      <p>The keepers hold ${plural(deadLetters, 'dead letter')}.</p>
-      ${deadLetterProblems.map((problem) => html`<p class="serious">Keepers refuse, because ${problem}.</p>`)}
-      ${rows.length ? table('Dead letters', columns, ['Attempts', 'Actions'], rows) : ''}`;
   }
 
   /**
@@ -275,9 +241,14 @@ function openTopic(submitted) {
  */
 function topicTable(topics, chosen) {
   if (!topics.length) {
-    return html`<p>This node keeps and uses no durable topic.</p>`;
+    return html`<p>
+      This node keeps and uses no durable topic yet. Open one by its name, or keep one with
+      <code>kaiku node --keep TOPIC</code>.
+    </p>`;
   }
-  const rows = topics.map(
+  /** @param {Topic} topic */
+  const rank = ({ status }) => (status?.subscriptions.some((it) => it.stalled) ? 0 : 1);
+  const rows = topics.toSorted((a, b) => rank(a) - rank(b)).map(
     ({ name, status, error }) =>
       html`<tr class=${name === chosen ? 'chosen' : ''}>
         <th scope="row">
@@ -296,12 +267,14 @@ function summary({ keepers, subscriptions, deadLetters, deadLetterProblems }) {
   const working = active.filter(({ problem }) => !problem).length;
   const unavailable = unavailableIn(keepers);
   const warnings = Math.max(0, ...active.map((keeper) => keeper.warnings.length)) + deadLetterProblems.length;
+  const stalled = subscriptions.filter((it) => it.stalled).length;
   const notes = [
+    stalled && plural(stalled, 'stalled subscription'),
     `${working} of ${plural(active.length, 'keeper')} in service`,
     unavailable && `${plural(unavailable, 'event')} unavailable`,
     warnings && plural(warnings, 'warning'),
   ];
-  return html`<td class=${unavailable || warnings || working < active.length ? 'serious' : ''}>
+  return html`<td class=${stalled || unavailable || warnings || working < active.length ? 'serious' : ''}>
       ${notes.filter(Boolean).join(', ')}
     </td>
     ${cell(count(highest(keepers, 'events')))} ${cell(bytes(highest(keepers, 'bytes')))}
@@ -328,32 +301,5 @@ function unavailableIn(keepers) {
 
 /** @type {<K extends string>(items: Record<K, number>[], field: K) => number} */
 const highest = (items, field) => Math.max(0, ...items.map((item) => item[field]));
-
-/** @param {number | null} timeMs */
-const age = (timeMs) => (timeMs === null ? 'none' : `${duration(Math.max(0, Date.now() - timeMs))} old`);
-
-/** @param {unknown} content */
-const cell = (content, isSerious = false) => html`<td class=${isSerious ? 'number serious' : 'number'}>${content}</td>`;
-
-/**
- * @param {string} label
- * @param {string[]} texts The headings of the columns that are aligned left.
- * @param {string[]} numbers The headings of the remaining columns.
- * @param {unknown} rows
- */
-const table = (label, texts, numbers, rows) =>
-  html`<div class="scrolls" tabindex="0" role="group" aria-label=${label}>
-    <table>
-      <thead>
-        <tr>
-          ${texts.map((heading) => html`<th scope="col">${heading}</th>`)}
-          ${numbers.map((heading) => html`<th scope="col" class="number">${heading}</th>`)}
-        </tr>
-      </thead>
-      <tbody>
-        ${rows}
-      </tbody>
-    </table>
-  </div>`;
 
 customElements.define('durable-view', DurableView);

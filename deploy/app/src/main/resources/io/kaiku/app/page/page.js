@@ -6,6 +6,7 @@ import { count, link, millis, percent, plural, time } from './words.js';
 import './dht.js';
 import './durable.js';
 import './reach.js';
+import './stalled.js';
 import './telemetry.js';
 import './graph.js';
 import './line.js';
@@ -162,6 +163,7 @@ function page({ topic, peer, event, durable, telemetry }) {
         <span role="status">${connection}</span> ${atMs ? html`<time>${time(atMs)}</time>` : ''}
       </p>
     </header>
+    ${isDurable || isTelemetry ? '' : html`<stalled-banner role="status"></stalled-banner>`}
     ${isDurable ? durableMain(durable) : ''} ${isTelemetry ? telemetryMain() : ''}
     ${isDurable || isTelemetry ? '' : overlayMain({ topic, peer, event }, live)}
   `;

@@ -1,28 +1,27 @@
 package io.kaiku.app.console;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.app.admin.AdminService;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.harness.Wait;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Meta;
-import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
 import java.io.IOException;
 import java.net.URI;
-import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
-import org.apache.pekko.stream.javadsl.Sink;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -91,7 +90,7 @@ class DurableConsoleTest {
     submitDialog(Map.of("token", TOKEN));
     awaitText("Stored as event 1.");
     submit("Create… a subscription", Map.of("name", "billing"));
-    awaitRow("Subscriptions", "billing 0 1 [0-9.]+ (s|min) old");
+    awaitRow("Subscriptions", "billing ok 0 1 [0-9.]+ (s|min) old");
 
     click("Delete… billing");
     assertThat(browser.evaluate("document.activeElement.innerText").asText()).isEqualTo("Cancel");
@@ -99,56 +98,104 @@ class DurableConsoleTest {
     browser.await(
         "!document.querySelector('dialog') && document.activeElement.innerText === 'Delete…'");
     submit("Reset… billing", Map.of("from", "now"));
-    awaitRow("Subscriptions", "billing 0 0 none");
+    awaitRow("Subscriptions", "billing ok 0 0 none");
     submit("Delete… billing", Map.of());
     awaitText("The topic has no subscriptions.");
 
     browser.evaluate(
-        "Object.assign(document.forms[0].topic, { value: 'other' }).form.requestSubmit()");
+        "Object.assign(document.getElementById('other-topic'), { value: 'other'"
+            + " }).form.requestSubmit()");
     awaitRow("Durable topics", "other no keeper");
   }
 
   @Test
-  void deadLettersAreShownAsTextAndCanBePublishedAgain() throws IOException {
-    var handled = new CompletableFuture<String>();
-    topic.publish("secret payload", Meta.key(MARKUP)).toCompletableFuture().join();
+  void aStuckEventIsFoundSkippedAndRetriedAndStaysText() throws IOException {
+    var isFixed = new AtomicBoolean();
+    List<Long> billed = new CopyOnWriteArrayList<>();
+    List<Long> shipped = new CopyOnWriteArrayList<>();
+    topic.consumer("shipping").start(message -> shipped.add(message.sequence()));
     topic
         .consumer("billing")
-        .retry(1, Duration.ZERO)
+        .retry(Integer.MAX_VALUE, Duration.ofMillis(50))
         .start(
             message -> {
-              if (message.sequence() == 1) {
-                throw new IOException(MARKUP);
+              if (message.sequence() == 1 && !isFixed.get()) {
+                throw new IOException("declined " + MARKUP);
               }
-              handled.complete(message.value());
+              billed.add(message.sequence());
             });
-    topic
-        .deadLetters()
-        .replay(Start.beginning())
-        .following()
-        .source()
-        .runWith(Sink.head(), keeper.peer().system())
-        .toCompletableFuture()
-        .join();
-    browser.open(url.resolve("#durable=" + URLEncoder.encode(MARKUP, UTF_8)));
+    Wait.value(topic.publish("secret " + MARKUP, Meta.key(MARKUP).header("note", MARKUP)));
+    for (int i = 2; i <= 25; i++) {
+      Wait.value(
+          topic.publish(
+              "{\"order\":" + i + "}",
+              Meta.key(i == 2 ? MARKUP : "customer-" + i % 5).subject("eu.placed")));
+    }
+    Wait.until(
+        "billing is stalled",
+        () ->
+            Wait.value(topic.status()).subscriptions().stream()
+                .anyMatch(LogStatus.Subscription::stalled));
 
-    submit("List… dead letters", Map.of("token", TOKEN));
-    awaitText("Listed 1 dead letter.");
-    assertThat(
-            browser
-                .evaluate("document.querySelector('[aria-label=\"Dead letters\"]').innerText")
-                .asText())
-        .containsSubsequence("billing", MARKUP, "IOException: " + MARKUP)
-        .doesNotContain("secret payload");
-    assertIsAccessible();
-    click("Publish again…");
-    assertIsAccessible();
-    assertThat(browser.evaluate("document.querySelector('#consequence').innerText").asText())
-        .contains(MARKUP);
-    assertThat(browser.evaluate("document.images.length").asInt()).as("only the logo").isEqualTo(1);
+    findTheBlockedEvent();
+    browseTheStoredEvents();
+    assertThat(billed).doesNotContain(1L, 2L);
+    click("Skip… for billing");
+    inspect("skip");
     submitDialog(Map.of());
+    awaitRow("Dead letters", "billing .*secret .* open");
+    awaitRow("Subscriptions", "billing ok 1 0 none");
+    assertThat(textOf("Dead letters")).contains("declined " + MARKUP);
+    inspect("dead-letter");
 
-    assertThat(handled.join()).isEqualTo("secret payload");
+    submit("Publish again…", Map.of());
+    awaitText("Stored as event 26.");
+    isFixed.set(true);
+    submit("Retry…", Map.of());
+    awaitRow("Dead letters", "resolved");
+    submit("Retry all…", Map.of("subscription", "billing"));
+    awaitText("Retrying 0 dead letters; 1 already resolved.");
+
+    awaitRow("Subscriptions", "billing ok 1 0 none .* shipping ok 1 0 none");
+    assertThat(billed)
+        .hasSize(26)
+        .doesNotHaveDuplicates()
+        .containsExactlyInAnyOrderElementsOf(shipped);
+  }
+
+  private static void findTheBlockedEvent() throws IOException {
+    browser.open(url);
+    awaitText("is stalled: 1 blocked event.");
+    inspect("front-page");
+    browser.evaluate("sessionStorage.clear(); document.querySelector('stalled-banner a').click()");
+    awaitRow("Subscriptions", "billing stalled: 1 blocked event 1 2 ");
+    awaitRow("Consumers", "billing .*ok 64 .* shipping");
+    submitForm(labelled("Admin token"), Map.of("token", "wrong"));
+    awaitText("invalid token");
+    assertThat(browser.evaluate("document.body.textContent").asText())
+        .doesNotContain("secret", "declined", "customer");
+
+    submitForm(labelled("Admin token"), Map.of("token", TOKEN));
+    awaitRow("Blocked events", "[0-9]+ failures");
+    assertThat(textOf("Blocked events")).contains("key " + MARKUP, "declined " + MARKUP);
+  }
+
+  private static void browseTheStoredEvents() throws IOException {
+    awaitText("Page 1: 20 stored events");
+    click("Next stored events");
+    awaitText("Page 2: 5 stored events");
+    click("Previous stored events");
+    awaitText("Page 1: 20 stored events");
+    submitForm(labelled("Search stored events"), Map.of("from", "yesterday"));
+    awaitText("from must be");
+    submitForm(labelled("Search stored events"), Map.of("from", "1h", "key", "customer-1"));
+    awaitText("Page 1: 4 stored events");
+
+    click("Show event");
+    awaitText("Page 1: 1 stored event.");
+    assertThat(textOf("Stored events")).contains("secret " + MARKUP, "note=" + MARKUP, "Skip…");
+    inspect("blocked");
+    submitForm(labelled("Search stored events"), Map.of("from", "", "until", ""));
   }
 
   /** The page receives the real status with a second keeper that is down, and with lost events. */
@@ -167,25 +214,62 @@ class DurableConsoleTest {
           keepers.push({ ...keepers[0], id: 'down', reported: false, problem: 'it does not respond' });
           keepers[0].unavailable = 3;
           keepers[0].warnings = ['the topic uses 7,000 of 8,192 streams'];
-          subscriptions.push({ name: 'audit', consumers: 0, lag: 12000, oldestMs: Date.now() - 6 * 864e5 });
+          subscriptions.push({ name: 'audit', consumers: 0, lag: 12000, oldestMs: Date.now() - 6 * 864e5, stalled: true, members: [] });
           return Response.json(list);
         };
         location.hash = 'durable=orders';\
         """);
 
-    awaitRow("Durable topics", "orders 1 of 2 keepers in service, 3 events unavailable, 1 warning");
+    awaitRow(
+        "Durable topics",
+        "orders 1 stalled subscription, 1 of 2 keepers in service, 3 events unavailable, 1"
+            + " warning");
     awaitRow("Keepers", "in service the topic uses 7,000 of 8,192 streams");
     awaitRow("Keepers", "it does not respond");
-    awaitRow("Subscriptions", "audit 0 12,000 6 d old, expires soon");
+    awaitRow("Subscriptions", "audit stalled: no running consumer 0 12,000 6 d old, expires soon");
     submit("Give up…", Map.of("token", TOKEN));
     awaitText("The events are given up if");
   }
 
-  private static void assertIsAccessible() throws IOException {
-    for (var scheme : List.of("light", "dark")) {
-      browser.emulate("prefers-color-scheme", scheme);
-      assertThat(browser.accessibilityViolations()).as(scheme).isEmpty();
+  /**
+   * Checks that the page is accessible, fits a phone, and has interpreted no markup. The system
+   * property {@code screenshots.directory} makes it save what it sees.
+   */
+  private static void inspect(String name) throws IOException {
+    assertThat(browser.evaluate("document.images.length").asInt()).as("only the logo").isEqualTo(1);
+    String directory = System.getProperty("screenshots.directory");
+    for (var variant : List.of("narrow", "dark", "light")) {
+      boolean isNarrow = variant.equals("narrow");
+      browser.call(
+          "Emulation.setDeviceMetricsOverride",
+          Map.of(
+              "width",
+              isNarrow ? 390 : 1280,
+              "height",
+              1400,
+              "deviceScaleFactor",
+              1,
+              "mobile",
+              false));
+      browser.emulate("prefers-color-scheme", isNarrow ? "light" : variant);
+      if (isNarrow) {
+        browser.await("document.documentElement.scrollWidth <= innerWidth");
+      } else {
+        assertThat(browser.accessibilityViolations()).as("%s, %s", name, variant).isEmpty();
+      }
+      if (directory != null) {
+        browser.evaluate("scrollTo(0, 0)");
+        browser.saveScreenshot(Path.of(directory, name + "-" + variant + ".png"));
+      }
     }
+  }
+
+  private static String labelled(String label) {
+    return "document.querySelector('[aria-label=\"" + label + "\"]')";
+  }
+
+  private static String textOf(String label) {
+    return browser.evaluate(labelled(label) + ".innerText").asText();
   }
 
   private static void click(String label) {
@@ -200,7 +284,10 @@ class DurableConsoleTest {
   }
 
   private static void submitDialog(Map<String, String> fields) {
-    var form = "document.querySelector('dialog[open] form')";
+    submitForm("document.querySelector('dialog[open] form')", fields);
+  }
+
+  private static void submitForm(String form, Map<String, String> fields) {
     fields.forEach(
         (name, value) -> browser.evaluate(form + ".elements." + name + ".value = '" + value + "'"));
     browser.evaluate(form + ".requestSubmit()");

@@ -1,0 +1,112 @@
+/** The subscriptions of a durable topic, and their consumers. */
+import { html } from './lit-html/lit-html.js';
+import { repeat } from './lit-html/directives/repeat.js';
+import * as actions from './durable-actions.js';
+import { age, cell, table } from './table.js';
+import { count, plural } from './words.js';
+
+/**
+ * @typedef {import('./durable.js').Controls} Controls
+ * @typedef {import('./durable.js').Status} Status
+ */
+
+/**
+ * @typedef {object} Consumer
+ * @property {string} id
+ * @property {string} peer
+ * @property {string} dataCentre
+ * @property {number} buckets
+ * @property {number} running
+ * @property {number} queued
+ * @property {boolean} stuck
+ */
+
+/**
+ * @typedef {object} Subscription
+ * @property {string} name
+ * @property {number} consumers
+ * @property {number} lag
+ * @property {number | null} oldestMs
+ * @property {boolean} stalled
+ * @property {number} blockedCount
+ * @property {number} pendingRetries
+ * @property {Consumer[]} members
+ */
+
+/** The share of the retention from which an unhandled event is highlighted. */
+const NEAR_RETENTION = 0.8;
+
+/** @param {Subscription} subscription */
+export function causeOfStall({ consumers, blockedCount, members }) {
+  const stuck = members.filter((member) => member.stuck).length;
+  const causes = [
+    blockedCount && plural(blockedCount, 'blocked event'),
+    stuck && plural(stuck, 'stuck consumer'),
+    !consumers && 'no running consumer',
+  ];
+  return causes.filter(Boolean).join(', ') || 'no progress for over a minute';
+}
+
+/** @param {Subscription} subscription */
+function stateOf(subscription) {
+  const { stalled, blockedCount, pendingRetries, consumers, members } = subscription;
+  const notes = [
+    stalled ? `stalled: ${causeOfStall(subscription)}` : blockedCount && plural(blockedCount, 'blocked event'),
+    pendingRetries && `retrying ${plural(pendingRetries, 'dead letter')}`,
+  ];
+  // A keeper of release 1.0 counts the consumers, but reports no details.
+  return notes.filter(Boolean).join('; ') || (consumers && !members.length ? 'unknown' : 'ok');
+}
+
+/**
+ * @param {Status} status
+ * @param {Controls} controls
+ */
+export function subscriptionTable({ name: topic, maxAgeMs, subscriptions }, { button }) {
+  /** @param {Subscription} subscription */
+  const row = (subscription) => {
+    const { name, consumers, lag, oldestMs, stalled } = subscription;
+    const isAtRisk = oldestMs !== null && Date.now() - oldestMs > NEAR_RETENTION * maxAgeMs;
+    return html`<tr>
+      <th scope="row"><bdi>${name}</bdi></th>
+      <td class=${stalled ? 'serious' : ''}>${stateOf(subscription)}</td>
+      ${cell(count(consumers), !consumers && lag > 0)} ${cell(count(lag))}
+      ${cell(isAtRisk ? `${age(oldestMs)}, expires soon` : age(oldestMs), isAtRisk)}
+      ${cell(
+        html`${button('Reset…', () => actions.reset(topic, name), name)}
+        ${button('Delete…', () => actions.remove(topic, name), name)}`,
+      )}
+    </tr>`;
+  };
+  const rows = repeat(subscriptions, (/** @type {Subscription} */ { name }) => name, row);
+  return html`<div class="buttons">
+      <h3>Subscriptions</h3>
+      ${button('Create…', () => actions.create(topic), 'a subscription')}
+    </div>
+    ${
+      subscriptions.length
+        ? table('Subscriptions', ['Subscription', 'State'], ['Consumers', 'Lag', 'Oldest unhandled event', 'Actions'], rows)
+        : html`<p>The topic has no subscriptions.</p>`
+    }`;
+}
+
+/**
+ * @param {Status} status
+ * @param {Controls} controls
+ */
+export function consumerTable({ subscriptions }, controls) {
+  const rows = subscriptions.flatMap(({ name, members }) =>
+    members.map(
+      ({ id, peer, dataCentre, buckets, running, queued, stuck }) =>
+        html`<tr>
+          <th scope="row">${controls.peer(peer)} <code>${id}</code></th>
+          <td><bdi>${name}</bdi></td>
+          <td><bdi>${dataCentre}</bdi></td>
+          <td class=${stuck ? 'serious' : ''}>${stuck ? 'stuck: it takes no events' : 'ok'}</td>
+          ${cell(count(buckets))} ${cell(count(running))} ${cell(count(queued))}
+        </tr>`,
+    ),
+  );
+  const texts = ['Consumer', 'Subscription', 'Data centre', 'State'];
+  return rows.length ? html`<h3>Consumers</h3> ${table('Consumers', texts, ['Buckets (of 64)', 'Running', 'Queued'], rows)}` : '';
+}
