@@ -10,11 +10,13 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.flow.Blocking;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
@@ -40,6 +42,7 @@ final class CatchUpDemo implements AutoCloseable {
   static final long SECONDS = 15;
 
   private static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+  private static final int CUSTOMERS = 20;
   private static final int EVENTS_BEFORE_KILL = 100;
   static final int EVENTS_WHILE_DOWN = 150;
 
@@ -73,6 +76,11 @@ final class CatchUpDemo implements AutoCloseable {
             .config(ConfigFactory.parseMap(Map.of("kaiku.durable.directory", store.toString())))
             .startBlocking();
     topic = EventBus.of(keeper).topic(TOPIC, Codec.bytes()).durable();
+    var unused =
+        topic
+            .consumer(FailingHandler.SUBSCRIPTION)
+            .retry(FailingHandler.ATTEMPTS, Duration.ofSeconds(1))
+            .start(new FailingHandler());
     Thread.ofPlatform().daemon().name("demo-catch-up").start(this::run);
   }
 
@@ -118,7 +126,10 @@ final class CatchUpDemo implements AutoCloseable {
   }
 
   private void publish() {
-    var unused = Blocking.join(topic.publish(Bytes.utf8(String.valueOf(stored))));
+    var unused =
+        Blocking.join(
+            topic.publish(
+                Bytes.utf8(String.valueOf(stored)), Meta.key("customer-" + stored % CUSTOMERS)));
     synchronized (this) {
       stored++;
     }

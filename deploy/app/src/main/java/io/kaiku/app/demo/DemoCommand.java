@@ -148,6 +148,11 @@ public final class DemoCommand implements Callable<Integer> {
           "the consumer "
               + CatchUpDemo.SUBSCRIPTION
               + " of a durable topic will be killed and restarted");
+      printText(
+          output,
+          "the consumer "
+              + FailingHandler.SUBSCRIPTION
+              + " will be stuck on one event, which you can skip in the web console");
     }
   }
 

@@ -18,12 +18,13 @@ class DemoConsoleTest {
 
   @Test
   @Timeout(value = 10, unit = TimeUnit.MINUTES) // includes starting and restarting JVMs
-  void theDurableTopicIsShownWithItsSubscription() throws Exception {
+  void theDurableTopicIsShownWithItsSubscriptionsAndItsStuckEvent() throws Exception {
     try (var console = new DemoConsole("demo", "--seconds", "600", "--rate", "5")) {
       console.browser.evaluate("location.hash = 'durable'");
       console.awaitText("payments");
       console.browser.evaluate("location.hash = 'durable=payments'");
       console.awaitText("audit");
+      console.awaitText("the demo declines this payment");
 
       assertThat(console.browser.errors).isEmpty();
     }
