@@ -48,19 +48,16 @@ class DocumentsTest {
   }
 
   @Test
-  void guidesListTheImportsOfTheirExamples(@TempDir Path scratch) throws IOException {
+  void javaBlocksShowTheirImports(@TempDir Path scratch) throws IOException {
     var snippets = new Snippets(MANUAL, scratch);
     List<String> stale = new ArrayList<>();
     for (MarkdownPage page : MANUAL.pages()) {
-      if (page.path().startsWith("deploy/docs")
-          && !page.path().startsWith("deploy/docs/internals")) {
-        String expected = ImportsSection.updated(MANUAL, snippets, page);
-        if (Boolean.getBoolean("imports.update")) {
-          Files.writeString(MANUAL.root().resolve(page.path()), expected);
-        } else if (!expected.equals(MANUAL.text(page.path()))) {
-          stale.add(
-              page.path() + ": its imports are stale; run this test with -Dimports.update=true");
-        }
+      String expected = SnippetImports.updated(MANUAL, snippets, page);
+      if (Boolean.getBoolean("imports.update")) {
+        Files.writeString(MANUAL.root().resolve(page.path()), expected);
+      } else if (!expected.equals(MANUAL.text(page.path()))) {
+        stale.add(
+            page.path() + ": its imports are stale; run this test with -Dimports.update=true");
       }
     }
     assertNone(stale);

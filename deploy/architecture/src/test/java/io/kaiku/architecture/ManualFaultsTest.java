@@ -112,6 +112,19 @@ class ManualFaultsTest {
     assertThat(faults()).isEmpty();
   }
 
+  @Test
+  void aJavaBlockGetsExactlyTheImportsThatItUses() throws IOException {
+    write(
+        "deploy/examples/src/main/java/Lists.java",
+        "import java.util.List;\nimport java.util.Map;\n\nList<String> a;\nMap<?, ?> b;");
+    write(PAGE, block("java", "import java.awt.List;\n\nList<String> a;"));
+    Manual manual = Manual.read(root);
+    MarkdownPage page = MarkdownPage.parse(Path.of(PAGE), manual.text(Path.of(PAGE)));
+
+    assertThat(SnippetImports.updated(manual, new Snippets(manual, root), page))
+        .isEqualTo(block("java", "import java.util.List;\n\nList<String> a;"));
+  }
+
   private List<String> faults() {
     Manual manual = Manual.read(root);
     ManualLinks links = new ManualLinks(manual);

@@ -66,25 +66,17 @@ final class Snippets {
   private void check(MarkdownPage page, String language, String code)
       throws IOException, SAXException, ParserConfigurationException {
     switch (language) {
-      case "java" -> requireExcerpt(code);
+      case "java" -> sourceOf(SnippetImports.strip(code));
       case "hocon" -> settings.check(code);
       case "sh" -> commands.checkScript(page.path(), code);
       case "console" -> commands.checkSession(page.path(), code);
       case "json" -> parseJson(code);
       case "yaml" -> new Yaml().loadAll(code).forEach(document -> {});
       case "xml" -> parseXml(code);
-      case "text" -> {}
+      case "mermaid", "text" -> {}
       default ->
           throw new IllegalArgumentException(
-              "the language must be java, hocon, sh, console, json, yaml, xml or text");
-    }
-  }
-
-  private void requireExcerpt(String code) {
-    if (ImportsSection.isImports(code)) {
-      code.lines().forEach(this::sourceOf);
-    } else {
-      sourceOf(code);
+              "the language must be java, hocon, sh, console, json, yaml, xml, mermaid or text");
     }
   }
 
