@@ -89,7 +89,9 @@ public final class KafkaBridgeBuilder {
    * the beginning. An event that Kafka refuses for good becomes a dead letter.
    */
   public KafkaBridge startToKafka() {
-    return ToKafka.start(route(), new KafkaClients(name, properties));
+    Route route = route();
+    var clients = new KafkaClients(name, properties);
+    return ToKafka.start(route, clients.checked(clients::producer));
   }
 
   /**

@@ -18,7 +18,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 final class KafkaClients {
   private static final Map<String, String> DEFAULTS =
       Map.of(
-          // Each key bucket waits for its record, so a delay would not fill the batches.
+          // Each key waits for its record, so a delay would lower its rate.
           "linger.ms", "0",
           // These two bound the events that are in flight to the keepers.
           "max.poll.records", "2048",

@@ -1,13 +1,12 @@
 package io.kaiku.kafka;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.AcknowledgeableMessage;
+import io.kaiku.streams.bus.AcknowledgingHandler;
 import io.kaiku.streams.bus.DurableConsumer;
-import io.kaiku.streams.bus.Message;
-import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.internal.HandlerRole;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.producer.Producer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.InvalidRecordException;
@@ -15,17 +14,21 @@ import org.apache.kafka.common.errors.InvalidTimestampException;
 import org.apache.kafka.common.errors.RecordBatchTooLargeException;
 import org.apache.kafka.common.errors.RecordTooLargeException;
 import org.apache.pekko.Done;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Copies a durable topic to Kafka. It is a named subscription whose handler returns when Kafka has
- * acknowledged the record. Each key bucket thus has one record in flight, which keeps the order of
- * a key through all retries, and the producer batches the records of different buckets.
+ * Copies a durable topic to Kafka. It is a named subscription that acknowledges an event when Kafka
+ * has acknowledged its record. Each key thus has one record in flight, which keeps its order
+ * through all retries, and the producer batches the records of different keys.
  */
 final class ToKafka implements KafkaBridge {
-  private static final int KEY_BUCKETS = 64;
+  private static final int MAX_IN_FLIGHT = 1_024;
   private static final Duration BACKOFF = Duration.ofMillis(100);
 
-  /** The producer ends a call. After an interrupt, it would send both the record and its retry. */
+  /**
+   * The producer ends an attempt. After an earlier deadline, it would send both the record and its
+   * retry.
+   */
   private static final Duration HANDLER_TIMEOUT = Duration.ofDays(1);
 
   private final Producer<byte[], byte[]> producer;
@@ -38,50 +41,56 @@ final class ToKafka implements KafkaBridge {
     this.ended = consumer.ended().whenComplete((done, failure) -> producer.close(Duration.ZERO));
   }
 
-  static KafkaBridge start(Route route, KafkaClients clients) {
-    Producer<byte[], byte[]> producer = clients.checked(clients::producer);
+  /** Starts a bridge, which owns the producer. */
+  static KafkaBridge start(Route route, Producer<byte[], byte[]> producer) {
     try {
       return new ToKafka(
           producer,
           route
               .topic()
               .consumer(route.name())
-              .concurrency(KEY_BUCKETS)
+              .maxUnacknowledged(MAX_IN_FLIGHT)
               .retry(Integer.MAX_VALUE, BACKOFF)
               .giveUpOn(ToKafka::isRefusalOfRecord)
               .timeout(HANDLER_TIMEOUT)
               .onMissed(route.onMissed())
-              .start(new Target(sender(route, producer), "the Kafka topic " + route.kafkaTopic())));
+              .startAcknowledging(new Sender(route, route.newMapping(), producer)));
     } catch (RuntimeException e) {
       producer.close(Duration.ZERO);
       throw e;
     }
   }
 
-  /** Declares the target to the other bridges of the same name. */
-  private record Target(MessageHandler<Bytes> sender, String role)
-      implements MessageHandler<Bytes>, HandlerRole {
+  /** Passes events to the producer, whose thread settles them. */
+  private record Sender(Route route, RecordMapping mapping, Producer<byte[], byte[]> producer)
+      implements AcknowledgingHandler<Bytes>, HandlerRole {
+    /** Declares the target to the other bridges of the same name. */
     @Override
-    public void on(Message<Bytes> event) throws Exception {
-      sender.on(event);
+    public String role() {
+      return "the Kafka topic " + route.kafkaTopic();
     }
-  }
 
-  private static MessageHandler<Bytes> sender(Route route, Producer<byte[], byte[]> producer) {
-    RecordMapping mapping = route.newMapping();
-    return event -> {
+    @Override
+    public void on(AcknowledgeableMessage<Bytes> event) {
       ProducerRecord<byte[], byte[]> record = mapping.toRecord(event);
       if (record == null) {
         route.counters().count("to_kafka.looped");
-        return;
+        event.acknowledge();
+      } else {
+        var unused = producer.send(record, (metadata, failure) -> settle(event, failure));
       }
-      try {
-        var unused = producer.send(record).get();
-      } catch (ExecutionException e) {
-        throw e.getCause() instanceof Exception cause ? cause : e;
+    }
+
+    private void settle(AcknowledgeableMessage<Bytes> event, @Nullable Exception failure) {
+      if (failure == null) {
+        route.counters().count("to_kafka.copied");
+        event.acknowledge();
+      } else if (isRefusalOfRecord(failure)) {
+        event.giveUp(failure.toString());
+      } else {
+        event.retry(failure.toString());
       }
-      route.counters().count("to_kafka.copied");
-    };
+    }
   }
 
   /**
