@@ -1,5 +1,6 @@
 package io.kaiku.testkit;
 
+import io.kaiku.streams.bus.AcknowledgeableMessage;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.MessageHandler;
@@ -11,6 +12,12 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * A handler that keeps its messages for a test to take. Thread-safe.
+ *
+ * <pre>{@code
+ * consumer.start(inbox);
+ * consumer.startBatch(100, batch -> batch.forEach(inbox::on));
+ * consumer.startAcknowledging(inbox::on);
+ * }</pre>
  *
  * @param <T> the event type
  */
@@ -39,6 +46,22 @@ public final class Inbox<T> implements MessageHandler<T> {
    */
   public Message<T> take() {
     return next(List.of(), 1);
+  }
+
+  /**
+   * Waits for the next message of a consumer that was started with {@code
+   * startAcknowledging(inbox::on)}, so that the test can settle it.
+   *
+   * @throws AssertionError if none arrives within 30 seconds, or it is from another kind of
+   *     consumer
+   */
+  public AcknowledgeableMessage<T> takeAcknowledgeable() {
+    Message<T> next = take();
+    if (next instanceof AcknowledgeableMessage<T> acknowledgeable) {
+      return acknowledgeable;
+    }
+    throw new AssertionError(
+        next + " cannot be acknowledged; start its consumer with startAcknowledging(inbox::on)");
   }
 
   /**

@@ -1,16 +1,18 @@
 package io.kaiku.testkit;
 
+import io.kaiku.streams.bus.ConsumerStatus;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 
 /** Polls the keepers of a topic until their status meets a condition. */
 final class StatusPoller {
-  private static final long INTERVAL_MS = 100;
+  private static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+  private static final int MAX_LISTED = 10;
 
   private StatusPoller() {}
 
@@ -31,34 +33,58 @@ final class StatusPoller {
   }
 
   /**
-   * Waits until a status meets a condition. The requests overlap, because each takes three seconds
-   * while a keeper is down.
+   * Returns the first status that meets a condition, which runs on the calling thread. The requests
+   * overlap, because each takes three seconds while a keeper is down.
    *
    * @throws AssertionError after the timeout, with the expectation and the last response
    */
-  static void await(EventLog<?> log, String expectation, Predicate<LogStatus> condition) {
-    var met = new CountDownLatch(1);
-    var last = new AtomicReference<Object>("no keeper has responded");
+  static LogStatus await(EventLog<?> log, String expectation, Predicate<LogStatus> condition) {
+    BlockingQueue<Object> responses = new LinkedBlockingQueue<>();
+    Object last = "no keeper has responded";
     long startNanos = System.nanoTime();
+    long requestNanos = startNanos;
     try {
-      do {
-        var unused =
-            log.status()
-                .whenComplete(
-                    (status, failure) -> {
-                      last.set(failure == null ? status : failure);
-                      if (failure == null && condition.test(status)) {
-                        met.countDown();
-                      }
-                    });
-        if (met.await(INTERVAL_MS, TimeUnit.MILLISECONDS)) {
-          return;
+      while (System.nanoTime() - startNanos < TestNetwork.TIMEOUT.toNanos()) {
+        Object response = responses.poll(requestNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
+        if (response == null) {
+          requestNanos = System.nanoTime() + INTERVAL_NANOS;
+          var unused =
+              log.status()
+                  .whenComplete(
+                      (status, failure) -> responses.add(failure == null ? status : failure));
+        } else if (response instanceof LogStatus status && condition.test(status)) {
+          return status;
+        } else {
+          last = response;
         }
-      } while (System.nanoTime() - startNanos < TestNetwork.TIMEOUT.toNanos());
+      }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new AssertionError("interrupted while waiting for the keepers of " + log.name(), e);
     }
-    throw new AssertionError("expected " + expectation + ", but got: " + last.get());
+    throw new AssertionError(
+        "expected "
+            + expectation
+            + ", but got: "
+            + (last instanceof LogStatus status ? describe(status) : last));
+  }
+
+  /** Returns a status with the reasons for which its subscriptions may be waiting. */
+  private static String describe(LogStatus status) {
+    var text = new StringBuilder(status.toString());
+    for (LogStatus.Subscription each : status.subscriptions()) {
+      text.append("\n  ")
+          .append(each.name())
+          .append(": running or unacknowledged ")
+          .append(each.members().stream().mapToInt(ConsumerStatus::running).sum())
+          .append(", pending retries ")
+          .append(each.pendingRetries())
+          .append(", blocked ")
+          .append(each.blockedCount());
+      each.blocked().stream()
+          .limit(MAX_LISTED)
+          .forEach(event -> text.append("\n    ").append(event));
+    }
+    return text.toString();
   }
 }

@@ -10,9 +10,11 @@ import io.kaiku.node.PeerHandle;
 import io.kaiku.node.config.PekkoSettings;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.BlockedEvent;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.EventLog;
+import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.internal.access.PeerAccess;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -26,6 +28,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
@@ -220,6 +223,9 @@ public final class TestNetwork implements AutoCloseable {
   /**
    * Stops a bus as a crash does: it finishes nothing, and notifies no other bus. Handlers that are
    * running are not interrupted, except those of durable consumers.
+   *
+   * <p>The keys and unacknowledged messages of a durable consumer pass to another after ten
+   * seconds. A handler may kill its own bus, to test an event that crashes its process.
    */
   public synchronized void kill(String name) {
     Member member = runningMember(name);
@@ -259,21 +265,69 @@ public final class TestNetwork implements AutoCloseable {
   }
 
   /**
-   * Waits until a subscription exists, has handled every acknowledged event or made it a dead
-   * letter, and has stored its position. That takes three seconds longer while a keeper is
-   * unreachable.
+   * Waits until a subscription exists, has handled every stored event or made it a dead letter, and
+   * has stored its position. This includes the messages that await their acknowledgement or another
+   * attempt, and the dead letters that are being retried. It takes three seconds longer while a
+   * keeper is unreachable.
    *
    * @param log a durable topic or its dead letters, at any running bus
    * @throws AssertionError after 30 seconds; it has the status of the topic
    */
   public void awaitCaughtUp(EventLog<?> log, String subscription) {
-    StatusPoller.await(
+    awaitSubscription(
         log,
-        "the subscription " + subscription + " to catch up",
-        status ->
-            StatusPoller.isReplicated(status)
-                && status.subscriptions().stream()
-                    .anyMatch(each -> each.name().equals(subscription) && each.lag() == 0));
+        subscription,
+        "to catch up",
+        status -> status.lag() == 0 && status.pendingRetries() == 0);
+  }
+
+  /**
+   * Waits until an event of a key has failed and awaits another attempt, and returns it, for
+   * example to {@linkplain EventLog#skip skip} it. Give the consumer a long back-off or unlimited
+   * attempts, so that the event stays blocked.
+   *
+   * @param log a durable topic or its dead letters, at any running bus
+   * @param key its {@link BlockedEvent#key}, which is empty for an event without one
+   * @throws AssertionError after 30 seconds; it has the status of the topic
+   */
+  public BlockedEvent awaitBlocked(EventLog<?> log, String subscription, String key) {
+    Predicate<BlockedEvent> isAwaited =
+        event -> event.key().equals(key) && event.nextAttempt().isPresent();
+    LogStatus.Subscription blocked =
+        awaitSubscription(
+            log,
+            subscription,
+            "to have a blocked event with the key \"" + key + "\"",
+            status -> status.blocked().stream().anyMatch(isAwaited));
+    return blocked.blocked().stream().filter(isAwaited).findFirst().orElseThrow();
+  }
+
+  /**
+   * Waits until the status of a subscription meets a condition, such as a certain lag, and returns
+   * that status.
+   *
+   * @param log a durable topic or its dead letters, at any running bus
+   * @throws AssertionError after 30 seconds; it has the status of the topic
+   */
+  public LogStatus.Subscription awaitSubscription(
+      EventLog<?> log, String subscription, Predicate<LogStatus.Subscription> condition) {
+    return awaitSubscription(log, subscription, "to meet the condition", condition);
+  }
+
+  private static LogStatus.Subscription awaitSubscription(
+      EventLog<?> log,
+      String name,
+      String expectation,
+      Predicate<LogStatus.Subscription> condition) {
+    Predicate<LogStatus.Subscription> hasName = each -> each.name().equals(name);
+    LogStatus met =
+        StatusPoller.await(
+            log,
+            "the subscription " + name + " " + expectation,
+            status ->
+                StatusPoller.isReplicated(status)
+                    && status.subscriptions().stream().anyMatch(hasName.and(condition)));
+    return met.subscriptions().stream().filter(hasName).findFirst().orElseThrow();
   }
 
   /**
