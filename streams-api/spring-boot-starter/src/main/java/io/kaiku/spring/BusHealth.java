@@ -10,10 +10,11 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Tracks the state of the bus for the health indicator and the gauge. */
+/** Tracks the state of the bus for the health indicator and the gauges. */
 final class BusHealth {
   private final EventBus bus;
   private final DurableConsumers consumers;
+  private final StalledSubscriptions stalled;
   private final CompletableFuture<?> stopped;
   private final Set<PeerId> connected = ConcurrentHashMap.newKeySet();
   private volatile boolean joined;
@@ -24,6 +25,7 @@ final class BusHealth {
   BusHealth(EventBus bus, DurableConsumers consumers, boolean expectsPeers) {
     this.bus = bus;
     this.consumers = consumers;
+    this.stalled = new StalledSubscriptions(consumers, System::nanoTime);
     this.stopped = bus.peer().stopped().toCompletableFuture();
     this.joined = !expectsPeers;
     var unused =
@@ -42,7 +44,8 @@ final class BusHealth {
 
   /**
    * Returns the status code. A bus that has joined stays up in a partition, because a restart would
-   * not help.
+   * not help. It also stays up with a stalled subscription, because one bad event would otherwise
+   * take all replicas out of service.
    */
   String status() {
     Map<String, State> states = consumers.states();
@@ -57,8 +60,16 @@ final class BusHealth {
     details.put("peerId", bus.id());
     details.put("connectedPeers", connectedPeers());
     details.put("subscriptions", consumers.states());
+    var stalls = stalled.get();
+    if (!stalls.isEmpty()) {
+      details.put("stalled", stalls);
+    }
     bus.storeFailure().ifPresent(cause -> details.put("storeFailure", cause));
     return details;
+  }
+
+  int stalledListeners() {
+    return stalled.get().size();
   }
 
   int connectedPeers() {

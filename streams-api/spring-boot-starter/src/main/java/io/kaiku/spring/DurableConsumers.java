@@ -3,6 +3,7 @@ package io.kaiku.spring;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.EventLog;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -26,7 +27,10 @@ final class DurableConsumers {
   }
 
   private record Entry(
-      DurableConsumer consumer, CompletableFuture<?> ready, CompletableFuture<?> ended) {
+      EventLog<?> log,
+      DurableConsumer consumer,
+      CompletableFuture<?> ready,
+      CompletableFuture<?> ended) {
     State state() {
       if (ended.isDone()) {
         return State.ENDED;
@@ -40,7 +44,7 @@ final class DurableConsumers {
    * them, so that each would miss events.
    */
   void start(EventLog<?> log, String subscription, Supplier<DurableConsumer> starter) {
-    String name = log.name() + "/" + subscription;
+    String name = nameOf(log, subscription);
     if (entries.containsKey(name)) {
       throw new KaikuException.Misconfigured(
           "subscription",
@@ -51,6 +55,7 @@ final class DurableConsumers {
     entries.put(
         name,
         new Entry(
+            log,
             consumer,
             consumer.ready().toCompletableFuture(),
             consumer.ended().toCompletableFuture()));
@@ -64,6 +69,24 @@ final class DurableConsumers {
             .toList();
     entries.clear();
     stopping.forEach(CompletableFuture::join);
+  }
+
+  static String nameOf(EventLog<?> log, String subscription) {
+    return log.name() + "/" + subscription;
+  }
+
+  boolean isRunning(String name) {
+    Entry entry = entries.get(name);
+    return entry != null && entry.state() == State.RUNNING;
+  }
+
+  /** Returns each topic that has a running consumer, once. */
+  Collection<EventLog<?>> runningLogs() {
+    Map<String, EventLog<?>> logs = new TreeMap<>();
+    entries.values().stream()
+        .filter(entry -> entry.state() == State.RUNNING)
+        .forEach(entry -> logs.put(entry.log.name(), entry.log));
+    return logs.values();
   }
 
   Map<String, State> states() {

@@ -114,9 +114,12 @@ public class KaikuAutoConfiguration {
   static class Meters {
     @Bean
     MeterBinder kaikuMeters(BusHealth health) {
-      return registry ->
-          Gauge.builder("kaiku.peers.connected", health, BusHealth::connectedPeers)
-              .register(registry);
+      return registry -> {
+        Gauge.builder("kaiku.peers.connected", health, BusHealth::connectedPeers)
+            .register(registry);
+        Gauge.builder("kaiku.listeners.stalled", health, BusHealth::stalledListeners)
+            .register(registry);
+      };
     }
   }
 
