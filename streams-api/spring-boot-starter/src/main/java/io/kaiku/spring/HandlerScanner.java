@@ -1,7 +1,6 @@
 package io.kaiku.spring;
 
 import io.kaiku.streams.KaikuException;
-import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.Delivery;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.rpc.Request;
@@ -9,6 +8,7 @@ import java.lang.annotation.Annotation;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Type;
+import java.lang.reflect.TypeVariable;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -70,18 +70,8 @@ final class HandlerScanner {
       return method.getParameterTypes()[0] == envelope;
     }
 
-    Type payloadType(Class<?> envelope) {
-      ResolvableType payload = payload(envelope);
-      return payload.hasGenerics() ? resolve(payload.getType()) : payload.toClass();
-    }
-
-    private ResolvableType payload(Class<?> envelope) {
-      ResolvableType parameter =
-          ResolvableType.forMethodParameter(method, 0, AopProxyUtils.ultimateTargetClass(bean));
-      return takes(envelope) ? parameter.getGeneric(0) : parameter;
-    }
-
-    private void checkParameter(Class<?> envelope) {
+    /** Returns the type of the only parameter. An error suggests the given envelope. */
+    ResolvableType parameter(Class<?> envelope) {
       if (method.getParameterCount() != 1) {
         throw invalid(
             "has " + method.getParameterCount() + " parameters",
@@ -89,33 +79,41 @@ final class HandlerScanner {
                 + envelope.getSimpleName()
                 + " of it");
       }
-      Class<?> payload = payload(envelope).resolve();
-      if (payload == null || isAny(payload, ENVELOPES)) {
+      return ResolvableType.forMethodParameter(method, 0, AopProxyUtils.ultimateTargetClass(bean));
+    }
+
+    /**
+     * Checks the part of the parameter that is the payload, and returns the type to decode.
+     *
+     * @param validForms describes the valid parameters, for an error
+     */
+    Type payloadType(ResolvableType payload, String validForms) {
+      Class<?> raw = payload.resolve();
+      if (raw == null || isAny(raw, ENVELOPES)) {
         throw invalid(
             "cannot take " + method.getGenericParameterTypes()[0].getTypeName(),
-            "declare the parameter as the payload's type T, or as " + envelope.getName() + "<T>");
+            "declare the parameter as " + validForms);
       }
+      if (!payload.hasGenerics()) {
+        return raw;
+      }
+      // Spring would erase a type variable that stands for a generic type, such as List<Order>.
+      return payload.getType() instanceof TypeVariable && !payload.hasUnresolvableGenerics()
+          ? ResolvableType.forClassWithGenerics(raw, payload.getGenerics()).getType()
+          : resolve(payload.getType());
     }
 
-    private void checkListener() {
-      checkParameter(Message.class);
-      // The event would count as handled before an asynchronous result has completed or failed.
-      if (method.getReturnType() != void.class) {
-        throw invalid(
-            "returns a result, which would be ignored",
-            "return void, and wait for asynchronous work in the method; it may block");
-      }
+    Type requestType() {
+      ResolvableType parameter = parameter(Request.class);
+      return payloadType(
+          takes(Request.class) ? parameter.getGeneric(0) : parameter,
+          "the payload's type T, or as " + Request.class.getName() + "<T>");
     }
 
-    private void checkAcknowledgingListener() {
-      checkListener();
-      if (AnnotatedElementUtils.hasAnnotation(method, Async.class)
+    boolean isAsync() {
+      return AnnotatedElementUtils.hasAnnotation(method, Async.class)
           || AnnotatedElementUtils.hasAnnotation(
-              AopProxyUtils.ultimateTargetClass(bean), Async.class)) {
-        throw invalid(
-            "is @Async, so an event would be acknowledged before it is handled",
-            "remove @Async; a listener may block, and can handle several events at a time");
-      }
+              AopProxyUtils.ultimateTargetClass(bean), Async.class);
     }
 
     Type resultType() {
@@ -131,7 +129,7 @@ final class HandlerScanner {
           cause);
     }
 
-    private KaikuException invalid(String problem, String remedy) {
+    KaikuException invalid(String problem, String remedy) {
       return new KaikuException.Misconfigured(
           "@" + annotation.annotationType().getSimpleName(), name() + " " + problem, remedy);
     }
@@ -172,18 +170,12 @@ final class HandlerScanner {
     }
     reportOtherScopes(beans);
     warnings.forEach(LOG::warn);
-    listeners.forEach(Annotated::checkListener);
-    durableListeners.forEach(Annotated::checkAcknowledgingListener);
-    for (Annotated<KaikuDeadLetterListener> listener : deadLetterListeners) {
-      listener.checkAcknowledgingListener();
-      if (!listener.payloadType(Message.class).equals(DeadLetter.class)) {
-        throw listener.invalid(
-            "does not take a dead letter",
-            "declare the parameter as " + DeadLetter.class.getName() + ", and decode its bytes");
-      }
-    }
+    // All signatures are checked before the first handler starts.
+    listeners.forEach(ListenerSignature::ofLive);
+    durableListeners.forEach(ListenerSignature::ofDurable);
+    deadLetterListeners.forEach(ListenerSignature::ofDeadLetters);
     for (Annotated<KaikuResponder> responder : responders) {
-      responder.checkParameter(Request.class);
+      var unused = responder.requestType();
       Class<?> result = responder.method.getReturnType();
       if (result == void.class || isAny(result, ASYNCHRONOUS)) {
         throw responder.invalid(

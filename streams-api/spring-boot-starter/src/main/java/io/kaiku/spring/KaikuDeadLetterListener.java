@@ -9,11 +9,12 @@ import java.lang.annotation.Target;
 /**
  * Passes the dead letters of a named subscription to a method of a singleton bean. Its one
  * parameter is a {@link io.kaiku.streams.bus.DeadLetter}, or a {@link io.kaiku.streams.bus.Message}
- * of it, and it returns {@code void}. The attributes may have {@code ${…}} placeholders and {@code
- * #{…}} expressions.
+ * or an {@link io.kaiku.streams.bus.AcknowledgeableMessage} of it, and it returns {@code void}. The
+ * attributes may have {@code ${…}} placeholders and {@code #{…}} expressions.
  *
  * <p>Dead letters are stored, and replicas share them. If the method throws, it is called again
- * without a limit.
+ * without a limit. With the message, {@link io.kaiku.streams.bus.DurableTopic#retryDeadLetters} has
+ * the event handled again; see {@link KaikuTemplate#durableTopic}.
  *
  * @see io.kaiku.streams.bus.DurableTopic#deadLetters(String)
  */

@@ -21,6 +21,10 @@ import java.lang.annotation.Target;
  * KaikuDeadLetterListener}. A crash can repeat events, so the method should be idempotent, or use
  * {@link #exactlyOnce}.
  *
+ * <p>A method that takes an {@link io.kaiku.streams.bus.AcknowledgeableMessage} settles it itself,
+ * on any thread and also after it has returned. It may be {@code @Async}. It cannot be
+ * {@code @Transactional}, because the acknowledgement would precede the commit.
+ *
  * @see io.kaiku.streams.bus.DurableConsumerBuilder
  */
 @Documented
@@ -51,8 +55,17 @@ public @interface KaikuDurableListener {
    */
   String[] subjects() default {};
 
-  /** Returns how many events with different keys may be handled at a time. */
+  /** Returns how many calls for different keys may run at a time, up to 4,096. */
   int concurrency() default 1;
+
+  /** Returns the most events in a call, like {@link KaikuListener#maxBatch}. */
+  int maxBatch() default 0;
+
+  /**
+   * Returns how many {@link io.kaiku.streams.bus.AcknowledgeableMessage}s may be unsettled at a
+   * time, up to 4,096. The default of 0 means 256, or the concurrency if that is higher.
+   */
+  int maxUnacknowledged() default 0;
 
   /**
    * Returns how often the method is called for an event before that becomes a dead letter. {@link
@@ -66,12 +79,19 @@ public @interface KaikuDurableListener {
    */
   String backoff() default "1s";
 
-  /** Returns the time after which a call is interrupted. */
+  /**
+   * Returns the exceptions that make an event a dead letter without a further attempt. Their
+   * subclasses count, and so do the causes of an exception.
+   */
+  Class<? extends Exception>[] giveUpOn() default {};
+
+  /** Returns the time after which a call is interrupted, and in which a message must be settled. */
   String timeout() default "30s";
 
   /**
    * Returns whether the method runs in a Spring transaction that also records the event, so that
-   * its changes to the database happen exactly once. That needs {@code spring-jdbc} and PostgreSQL.
+   * its changes to the database happen exactly once. That needs {@code spring-jdbc} and PostgreSQL,
+   * and excludes batches and explicit acknowledgement.
    *
    * @see io.kaiku.streams.bus.JdbcPositions
    */

@@ -40,6 +40,36 @@ public @interface KaikuListener {
    */
   String[] subjects() default {};
 
-  /** Returns how many events with different keys may be handled at a time. */
+  /** Returns how many calls for different keys may run at a time, up to 4,096. */
   int concurrency() default 1;
+
+  /**
+   * Returns the most events in a call, up to 4,096. If it is set, the parameter is a {@code
+   * List<T>} or a {@code List<Message<T>>} of the events that are waiting. Otherwise a list is the
+   * payload of one event.
+   *
+   * @see io.kaiku.streams.bus.BatchHandler
+   */
+  int maxBatch() default 0;
+
+  /**
+   * Returns how often the method is called for an event before that is skipped. Later events of its
+   * key wait meanwhile.
+   */
+  int attempts() default 1;
+
+  /**
+   * Returns the delay after the first failure, such as {@code 500ms}. It doubles after each further
+   * one, up to a minute.
+   */
+  String backoff() default "1s";
+
+  /**
+   * Returns the exceptions that skip an event without a further attempt. Their subclasses count,
+   * and so do the causes of an exception.
+   */
+  Class<? extends Exception>[] giveUpOn() default {};
+
+  /** Returns the time after which a call is interrupted. By default there is no limit. */
+  String timeout() default "";
 }

@@ -1,11 +1,13 @@
 package io.kaiku.spring;
 
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Published;
 import io.kaiku.streams.bus.Stored;
+import io.kaiku.streams.internal.json.SealedTypes;
 import io.kaiku.streams.rpc.CallOptions;
 import io.kaiku.streams.rpc.RequestTopic;
 import io.micrometer.observation.transport.Kind;
@@ -88,6 +90,26 @@ public class KaikuTemplate {
         durableTopics.get(new Destination(topic, event.getClass(), Void.class));
     return observations.send(
         "publish", Kind.PRODUCER, topic, trace -> target.publish(event, meta.headers(trace)));
+  }
+
+  /**
+   * Returns a durable topic with the application's codec. It has the {@linkplain
+   * DurableTopic#status status} of the subscriptions, {@linkplain DurableTopic#skip skips} blocked
+   * events, {@linkplain DurableTopic#retryDeadLetters retries} dead letters, and creates replays
+   * and reactive consumers. Its methods are not observed.
+   *
+   * @throws KaikuException.Misconfigured if the type is only one of a sealed hierarchy
+   */
+  @SuppressWarnings("unchecked") // The topic has the codec of that type.
+  public <T> DurableTopic<T> durableTopic(String topic, Class<T> type) {
+    Class<?> root = SealedTypes.rootOf(type);
+    if (root != type) {
+      throw new KaikuException.Misconfigured(
+          "type",
+          "the topic " + topic + " can have other subtypes than " + type.getSimpleName(),
+          "pass " + root.getSimpleName() + ".class");
+    }
+    return (DurableTopic<T>) durableTopics.get(new Destination(topic, type, Void.class));
   }
 
   /** Sends a request to one responder; see {@link RequestTopic#request(Object)}. */

@@ -6,31 +6,28 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.ConsumerBuilder;
 import io.kaiku.streams.bus.DeadLetter;
+import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableConsumerBuilder;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
-import io.kaiku.streams.bus.JdbcHandler;
 import io.kaiku.streams.bus.JdbcPositions;
-import io.kaiku.streams.bus.Message;
-import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.internal.TimeParser;
-import io.kaiku.streams.internal.json.SealedTypes;
 import io.kaiku.streams.rpc.Request;
 import io.kaiku.streams.rpc.ServiceDefinition;
 import io.kaiku.streams.topic.Subscription;
 import io.micrometer.observation.transport.Kind;
 import java.lang.reflect.Type;
-import java.sql.Connection;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.ResolvableType;
@@ -38,6 +35,9 @@ import org.springframework.util.ClassUtils;
 
 /** Starts the consumers, responders and services that annotations describe. */
 final class ListenerStarter {
+  /** A chain of causes can have a cycle. */
+  private static final int MAX_CAUSES = 32;
+
   private final EventBus bus;
   private final PayloadCodecs codecs;
   private final Observations observations;
@@ -67,17 +67,25 @@ final class ListenerStarter {
 
   private Subscription startLive(Annotated<KaikuListener> listener, String name) {
     KaikuListener options = listener.annotation();
-    EventTopic<Object> topic = topicOf(listener, name);
-    ConsumerBuilder<Object> consumer = topic.consumer().concurrency(options.concurrency());
+    var signature = ListenerSignature.ofLive(listener);
+    ConsumerBuilder<Object> consumer =
+        topicOf(signature, name)
+            .consumer()
+            .concurrency(options.concurrency())
+            .retry(options.attempts(), durationOf("backoff", options.backoff()))
+            .giveUpOn(causedByAny(options.giveUpOn()));
     attributes.all("subjects", options.subjects()).forEach(consumer::subject);
+    if (!attributes.one("timeout", options.timeout()).isEmpty()) {
+      consumer.timeout(durationOf("timeout", options.timeout()));
+    }
     String group = attributes.one("group", options.group());
-    return (group.isEmpty() ? consumer : consumer.group(group))
-        .start(new FilteringHandler(handlerOf(listener, name), subtypeOf(listener)));
-  }
-
-  private static String subtypeOf(Annotated<?> listener) {
-    Class<?> wanted = ResolvableType.forType(listener.payloadType(Message.class)).toClass();
-    return SealedTypes.rootOf(wanted) == wanted ? "" : wanted.getSimpleName();
+    if (!group.isEmpty()) {
+      consumer.group(group);
+    }
+    var handler = new ListenerAdapter<>(listener, signature, name, observations);
+    return signature.isBatch()
+        ? consumer.startBatch(signature.maxBatch(), handler)
+        : consumer.start(handler);
   }
 
   void startDurable(Annotated<KaikuDurableListener> listener) {
@@ -88,24 +96,29 @@ final class ListenerStarter {
 
   private void startDurable(Annotated<KaikuDurableListener> listener, String name) {
     KaikuDurableListener options = listener.annotation();
-    DurableTopic<Object> topic = topicOf(listener, name).durable();
+    var signature = ListenerSignature.ofDurable(listener);
+    DurableTopic<Object> topic = topicOf(signature, name).durable();
     String subscription = attributes.one("subscription", options.subscription());
     DurableConsumerBuilder<Object> consumer =
         topic
             .consumer(subscription)
             .from(attributes.one("start", options.start(), ListenerStarter::parseStart))
             .concurrency(options.concurrency())
-            .retry(
-                options.attempts(),
-                attributes.one("backoff", options.backoff(), ListenerStarter::parseDuration))
-            .timeout(attributes.one("timeout", options.timeout(), ListenerStarter::parseDuration));
+            .retry(options.attempts(), durationOf("backoff", options.backoff()))
+            .giveUpOn(causedByAny(options.giveUpOn()))
+            .timeout(durationOf("timeout", options.timeout()));
+    if (options.maxUnacknowledged() != 0) {
+      consumer.maxUnacknowledged(options.maxUnacknowledged());
+    }
     attributes.all("subjects", options.subjects()).forEach(consumer::subject);
-    var handler = new FilteringHandler(handlerOf(listener, topic.name()), subtypeOf(listener));
+    var handler = new ListenerAdapter<>(listener, signature, topic.name(), observations);
     consumers.start(
         topic,
         subscription,
         () ->
-            options.exactlyOnce() ? consumer.start(positions(), handler) : consumer.start(handler));
+            options.exactlyOnce()
+                ? consumer.start(positions(), handler)
+                : start(consumer, signature, handler));
   }
 
   void startDeadLetters(Annotated<KaikuDeadLetterListener> listener) {
@@ -118,9 +131,24 @@ final class ListenerStarter {
     KaikuDeadLetterListener options = listener.annotation();
     DurableTopic<?> topic = bus.topic(name, Codec.bytes()).durable();
     String subscription = attributes.one("subscription", options.subscription());
-    MessageHandler<DeadLetter> handler = handlerOf(listener, topic.deadLetters().name());
+    var signature = ListenerSignature.ofDeadLetters(listener);
+    var handler =
+        new ListenerAdapter<DeadLetter>(
+            listener, signature, topic.deadLetters().name(), observations);
     consumers.start(
-        topic.deadLetters(), subscription, () -> topic.deadLetters(subscription).start(handler));
+        topic.deadLetters(),
+        subscription,
+        () -> start(topic.deadLetters(subscription), signature, handler));
+  }
+
+  private static <T> DurableConsumer start(
+      DurableConsumerBuilder<T> consumer, ListenerSignature signature, ListenerAdapter<T> handler) {
+    if (signature.isBatch()) {
+      return consumer.startBatch(signature.maxBatch(), handler);
+    }
+    return signature.acknowledges()
+        ? consumer.startAcknowledging(handler)
+        : consumer.start(handler);
   }
 
   List<Registration> respond(Annotated<KaikuResponder> responder) {
@@ -131,7 +159,7 @@ final class ListenerStarter {
 
   private Registration respond(Annotated<KaikuResponder> responder, String subject) {
     boolean wrapped = responder.takes(Request.class);
-    Type type = responder.payloadType(Request.class);
+    Type type = responder.requestType();
     Class<?> wanted = ResolvableType.forType(type).toClass();
     return bus.requests(
             subject, codecs.selfDescribing(type), codecs.selfDescribing(responder.resultType()))
@@ -158,26 +186,17 @@ final class ListenerStarter {
     return service.serve(ObservedRpc.server(type, service, type.cast(bean), observations));
   }
 
-  private EventTopic<Object> topicOf(Annotated<?> listener, String name) {
-    Type type = listener.payloadType(Message.class);
+  private EventTopic<Object> topicOf(ListenerSignature signature, String name) {
+    Type type = signature.payload();
     return bus.topic(name, SubtypeCodec.of(codecs.of(type), name, type));
   }
 
-  /** Returns a handler that throws whatever the method throws, so that the bus can retry it. */
-  private <T> MessageHandler<T> handlerOf(Annotated<?> listener, String topic) {
-    Class<?> wanted = ResolvableType.forType(listener.payloadType(Message.class)).toClass();
-    boolean wrapped = listener.takes(Message.class);
-    return message -> {
-      // The codec of a subtype decodes its whole sealed hierarchy.
-      if (ClassUtils.isAssignableValue(wanted, message.value())) {
-        observations.receive(
-            "process",
-            Kind.CONSUMER,
-            topic,
-            message.headers(),
-            () -> listener.invoke(wrapped ? message : message.value()));
-      }
-    };
+  /** The causes count too, because proxies, futures and Spring's templates wrap exceptions. */
+  private static Predicate<Exception> causedByAny(Class<?>[] types) {
+    return failure ->
+        Stream.<Throwable>iterate(failure, Objects::nonNull, Throwable::getCause)
+            .limit(MAX_CAUSES)
+            .anyMatch(cause -> Stream.of(types).anyMatch(type -> type.isInstance(cause)));
   }
 
   private JdbcPositions positions() {
@@ -192,21 +211,7 @@ final class ListenerStarter {
     return Start.at(TimeParser.start(text, Instant.now(), ZoneId.systemDefault()));
   }
 
-  private static Duration parseDuration(String text) {
-    return TimeParser.duration(text, ChronoUnit.MILLIS);
-  }
-
-  /** A handler that declares its subtype to the other members of its group or subscription. */
-  private record FilteringHandler(MessageHandler<Object> delegate, String role)
-      implements MessageHandler<Object>, JdbcHandler<Object>, HandlerRole {
-    @Override
-    public void on(Message<Object> message, Connection connection) throws Exception {
-      delegate.on(message);
-    }
-
-    @Override
-    public void on(Message<Object> message) throws Exception {
-      delegate.on(message);
-    }
+  private Duration durationOf(String attribute, String text) {
+    return attributes.one(attribute, text, value -> TimeParser.duration(value, ChronoUnit.MILLIS));
   }
 }

@@ -3,6 +3,7 @@ package io.kaiku.spring;
 import java.lang.reflect.Method;
 import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.beans.factory.annotation.BeanFactoryAnnotationUtils;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
@@ -13,15 +14,29 @@ import org.springframework.transaction.annotation.AnnotationTransactionAttribute
 import org.springframework.transaction.interceptor.TransactionAttribute;
 import org.springframework.util.StringUtils;
 
-/** Compares the transaction that an exactly-once listener declares with the one that it gets. */
+/** Inspects the transaction that a listener declares. It needs {@code spring-tx}. */
 final class ListenerTransactions {
   private ListenerTransactions() {}
 
-  /** Returns how the listener's {@code Transactional} annotation conflicts with its guarantee. */
+  /** Returns whether a call from outside a transaction begins one. */
+  static boolean beginsTransaction(Object bean, Method method) {
+    TransactionAttribute declared = declaredBy(bean, method);
+    return declared != null
+        && switch (declared.getPropagationBehavior()) {
+          case TransactionDefinition.PROPAGATION_REQUIRED,
+              TransactionDefinition.PROPAGATION_REQUIRES_NEW,
+              TransactionDefinition.PROPAGATION_NESTED ->
+              true;
+          default -> false;
+        };
+  }
+
+  /**
+   * Returns how an exactly-once listener's {@code Transactional} annotation conflicts with its
+   * guarantee.
+   */
   static Optional<String> conflictOf(Object bean, Method method, ConfigurableBeanFactory beans) {
-    TransactionAttribute declared =
-        new AnnotationTransactionAttributeSource(false)
-            .getTransactionAttribute(method, AopProxyUtils.ultimateTargetClass(bean));
+    TransactionAttribute declared = declaredBy(bean, method);
     if (declared == null) {
       return Optional.empty();
     }
@@ -49,5 +64,10 @@ final class ListenerTransactions {
         : Optional.of(
             "runs with the isolation of the DataSource, not that of its annotation; set the"
                 + " isolation on the DataSource");
+  }
+
+  private static @Nullable TransactionAttribute declaredBy(Object bean, Method method) {
+    return new AnnotationTransactionAttributeSource(false)
+        .getTransactionAttribute(method, AopProxyUtils.ultimateTargetClass(bean));
   }
 }

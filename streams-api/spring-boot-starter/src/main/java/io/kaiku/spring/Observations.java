@@ -1,18 +1,25 @@
 package io.kaiku.spring;
 
 import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.streams.bus.AcknowledgeableMessage;
+import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.ObservedFuture;
 import io.kaiku.streams.rpc.CallOptions;
+import io.micrometer.common.KeyValue;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationRegistry;
 import io.micrometer.observation.transport.Kind;
 import io.micrometer.observation.transport.ReceiverContext;
 import io.micrometer.observation.transport.SenderContext;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -84,6 +91,61 @@ final class Observations {
       Observation.CheckedCallable<T, Exception> handler)
       throws Exception {
     return create(operation, destination, receiver(kind, headers)).observeChecked(handler);
+  }
+
+  /**
+   * Observes the call of a batch listener, which begins a trace because it has no single parent.
+   * Each message also has an observation in its publisher's trace. Micrometer's observations have
+   * no span links, so an ID connects them.
+   */
+  void receiveBatch(
+      String topic,
+      List<? extends Message<?>> messages,
+      Observation.CheckedRunnable<Exception> handler)
+      throws Exception {
+    if (registry.get().isNoop()) {
+      handler.run();
+      return;
+    }
+    var id =
+        KeyValue.of(
+            "messaging.kaiku.batch.id",
+            HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong()));
+    List<Observation> started = new ArrayList<>(messages.size());
+    try {
+      messages.forEach(
+          message -> started.add(process(topic, message).highCardinalityKeyValue(id).start()));
+      create("batch", topic, receiver(Kind.CONSUMER, Map.of()))
+          .highCardinalityKeyValue(id)
+          .highCardinalityKeyValue(
+              "messaging.batch.message_count", Integer.toString(messages.size()))
+          .observeChecked(handler);
+    } catch (Throwable e) {
+      started.forEach(observation -> observation.error(e));
+      throw e;
+    } finally {
+      started.forEach(Observation::stop);
+    }
+  }
+
+  /** Observes the call of a listener, and as its child the settlement, which may come later. */
+  void receiveAcknowledgeable(
+      String topic,
+      AcknowledgeableMessage<?> message,
+      Observation.CheckedFunction<AcknowledgeableMessage<?>, Object, Exception> handler)
+      throws Exception {
+    Observation call = process(topic, message);
+    AcknowledgeableMessage<?> observed =
+        call.isNoop()
+            ? message
+            : ObservedSettlement.wrap(
+                message,
+                () -> create("settle", topic, new Observation.Context()).parentObservation(call));
+    var unused = call.observeChecked(() -> handler.apply(observed));
+  }
+
+  private Observation process(String topic, Message<?> message) {
+    return create("process", topic, receiver(Kind.CONSUMER, message.headers()));
   }
 
   /**

@@ -146,7 +146,7 @@ class StartFailureTest {
         Arguments.of(TakesWildcard.class, ".bill cannot take", "bus.Message<T>"),
         Arguments.of(ReturnsStage.class, ".bill returns a result", "return void"),
         Arguments.of(
-            NoConcurrency.class, ".bill cannot be registered: the concurrency is 0", "1 to 64"),
+            NoConcurrency.class, ".bill cannot be registered: the concurrency is 0", "1 to 4096"),
         Arguments.of(
             InvalidStart.class, ".bill cannot be registered: the start is", "beginning, now"),
         Arguments.of(InvalidBackoff.class, ".bill cannot be registered: the backoff is", "500ms"),
