@@ -1,34 +1,21 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.actor.TopicReplay;
-import io.kaiku.durable.core.client.Replay;
-import io.kaiku.durable.core.client.StoredEvent;
-import io.kaiku.gossipsub.core.rpc.Batch;
-import io.kaiku.gossipsub.core.rpc.EventAttributes;
-import io.kaiku.gossipsub.core.rpc.StreamId;
-import io.kaiku.node.metrics.LogThrottle;
-import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.internal.flow.PullSubscription;
-import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
-import java.util.stream.Stream;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The stored events of a topic from some start, obtained from {@link EventLog#replay}. Each
- * subscriber gets a replay of its own, at its own pace, on a virtual thread. Immutable.
+ * subscriber gets a replay of its own, at its own pace, on virtual threads. Immutable.
  *
  * <pre>{@code
  * orders.replay(Start.at(yesterday)).forEach(message -> index(message.value()));
@@ -44,13 +31,10 @@ import org.slf4j.LoggerFactory;
  * @param <T> the event type
  */
 public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
-  private static final Logger LOG = LoggerFactory.getLogger(EventReplay.class);
-
   private final EventLog<T> log;
   private final Start start;
   private final boolean follows;
-  private final List<SubjectPattern> subjects;
-  private final LongConsumer onMissed;
+  private final ConsumerOptions options;
   private final Consumer<Delivery.Unreadable<T>> onUnreadable;
 
   EventReplay(EventLog<T> log, Start start) {
@@ -58,8 +42,7 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
         log,
         start,
         false,
-        List.of(),
-        count -> {},
+        new ConsumerOptions(),
         event -> {
           throw event.why();
         });
@@ -69,14 +52,12 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
       EventLog<T> log,
       Start start,
       boolean follows,
-      List<SubjectPattern> subjects,
-      LongConsumer onMissed,
+      ConsumerOptions options,
       Consumer<Delivery.Unreadable<T>> onUnreadable) {
     this.log = log;
     this.start = start;
     this.follows = follows;
-    this.subjects = subjects;
-    this.onMissed = Objects.requireNonNull(onMissed, "callback");
+    this.options = options;
     this.onUnreadable = Objects.requireNonNull(onUnreadable, "callback");
   }
 
@@ -85,14 +66,12 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
    * any length.
    */
   public EventReplay<T> following() {
-    return new EventReplay<>(log, start, true, subjects, onMissed, onUnreadable);
+    return new EventReplay<>(log, start, true, options, onUnreadable);
   }
 
   /** Returns a replay that filters by subject, like {@link ConsumerBuilder#subject}. */
   public EventReplay<T> subject(String pattern) {
-    List<SubjectPattern> all =
-        Stream.concat(subjects.stream(), Stream.of(SubjectPattern.of(pattern))).toList();
-    return new EventReplay<>(log, start, follows, all, onMissed, onUnreadable);
+    return with(changed -> changed.addSubject(pattern));
   }
 
   /**
@@ -101,7 +80,7 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
    * Message#missed}.
    */
   public EventReplay<T> onMissed(LongConsumer callback) {
-    return new EventReplay<>(log, start, follows, subjects, callback, onUnreadable);
+    return with(changed -> changed.setOnMissed(callback));
   }
 
   /**
@@ -109,13 +88,19 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
    * on. Otherwise the first of them fails it.
    */
   public EventReplay<T> onUnreadable(Consumer<Delivery.Unreadable<T>> callback) {
-    return new EventReplay<>(log, start, follows, subjects, onMissed, callback);
+    return new EventReplay<>(log, start, follows, options, callback);
   }
 
   @Override
   public void subscribe(Flow.Subscriber<? super Message<T>> subscriber) {
     Objects.requireNonNull(subscriber, "subscriber");
-    var unused = PullSubscription.start(open(), subscriber);
+    PullSubscription.Source<Message<T>> source;
+    try {
+      source = open();
+    } catch (DurableFailure e) {
+      source = PullSubscription.failing(log.failureOf("a replay", e));
+    }
+    var unused = PullSubscription.start(source, subscriber);
   }
 
   /** Returns a source that starts a new replay each time it is run. */
@@ -130,112 +115,21 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
    */
   public CompletionStage<Done> forEach(MessageHandler<T> handler) {
     Objects.requireNonNull(handler, "handler");
-    PullSubscription.Source<Message<T>> reader = open();
-    var done = new CompletableFuture<Done>();
-    var unused = done.whenComplete((result, failure) -> reader.close());
-    ApiFutures.runCallback(
-        () -> {
-          try {
-            for (Message<T> next = reader.next();
-                next != null && !done.isDone();
-                next = reader.next()) {
-              handler.on(next);
-            }
-            done.complete(Done.getInstance());
-          } catch (Exception | Error e) {
-            done.completeExceptionally(e);
-          }
-        });
-    return done;
-  }
-
-  private PullSubscription.Source<Message<T>> open() {
     try {
-      return new Reader(log.runtime.module().replay(log.name(), start.timeMs, follows));
+      return new ReplayConsumer<>(log, open(), options.policy(1, 0), handler).start();
     } catch (DurableFailure e) {
-      return PullSubscription.failing(log.failureOf("a replay", e));
+      return CompletableFuture.failedFuture(log.failureOf("a replay", e));
     }
   }
 
-  private final class Reader implements PullSubscription.Source<Message<T>> {
-    private final TopicReplay replay;
-    private final StoredEventDecoder<T> decoder = log.newDecoder();
-    private final LogThrottle missedLog = new LogThrottle();
-    private @Nullable Batch batch;
-    private int index;
+  private EventReplay<T> with(Consumer<ConsumerOptions> change) {
+    ConsumerOptions changed = options.copy();
+    change.accept(changed);
+    return new EventReplay<>(log, start, follows, changed, onUnreadable);
+  }
 
-    Reader(TopicReplay replay) {
-      this.replay = replay;
-    }
-
-    @Override
-    public @Nullable Message<T> next() {
-      for (Batch current = currentBatch(); current != null; current = currentBatch()) {
-        int at = index++;
-        EventAttributes attributes = EventAttributes.decode(current.entry(at).attributes());
-        Message<T> message =
-            SubjectPattern.matchesAny(subjects, attributes.subject())
-                ? decoder.decode(
-                    StoredEvent.of(StoredEvent.Origin.of(current), current, at),
-                    attributes,
-                    null,
-                    onUnreadable)
-                : null;
-        if (message != null) {
-          return message;
-        }
-      }
-      return null;
-    }
-
-    /** Returns the batch of the next event, or null at the end. */
-    private @Nullable Batch currentBatch() {
-      while (batch == null || index == batch.count()) {
-        switch (take()) {
-          case Replay.Events(Batch next, int fromIndex) -> {
-            batch = next;
-            index = fromIndex;
-          }
-          case Replay.Missed(StreamId stream, long first, long last) ->
-              reportMissed(stream, last - first + 1);
-          case Replay.Failed(String cause, boolean isDenied) ->
-              throw log.unavailable("a replay", cause, isDenied);
-          case Replay.Completed() -> {
-            return null;
-          }
-        }
-      }
-      return batch;
-    }
-
-    private void reportMissed(StreamId stream, long count) {
-      long total = missedLog.record(count, log.runtime.tools().clock().nowMs());
-      if (total > 0) {
-        LOG.atWarn()
-            .addKeyValue("topic", log.name())
-            .log(
-                "a replay of topic {} omits {} events, because they have expired or no keeper has a"
-                    + " copy; latest publisher: {}",
-                log.name(),
-                total,
-                stream.author());
-      }
-      decoder.onMissed(count);
-      onMissed.accept(count);
-    }
-
-    private Replay.Event take() {
-      try {
-        return replay.take();
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        return new Replay.Failed("its thread was interrupted");
-      }
-    }
-
-    @Override
-    public void close() {
-      replay.close();
-    }
+  private ReplayReader<T> open() {
+    return new ReplayReader<>(
+        log, log.runtime.module().replay(log.name(), start.timeMs, follows), options, onUnreadable);
   }
 }

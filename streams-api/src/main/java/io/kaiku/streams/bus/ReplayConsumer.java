@@ -1,0 +1,99 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.core.client.Replay;
+import io.kaiku.kernel.queue.Job;
+import io.kaiku.kernel.queue.KeyedQueue;
+import io.kaiku.kernel.queue.QueuePolicy;
+import io.kaiku.kernel.queue.Task;
+import io.kaiku.node.consumer.FailureLog;
+import io.kaiku.node.consumer.HandlerRunner;
+import io.kaiku.node.protocol.Tools;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Semaphore;
+import org.apache.pekko.Done;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Feeds a {@link KeyedQueue} from a replay. A replay is serial and ends at its first failure, so
+ * its events need no state of their own, and one job stands for a whole stored batch.
+ */
+final class ReplayConsumer<T> {
+  private static final Logger LOG = LoggerFactory.getLogger(EventReplay.class);
+
+  /** The limit of the queue. It is small, because the replay itself reads ahead. */
+  private static final int MAX_BYTES = 512 << 10;
+
+  private final ReplayReader<T> reader;
+  private final MessageHandler<T> handler;
+  private final KeyedQueue<Part> queue;
+  private final HandlerRunner<Part> runner;
+  private final Semaphore freeBytes = new Semaphore(MAX_BYTES);
+  private final CompletableFuture<Done> done = new CompletableFuture<>();
+
+  private static final class Part extends Job<Part> {
+    final Replay.Event content;
+
+    Part(Replay.Event content) {
+      super(
+          "replay",
+          0,
+          content instanceof Replay.Events events ? events.batch().message().encodedSize() : 0);
+      this.content = content;
+    }
+
+    /** Returns its share of the limit. A larger batch is queued alone. */
+    int charge() {
+      return Math.min(bytes(), MAX_BYTES);
+    }
+  }
+
+  ReplayConsumer(
+      EventLog<T> log, ReplayReader<T> reader, QueuePolicy policy, MessageHandler<T> handler) {
+    Tools tools = log.runtime.tools();
+    this.reader = reader;
+    this.handler = handler;
+    this.queue = new KeyedQueue<>(policy, (part, nowMs) -> freeBytes.release(part.charge()));
+    this.runner =
+        new HandlerRunner<>(
+            queue,
+            unused -> this::handle,
+            () -> {},
+            new FailureLog(LOG, log.name(), "a replay of topic " + log.name(), log.counters),
+            tools.clock()::nowMs,
+            tools.alarms());
+  }
+
+  /** Starts reading, and returns the result of {@link EventReplay#forEach}. */
+  CompletionStage<Done> start() {
+    var unused = done.whenComplete((result, failure) -> reader.close());
+    ApiFutures.runCallback(this::read);
+    return done;
+  }
+
+  private void read() {
+    while (!done.isDone()) {
+      var part = new Part(reader.take());
+      freeBytes.acquireUninterruptibly(part.charge());
+      runner.update(() -> queue.add(part));
+    }
+  }
+
+  private void handle(Task<Part> task) {
+    try {
+      if (done.isDone() || !reader.begin(task.jobs().getFirst().content)) {
+        done.complete(Done.getInstance());
+        return;
+      }
+      for (Message<T> next = reader.decodeNext();
+          next != null && !done.isDone();
+          next = reader.decodeNext()) {
+        handler.on(next);
+      }
+    } catch (Exception | Error e) {
+      done.completeExceptionally(e); // The caller receives it, so it is not logged.
+    }
+  }
+}
