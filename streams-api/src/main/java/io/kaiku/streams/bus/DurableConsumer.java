@@ -46,7 +46,7 @@ public final class DurableConsumer implements ConsumerHandle {
    * Lets the running calls of the handler finish, stores the position, and passes the keys on to
    * the other consumers. No event is then repeated. After {@code kaiku.streams.shutdown-timeout},
    * it interrupts the handler and stops without that. Messages that await their acknowledgement are
-   * left to the next consumer after half of that time. Idempotent.
+   * left to the next consumer after a quarter of that time. Idempotent.
    *
    * <p>After this call, a handler can leave its event to the next consumer by throwing a {@link
    * java.util.concurrent.CancellationException}, which is not reported as a failure.
