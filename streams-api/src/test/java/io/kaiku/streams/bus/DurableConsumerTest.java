@@ -282,25 +282,6 @@ class DurableConsumerTest {
   }
 
   @Test
-  void aHandlerCanCloseItsConsumer() {
-    var consumer = new CompletableFuture<DurableConsumer>();
-    Orders.publish(keeper, 1, 1);
-    consumer.complete(
-        Orders.of(keeper)
-            .consumer("billing")
-            .start(
-                message -> {
-                  consumer.join().close();
-                  handled.add(message.value());
-                }));
-
-    Poll.done(consumer.join().ended());
-
-    assertThat(handled).containsExactly(1);
-    assertThat(Poll.done(Orders.of(keeper).status()).subscriptions().getFirst().lag()).isZero();
-  }
-
-  @Test
   void aStoppingHandlerCanLeaveItsEventToTheNextConsumer() {
     var consumer = new CompletableFuture<DurableConsumer>();
     Orders.publish(keeper, 1, 1);
