@@ -15,7 +15,7 @@ import org.apache.pekko.stream.javadsl.Source;
 
 /**
  * The stored events of a topic from some start, obtained from {@link EventLog#replay}. Each
- * subscriber gets a replay of its own, at its own pace, on virtual threads. Immutable.
+ * subscriber gets a replay of its own, at its own pace, on a virtual thread. Immutable.
  *
  * <pre>{@code
  * orders.replay(Start.at(yesterday)).forEach(message -> index(message.value()));

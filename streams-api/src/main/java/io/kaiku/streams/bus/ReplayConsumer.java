@@ -11,7 +11,6 @@ import io.kaiku.node.protocol.Tools;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Semaphore;
 import org.apache.pekko.Done;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,18 +18,17 @@ import org.slf4j.LoggerFactory;
 /**
  * Feeds a {@link KeyedQueue} from a replay. A replay is serial and ends at its first failure, so
  * its events need no state of their own, and one job stands for a whole stored batch.
+ *
+ * <p>The replay reads ahead and bounds the memory. Each task therefore queues only its successor,
+ * which needs no second thread, and keeps the handler on one.
  */
 final class ReplayConsumer<T> {
   private static final Logger LOG = LoggerFactory.getLogger(EventReplay.class);
-
-  /** The limit of the queue. It is small, because the replay itself reads ahead. */
-  private static final int MAX_BYTES = 512 << 10;
 
   private final ReplayReader<T> reader;
   private final MessageHandler<T> handler;
   private final KeyedQueue<Part> queue;
   private final HandlerRunner<Part> runner;
-  private final Semaphore freeBytes = new Semaphore(MAX_BYTES);
   private final CompletableFuture<Done> done = new CompletableFuture<>();
 
   private static final class Part extends Job<Part> {
@@ -43,11 +41,6 @@ final class ReplayConsumer<T> {
           content instanceof Replay.Events events ? events.batch().message().encodedSize() : 0);
       this.content = content;
     }
-
-    /** Returns its share of the limit. A larger batch is queued alone. */
-    int charge() {
-      return Math.min(bytes(), MAX_BYTES);
-    }
   }
 
   ReplayConsumer(
@@ -55,7 +48,7 @@ final class ReplayConsumer<T> {
     Tools tools = log.runtime.tools();
     this.reader = reader;
     this.handler = handler;
-    this.queue = new KeyedQueue<>(policy, (part, nowMs) -> freeBytes.release(part.charge()));
+    this.queue = new KeyedQueue<>(policy, (part, nowMs) -> {});
     this.runner =
         new HandlerRunner<>(
             queue,
@@ -69,16 +62,13 @@ final class ReplayConsumer<T> {
   /** Starts reading, and returns the result of {@link EventReplay#forEach}. */
   CompletionStage<Done> start() {
     var unused = done.whenComplete((result, failure) -> reader.close());
-    ApiFutures.runCallback(this::read);
+    ApiFutures.runCallback(this::queueNext);
     return done;
   }
 
-  private void read() {
-    while (!done.isDone()) {
-      var part = new Part(reader.take());
-      freeBytes.acquireUninterruptibly(part.charge());
-      runner.update(() -> queue.add(part));
-    }
+  private void queueNext() {
+    var part = new Part(reader.take());
+    runner.update(() -> queue.add(part));
   }
 
   private void handle(Task<Part> task) {
@@ -92,6 +82,7 @@ final class ReplayConsumer<T> {
           next = reader.decodeNext()) {
         handler.on(next);
       }
+      queueNext();
     } catch (Exception | Error e) {
       done.completeExceptionally(e); // The caller receives it, so it is not logged.
     }
