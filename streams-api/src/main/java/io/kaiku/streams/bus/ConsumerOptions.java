@@ -1,5 +1,8 @@
 package io.kaiku.streams.bus;
 
+import static io.kaiku.streams.internal.ConsumerDefaults.MAX_COUNT;
+import static io.kaiku.streams.internal.ConsumerDefaults.MAX_DURATION;
+
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.node.consumer.OutageException;
 import io.kaiku.node.consumer.PermanentException;
@@ -16,11 +19,6 @@ import java.util.stream.Stream;
  * {@link #copy}. Not thread-safe.
  */
 final class ConsumerOptions {
-  /** The most calls at a time, events in a batch, and unacknowledged messages. */
-  static final int MAX_COUNT = 4_096;
-
-  private static final Duration MAX_DURATION = Duration.ofDays(1);
-
   private List<String> subjects = List.of();
   private List<SubjectPattern> patterns = List.of();
   private int concurrency = 1;
