@@ -115,7 +115,7 @@ public final class Subscription implements ConsumerHandle {
       counts =
           new Counts(
               offered,
-              hasQueue ? queued.delivered() : delivered,
+              delivered,
               Saturating.add(buffer.missed(), queued.dropped()),
               buffer.messages() + queued.waiting(),
               buffer.bytes() + queued.waitingBytes());
