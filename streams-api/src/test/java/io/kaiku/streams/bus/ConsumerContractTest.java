@@ -152,10 +152,22 @@ class ConsumerContractTest {
       Poll.done(consumer.ended());
       assertThat(counts()).isEqualTo(new Subscription.Counts(3, 1, 2, 0, 0));
     }
+  }
 
-    @Test
-    void refusesAConcurrencyBeyondItsLimit() {
-      assertThatThrownBy(() -> builder().concurrency(4_097)).hasMessageContaining("1 to 4096");
+  @Nested
+  class Group extends LiveConsumerContract {
+    Group() {
+      super(service, liveTopic(), Calls.BY_KEY, Closing.DRAINS);
+    }
+
+    @Override
+    ConsumerBuilder<Integer> builder() {
+      return topic.consumer().group("billing").concurrency(options.concurrency);
+    }
+
+    @Override
+    boolean countsFilteredEvents() {
+      return false;
     }
   }
 

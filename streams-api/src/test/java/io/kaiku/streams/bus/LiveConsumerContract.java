@@ -13,6 +13,7 @@ import io.kaiku.streams.topic.ConsumerHandle;
 import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Subscription;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -46,6 +47,11 @@ abstract class LiveConsumerContract extends ConsumerContract {
 
   abstract ConsumerBuilder<Integer> builder();
 
+  /** Returns whether events of other subjects count as delivered, or not at all. */
+  boolean countsFilteredEvents() {
+    return true;
+  }
+
   @Override
   protected ConsumerHandle open(BatchHandler<Integer> handler) {
     ConsumerBuilder<Integer> builder =
@@ -73,10 +79,12 @@ abstract class LiveConsumerContract extends ConsumerContract {
   @Override
   protected void awaitCounts(int finished, int running, int waiting) {
     if (calls == Calls.BY_KEY || options.maxBatch > 1) {
-      // Once the filter has passed over this event, all earlier ones have reached the queue.
-      sent++;
-      filtered++;
-      Poll.done(topic.publish(0, Meta.none().subject("unwanted")));
+      // Once the filter has passed over these events, all earlier ones have reached the queue.
+      // A single one could make up in the counts for an event that is still on its way there.
+      for (int i = 0; i < 2; i++) {
+        Poll.done(topic.publish(0, Meta.none().subject("unwanted")));
+        filtered += countsFilteredEvents() ? 1 : 0;
+      }
     }
     awaitBuffer(finished + running + filtered, 0, waiting);
   }
@@ -100,7 +108,7 @@ abstract class LiveConsumerContract extends ConsumerContract {
   }
 
   private void awaitArrival() {
-    Poll.until("all events have arrived", () -> counts().offered() == sent);
+    Poll.until("all events have arrived", () -> counts().offered() == sent + filtered);
   }
 
   final void awaitBuffer(int delivered, int missed, int waiting) {
@@ -182,14 +190,16 @@ abstract class LiveConsumerContract extends ConsumerContract {
   }
 
   @Test
-  void aCallThatFailsAfterAStopIsNotRetried() {
+  void unlimitedRetriesEndAfterAStop() {
     options.attempts = Integer.MAX_VALUE;
+    options.backoff = Duration.ofMillis(1);
     startBlocked();
 
     CompletionStage<?> stopped = consumer.stop();
     released.completeExceptionally(new IOException("down"));
 
     Poll.done(stopped);
+    assertThat(handled).isEmpty();
     assertThat(counts()).isEqualTo(new Subscription.Counts(1, 1, 0, 0, 0));
   }
 }

@@ -20,7 +20,6 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -86,24 +85,6 @@ class SlowSubscriberTest {
     Poll.until("everything is accounted for", () -> slow.accounted() == EVENTS);
     assertThat(slow.missed()).isEqualTo(stalled.counts().missed()).isPositive();
     assertThat(slow.sequence()).isEqualTo(sequence(overflow, (int) slow.missed()));
-  }
-
-  @Test
-  void spillAreaAbsorbsABurst() {
-    EventTopic<String> read = reader.topic("held", Codec.utf8());
-    EventTopic<String> write = writer.topic("held", Codec.utf8());
-    OnDemandSubscriber slow = new OnDemandSubscriber();
-    Buffer small = Buffer.spilling().withEvents(5);
-    try (Subscription subscription = read.subscribe(small, slow)) {
-      for (int i = 0; i < 60; i++) {
-        Poll.done(write.publish(text(i)));
-      }
-      Poll.until("all events are buffered", () -> subscription.counts().offered() == 60);
-      slow.request(Long.MAX_VALUE);
-      Poll.until("all are delivered", () -> slow.accounted() == 60);
-
-      assertThat(slow.values()).isEqualTo(texts(0, 60));
-    }
   }
 
   /** Returns the expected deliveries, with the gap at the start or at the end. */

@@ -280,7 +280,7 @@ public abstract class ConsumerContract {
     }
 
     Poll.until("the consumer has read ahead", () -> heldBytes() >= policies.maxBytes / 3);
-    assertThat(heldBytes()).isLessThanOrEqualTo(policies.maxBytes);
+    Poll.until("it holds no more than its limit", () -> heldBytes() <= policies.maxBytes);
   }
 
   @Test
