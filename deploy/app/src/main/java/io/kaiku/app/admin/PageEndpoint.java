@@ -77,7 +77,6 @@ final class PageEndpoint {
 
   /** One search. It converts each match at once, because a payload can retain its whole batch. */
   private static final class Scan<T, R> {
-    private final long startNanos = System.nanoTime();
     private final ToIntFunction<T> sizeOf;
     private final Predicate<Message<T>> filter;
     private final Start start;
@@ -85,6 +84,9 @@ final class PageEndpoint {
     private final PageCollector<R> page;
     private final Function<Message<T>, R> toItem;
     private @Nullable String error;
+
+    /** When the first event arrived. A slow start of the replay must not shorten the page. */
+    private long startNanos;
 
     Scan(
         HttpCall call,
@@ -120,6 +122,7 @@ final class PageEndpoint {
     }
 
     private boolean offer(Message<T> message) {
+      startNanos = page.scanned() == 0 ? System.nanoTime() : startNanos;
       Instant time = message.publishedAt().orElseThrow();
       return !time.isAfter(until)
           && page.offer(
