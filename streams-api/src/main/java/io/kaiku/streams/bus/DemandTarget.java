@@ -96,6 +96,12 @@ final class DemandTarget<T> implements DurableApplication.Target<T>, Flow.Subscr
     started.request(requested);
   }
 
+  /** A stream that fails for an event only cancels its source. */
+  @Override
+  public boolean isBroken() {
+    return subscriber == null;
+  }
+
   @Override
   public void onNoMessage(HandlerRunner<MemberJob> caller) {
     caller.request(1);

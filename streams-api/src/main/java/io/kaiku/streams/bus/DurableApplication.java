@@ -31,6 +31,11 @@ final class DurableApplication<T> implements SubscriptionClient.Application {
     /** See {@link SubscriptionClient.Application#onStart}. */
     default void onStart(HandlerRunner<MemberJob> runner) {}
 
+    /** See {@link SubscriptionClient.Application#isBroken}. */
+    default boolean isBroken() {
+      return false;
+    }
+
     /** Takes note of a task that has yielded no message. */
     default void onNoMessage(HandlerRunner<MemberJob> runner) {}
 
@@ -49,6 +54,11 @@ final class DurableApplication<T> implements SubscriptionClient.Application {
   @Override
   public void onStart(HandlerRunner<MemberJob> runner) {
     target.onStart(runner);
+  }
+
+  @Override
+  public boolean isBroken() {
+    return target.isBroken();
   }
 
   @Override

@@ -7,6 +7,7 @@ import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
 import io.kaiku.node.consumer.HandlerRunner;
+import io.kaiku.streams.internal.ConsumerDefaults;
 import io.kaiku.streams.internal.HandlerRole;
 import io.kaiku.streams.internal.flow.PublisherSource;
 import io.kaiku.streams.internal.jdbc.EffectLog;
@@ -49,7 +50,9 @@ public final class DurableConsumerBuilder<T> {
 
   private final EventLog<T> log;
   private final String name;
-  private final ConsumerOptions options = new ConsumerOptions(5, 1_000, 30_000);
+  private final ConsumerOptions options =
+      new ConsumerOptions(
+          ConsumerDefaults.ATTEMPTS, ConsumerDefaults.BACKOFF_MS, ConsumerDefaults.TIMEOUT_MS);
   private Start start = Start.beginning();
   private int maxUnacknowledged;
 
@@ -118,7 +121,7 @@ public final class DurableConsumerBuilder<T> {
    * Sets the time after which a call of the handler is interrupted, of up to a day. The default is
    * 30 s. The call has failed only if it then throws. If it has not returned in the time of all its
    * attempts together, its event becomes a dead letter. A consumer whose calls all hang passes its
-   * keys on to the others.
+   * keys on to the others, except those that share a bucket with a hanging call.
    *
    * <p>This is also the time in which an {@link AcknowledgeableMessage} must be settled.
    */
@@ -206,7 +209,9 @@ public final class DurableConsumerBuilder<T> {
    * no more than can be settled in time. A consumer that has had no demand for longer than the
    * timeout passes its keys on until it has demand again.
    *
-   * <p>The stream completes when the bus stops, and fails as {@link DurableConsumer#ended} does.
+   * <p>A subscriber that cancels and leaves messages unsettled counts as {@linkplain #retry
+   * crashed}, so an event that fails each restart of a stream becomes a dead letter. The stream
+   * completes when the bus stops, and fails as {@link DurableConsumer#ended} does.
    */
   public Flow.Publisher<AcknowledgeableMessage<T>> publisher() {
     ConsumerOptions fixed = currentOptions();

@@ -18,6 +18,7 @@ import java.util.function.Predicate;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -107,6 +108,27 @@ class AcknowledgementTest {
 
     assertThat(taken).allMatch(AcknowledgeableMessage::acknowledge);
     assertThat(awaitStatus("stream", status -> status.lag() == 26).blocked()).isEmpty();
+  }
+
+  @Test
+  @Tag("long")
+  void anEventThatFailsEachRestartOfAStreamBecomesADeadLetter() {
+    var stream =
+        orders
+            .consumer("restarted")
+            .retry(1, Duration.ZERO)
+            .source()
+            .map(message -> 1 / (message.value() - 8) < 2 && message.acknowledge());
+    for (int restarts = 0; restarts < 4; restarts++) {
+      assertThat(Orders.failureOf(stream.run(BUSES.system())))
+          .isInstanceOf(ArithmeticException.class);
+    }
+    var unused = stream.run(BUSES.system());
+
+    awaitStatus("restarted", status -> status.lag() == 0);
+    assertThat(lettersOf("restarted"))
+        .extracting(letter -> letter.value().bytes().utf8())
+        .containsExactly("8");
   }
 
   @Test

@@ -420,6 +420,11 @@ public final class KeyedQueue<J extends Job<J>> {
     return failing;
   }
 
+  /** Returns the buckets with a job that waits to be stored as a dead letter. */
+  public long givenUp() {
+    return dead.stream().mapToLong(job -> 1L << job.bucket).reduce(0, (some, more) -> some | more);
+  }
+
   /** Returns the number of jobs that wait only for a free handler. */
   public int ready() {
     return ready.size();

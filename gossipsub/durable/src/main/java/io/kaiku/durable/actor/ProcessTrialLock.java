@@ -14,6 +14,12 @@ final class ProcessTrialLock implements TrialLock {
   }
 
   @Override
+  public boolean isHeldByAnother() {
+    TrialLock holder = HOLDER.get();
+    return holder != null && !equals(holder);
+  }
+
+  @Override
   public void release() {
     HOLDER.compareAndSet(this, null);
   }

@@ -68,6 +68,9 @@ public final class SubscriptionClient
      * taken effect after all.
      */
     boolean giveUp(MemberJob job);
+
+    /** Returns whether an unacknowledged event may be the reason why the consumer stops. */
+    boolean isBroken();
   }
 
   /**
@@ -172,6 +175,9 @@ public final class SubscriptionClient
    * is still time to commit.
    */
   private void releaseUnacknowledged() {
+    if (application.isBroken()) {
+      command(new SubscriptionMember.Abandon());
+    }
     runner().ifPresent(HandlerRunner::releaseUnacknowledged);
     schedule(RELEASE_INTERVAL_MS, this::releaseUnacknowledged);
   }

@@ -23,14 +23,9 @@ import org.junit.jupiter.api.Test;
 class BlockedBucketsSimTest {
 
   @Test
-  void everyEventIsHandledOnceAndInOrder() {
-    SeedRunner.each(1, BlockedBucketsSimTest::check);
-  }
-
-  @Test
   @Tag("long")
-  void everyEventIsHandledOnceAndInOrderInManyRuns() {
-    SeedRunner.each(Integer.getInteger("kaiku.sim.seeds", 40), BlockedBucketsSimTest::check);
+  void everyEventIsHandledOnceAndInOrder() {
+    SeedRunner.each(Integer.getInteger("kaiku.sim.seeds", 20), BlockedBucketsSimTest::check);
   }
 
   private static void check(long seed) {

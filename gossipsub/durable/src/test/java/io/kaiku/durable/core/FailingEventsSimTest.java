@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.InterventionState;
 import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -73,8 +75,9 @@ class FailingEventsSimTest {
         .returns("bad", FailedEvent::key)
         .returns("poison", failure -> failure.attempts().error());
 
-    addMember(PATIENT, event -> false);
+    SimMember fixed = addMember(new QueuePolicy(1, 1, 0), event -> false);
     assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+    assertThat(fixed.handled).hasSize(2_000);
     assertThat(status().details())
         .returns(0, SubscriptionDetails::blockedCount)
         .returns(false, SubscriptionDetails::stalled);
@@ -145,6 +148,70 @@ class FailingEventsSimTest {
   }
 
   @Test
+  @Tag("long")
+  void theCulpritIsFoundAmongMembersWithALongBacklog() {
+    publish(12_000, i -> "k" + i);
+    for (int i = 0; i < 3; i++) {
+      SimMember member = addMember(new QueuePolicy(1, 5, 100), event -> false);
+      member.maxHandlerMs = 200;
+      member.crashesAt = event -> event.number() == 50;
+    }
+
+    world.runUntil(
+        "it is given up",
+        () -> {
+          world.members.forEach(SimMember::start);
+          return world.members.stream().anyMatch(member -> !member.deadLetters.isEmpty());
+        });
+
+    assertThat(world.members)
+        .flatExtracting(member -> member.deadLetters)
+        .extracting(Event::number)
+        .containsExactly(50L);
+  }
+
+  @Test
+  @Tag("long")
+  void anEventThatCrashesLateInALongCallIsGivenUp() {
+    publish(1, i -> "bad");
+    SimMember member = addMember(new QueuePolicy(1, 1, 0, 1, 100, 300_000), event -> false);
+    member.minHandlerMs = 90_000;
+    member.maxHandlerMs = 90_001;
+    member.crashesAt = event -> true;
+    for (int crashes = 0; crashes < 4; crashes++) {
+      world.runUntil("it crashes", () -> !member.isAlive());
+      member.start();
+    }
+
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce);
+  }
+
+  @Test
+  @Tag("long")
+  void aBucketThatIsParkedBeyondTheRetentionReportsItsLossWhileTheOthersGoOn() {
+    var brief =
+        new DurableWorld(
+            1, 1, new Manifest.Retention(20_000, Long.MAX_VALUE, false), Manifest.Access.OPEN);
+    SimPublisher first = brief.addPublisher();
+    SimMember member =
+        brief.addMember(
+            it -> {
+              it.use(PATIENT);
+              it.isPoison = event -> event.publisher().equals(first.name());
+            });
+    for (int i = 0; i < 12; i++) {
+      IntStream.range(0, 500).forEach(n -> first.publish("bad", ""));
+      brief.run(300);
+    }
+    brief.run(100_000).addPublisher().publish("good", "");
+    brief.run(1_000);
+
+    assertThat(member.failure).isEmpty();
+    assertThat(member.handled).hasSize(1);
+    assertThat(member.missed).isPositive().isEqualTo(6_000 - member.queue.size());
+  }
+
+  @Test
   void crashesWithAnotherCauseMakeNoDeadLetter() {
     SimMember member = addMember(new QueuePolicy(8, 1, 0), event -> false);
     for (int crashes = 0; crashes < 5; crashes++) {
@@ -177,7 +244,24 @@ class FailingEventsSimTest {
         .extracting(member -> member.load().stuck() + " " + member.buckets())
         .containsExactly("true 1", "false 63");
     assertThat(world.settle()).matches(Verdict::isExactlyOnce);
-    assertThat(healthy.deadLetters).extracting(Event::number).containsExactly(1L);
+    assertThat(world.members)
+        .flatExtracting(member -> member.deadLetters)
+        .extracting(Event::number)
+        .containsExactly(1L);
+  }
+
+  @Test
+  void aStuckMemberStillSkipsItsEvent() {
+    SimMember stuck =
+        addMember(new QueuePolicy(1, 1, 0, QueuePolicy.UNLIMITED, 100, 100), event -> false);
+    stuck.hangsAt = event -> true;
+    publish(1, i -> "bad");
+    world.runUntil("it is stuck", () -> stuck.waiting.equals("stuck"));
+
+    world.intervene(blocked().event(), List.of());
+
+    assertThat(status().lag()).isZero();
+    assertThat(stuck.deadLetters).hasSize(1);
   }
 
   @Test
@@ -219,6 +303,7 @@ class FailingEventsSimTest {
   }
 
   @Test
+  @Tag("long")
   void moreRetriesThanCanWaitAreHandledOnceAndInOrder() {
     publish(1_500, i -> "k" + i % 50);
     SimMember failing = addMember(new QueuePolicy(16, 1, 0), event -> true);

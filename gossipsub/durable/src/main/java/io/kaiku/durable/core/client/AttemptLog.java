@@ -87,19 +87,25 @@ final class AttemptLog {
     failures.get(bucket).clear();
     inherited.stream()
         .filter(isRelevant)
+        .map(
+            failure ->
+                (state != null && state.owned()) || failure.crashes() > 0
+                    ? failure
+                    : withAttemptLeft(failure))
         .forEach(failure -> put(bucket, failure.onTrial() ? afterCrash(failure) : failure));
-    if (state == null || !state.owned()) {
+    boolean hasSuspect =
+        failures.get(bucket).values().stream()
+            .anyMatch(failure -> failure.crashes() > 0 && !failure.attempts().givenUp());
+    if (state == null || !(state.owned() || hasSuspect)) {
       return Predecessor.RELEASED;
     }
     onProbation |= 1L << bucket;
-    return state.onProbation() || inherited.stream().anyMatch(FailedEvent::onTrial)
-        ? Predecessor.CRASHED_AGAIN
-        : Predecessor.CRASHED;
+    return state.onProbation() || hasSuspect ? Predecessor.CRASHED_AGAIN : Predecessor.CRASHED;
   }
 
   /**
-   * Counts a crash during a trial. The first one never uses up the attempts, because another part
-   * of the process may have caused it.
+   * Counts a crash during a trial, and the crashes that have led to it. The first trial leaves at
+   * least one attempt, because another part of the process may have caused its crash.
    */
   private FailedEvent afterCrash(FailedEvent failure) {
     int crashes = failure.crashes() + 1;
@@ -109,9 +115,25 @@ final class AttemptLog {
         .withAttempts(
             new Attempts(
                 crashes == 1 ? Math.min(count, policy.maxAttempts() - 1) : count,
-                "the consumer has crashed while handling it",
+                "the consumer has crashed, or its stream has ended, while handling it",
                 0,
                 failure.attempts().givenUp()));
+  }
+
+  /**
+   * Leaves an attempt to an event that its previous consumer would have tried again, because that
+   * had a higher limit.
+   */
+  private FailedEvent withAttemptLeft(FailedEvent failure) {
+    Attempts made = failure.attempts();
+    return made.givenUp()
+        ? failure
+        : failure.withAttempts(
+            new Attempts(
+                Math.min(made.count(), policy.maxAttempts() - 1),
+                made.error(),
+                made.dueMs(),
+                false));
   }
 
   /** Records that no call of some buckets runs any longer. */
@@ -121,6 +143,13 @@ final class AttemptLog {
     owned &= ~released;
     onProbation &= owned;
     BucketOffsets.forEach(released, bucket -> merge(stateOf(bucket)));
+  }
+
+  /** Writes nothing more about some buckets, not even their release. */
+  void abandon(long buckets) {
+    owned &= ~buckets;
+    onProbation &= owned;
+    changed &= ~buckets;
   }
 
   void endProbation() {
@@ -149,7 +178,8 @@ final class AttemptLog {
             DeadLetterRecord.disclosable(view.config.topic(), job.error()),
             view.clockMs(nowMs) + Math.max(job.dueMs(), nowMs) - nowMs,
             job.isGivenUp());
-    put(job.bucket(), recordOrNew(job, nowMs).withAttempts(attempts));
+    // The process has survived this call, so the event is no longer suspected.
+    put(job.bucket(), recordOrNew(job, nowMs).withAttempts(attempts).withTrial(0, false));
   }
 
   void onFinished(MemberJob job) {

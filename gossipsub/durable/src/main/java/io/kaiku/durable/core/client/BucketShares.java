@@ -15,8 +15,8 @@ import java.util.random.RandomGenerator;
  *
  * <p>The method is rendezvous hashing with bounded loads: shares differ by at most one bucket, and
  * few buckets move when a member joins or leaves. Members of release 1.0 do not bound the loads,
- * and all members must agree. Those that can bound them therefore have negative IDs, which also a
- * keeper of that release passes on.
+ * and all members must agree. Those that can bound them therefore have negative IDs. Unlike a new
+ * field, an ID also reaches the others through a keeper of that release.
  */
 public final class BucketShares {
   private record Choice(long member, int bucket) {}

@@ -71,6 +71,9 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
    * @param awaitsCommit whether their jobs wait for {@link #onCommitted}
    */
   void activate(long buckets, LeaseHolder leases, boolean awaitsCommit) {
+    // All are read again, the oldest first. Otherwise the new buckets would wait for this member's
+    // backlog, which would also use up a probation.
+    dropWaiting(window.active());
     position.track(buckets);
     window.activate(buckets);
     BucketOffsets.forEach(
@@ -101,17 +104,38 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
     updatePauses();
     long drained = draining & ~queue.busy();
     if ((stopped | drained) != 0) {
-      position.settle();
-      BucketOffsets.forEach(
-          stopped | drained,
-          bucket ->
-              queue.jobs(bucket).reversed().stream()
-                  .takeWhile(job -> !job.isRunning())
-                  .forEach(this::drop));
+      dropWaiting(stopped | drained);
       position.untrack(drained);
       attempts.release(drained);
       draining &= ~drained;
     }
+  }
+
+  /** Removes the jobs of some buckets that follow their last running one. */
+  private void dropWaiting(long buckets) {
+    position.settle();
+    BucketOffsets.forEach(
+        buckets,
+        bucket ->
+            queue.jobs(bucket).reversed().stream()
+                .takeWhile(job -> !job.isRunning())
+                .forEach(this::drop));
+  }
+
+  /**
+   * Forgets a stream that has long expired. A bucket that has not been reading reports what it has
+   * missed of it.
+   */
+  void forget(StreamId stream) {
+    BucketOffsets.forEach(
+        window.active() & ~window.reading(),
+        bucket -> {
+          long missed = position.unread(stream, bucket);
+          if (missed > 0) {
+            add(new MemberJob(stream, 1, missed, bucket));
+          }
+        });
+    position.forget(stream);
   }
 
   private void updatePauses() {

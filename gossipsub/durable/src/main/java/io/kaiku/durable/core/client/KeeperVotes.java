@@ -99,10 +99,7 @@ final class KeeperVotes {
     return voters(vote -> vote.extendedSince != Long.MAX_VALUE);
   }
 
-  /**
-   * Returns the latest heartbeat that a majority has answered, or has followed by answering a later
-   * one.
-   */
+  /** Returns the highest number of a heartbeat that the responses of a majority have reached. */
   long answered() {
     return reachedByMajority(vote -> vote.answered);
   }

@@ -40,10 +40,18 @@ final class MemberPosition {
   private Map<StreamId, Long> start = Collections.emptyMap();
   private long tracked;
 
+  /** The buckets that have been released since the last {@link #takeChanges}. */
+  private long released;
+
   /** The reading of one stream, for each bucket. It exists while the stream has jobs or changes. */
   static final class Cursor {
+    /** The number up to which each event has been queued or is finished. */
     private final long[] read = new long[BUCKETS];
+
+    /** The last number of the latest job; see {@link MemberJob#previous}. */
     private final long[] lastQueued = new long[BUCKETS];
+
+    // The counts for the lag, as in Ahead.
     private final long[] scanned = new long[BUCKETS];
     private final long[] unhandled = new long[BUCKETS];
     private boolean changed;
@@ -85,6 +93,15 @@ final class MemberPosition {
     unreported.remove(stream);
   }
 
+  /** Returns the number of a bucket's events that have been counted but not queued. */
+  long unread(StreamId stream, int bucket) {
+    settle();
+    return finishedIn(stream).ahead(bucket).unhandled()
+        - queue.jobs(bucket).stream()
+            .filter(job -> job.cursor != null && job.stream.equals(stream))
+            .count();
+  }
+
   BucketOffsets finishedIn(StreamId stream) {
     return finished
         .getOrDefault(stream, BucketOffsets.NONE)
@@ -103,6 +120,7 @@ final class MemberPosition {
 
   void untrack(long buckets) {
     tracked &= ~buckets;
+    released |= buckets;
   }
 
   /** Returns the number of the next event that some buckets need. */
@@ -120,7 +138,10 @@ final class MemberPosition {
     return next;
   }
 
-  /** Returns those of some buckets that need an earlier event than all of a second set do. */
+  /**
+   * Returns those of some buckets that have read less of a stream than the slowest of the {@code
+   * others}.
+   */
   long behind(long buckets, long others) {
     long behind = 0;
     settle();
@@ -237,7 +258,10 @@ final class MemberPosition {
   Map<StreamId, BucketOffsets> takeChanges() {
     settle();
     Map<StreamId, BucketOffsets> changes = new LinkedHashMap<>();
-    unreported.forEach(stream -> changes.put(stream, finishedIn(stream).bounded()));
+    unreported.forEach(
+        stream ->
+            changes.put(stream, finishedIn(stream).withAheadOf(tracked | released).bounded()));
+    released = 0;
     unreported.clear();
     return changes;
   }

@@ -1,6 +1,8 @@
 package io.kaiku.durable.core.client;
 
 import io.kaiku.kernel.queue.KeyedQueue;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +33,12 @@ final class Probation {
   private final AttemptLog attempts;
   private final TrialLock lock;
 
+  /**
+   * The jobs that have started in a round and still run. A crash counts as a repeated one while
+   * there are any.
+   */
+  private final List<MemberJob> running = new ArrayList<>();
+
   /** The number of events in a round, or 0 if they start freely. */
   private int roundSize;
 
@@ -53,6 +61,7 @@ final class Probation {
     this.lock = lock;
   }
 
+  /** Begins a probation if the previous owner of a bucket has crashed. */
   void onTakeover(AttemptLog.Predecessor predecessor, long nowMs) {
     if (predecessor != AttemptLog.Predecessor.RELEASED) {
       roundSize =
@@ -76,6 +85,7 @@ final class Probation {
     }
     permits--;
     started++;
+    running.add(job);
     return true;
   }
 
@@ -83,6 +93,7 @@ final class Probation {
     next = job.equals(next) ? null : next;
     if (job.equals(trial)) {
       endTrial();
+      lock.release();
     }
   }
 
@@ -106,10 +117,16 @@ final class Probation {
    */
   boolean step(long nowMs) {
     awaitsLock = false;
-    if (nowMs >= untilMs) {
-      endTrial();
+    running.removeIf(job -> !job.isRunning() || job.isOverdue());
+    if (trial != null && running.contains(trial)) {
+      untilMs = nowMs + DURATION_MS;
+      return false;
+    }
+    if (nowMs >= untilMs && roundSize == 0 && running.isEmpty()) {
       attempts.endProbation();
       untilMs = Long.MAX_VALUE;
+    } else if (nowMs >= untilMs && roundSize != 0) {
+      endTrial();
       roundSize = 0;
       next = null;
       awaitsCommit = true;
@@ -131,7 +148,7 @@ final class Probation {
     if (roundSize < FULL_ROUND) {
       untilMs = nowMs + DURATION_MS;
     }
-    if (isTrial && attempts.hasCrashed(first) && !lock.tryAcquire()) {
+    if (isTrial && attempts.hasCrashed(first) ? !lock.tryAcquire() : lock.isHeldByAnother()) {
       awaitsLock = true;
       return;
     }

@@ -89,8 +89,8 @@ final class ReadWindow {
   }
 
   /**
-   * Returns whether more should be read. Jobs that wait for their key do not keep a free handler
-   * from getting others.
+   * Returns whether more should be read. A long queue is not enough if a handler is idle, because
+   * its jobs wait for their keys. While a key fails, only the ready jobs count.
    */
   boolean hasRoom() {
     long wanted = Math.max(READ_AHEAD_JOBS, 2 * queue.policy().maxInFlight());
@@ -103,8 +103,8 @@ final class ReadWindow {
   }
 
   /**
-   * Returns the queued bytes without the first job of each parked bucket, or a few large events
-   * could block all buckets.
+   * Returns the queued bytes without the first job of each parked bucket, because a few large
+   * events could otherwise block all buckets.
    */
   long bytes() {
     long bytes = queue.bytes();

@@ -54,6 +54,7 @@ public final class SubscriptionMember
     implements Machine<
         SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer, MemberEvent> {
   private static final long TICK_MS = 250;
+  private static final long MAX_RELEASE_DELAY_MS = 2_000;
 
   /** The most bytes of offsets in a heartbeat. Others follow with the next ones. */
   private static final int MAX_COMMIT_BYTES = 1 << 20;
@@ -100,6 +101,7 @@ public final class SubscriptionMember
   /** The heartbeat whose response the dispatcher waits for. */
   private long awaitedRequest = Long.MAX_VALUE;
 
+  private long releaseMs;
   private int fetches;
   private boolean isStuck;
   private long finalRequest = Long.MAX_VALUE;
@@ -162,6 +164,12 @@ public final class SubscriptionMember
    * Lets the member act on what has happened in its queue; see {@link ProgressTracker#takeWakeUp}.
    */
   public record WakeUp() implements Command {}
+
+  /**
+   * Leaves the buckets of the running jobs as a crash would, because one of those jobs may have
+   * broken the application. It follows {@link Stop}.
+   */
+  public record Abandon() implements Command {}
 
   /** Finishes the running tasks, commits, and releases the leases. */
   public record Stop() implements Command {}
@@ -229,6 +237,7 @@ public final class SubscriptionMember
               new SubscriptionChange.Request(
                   SubscriptionChange.Kind.OPEN, options.name, options.subjects, options.startMs));
 
+      case In.Do(Abandon abandon) -> dispatcher.attempts.abandon(dispatcher.queue.busy());
       case In.Do(Stop stop) -> stopping = true;
       case In.Do(StopWhenCaughtUp stop) -> stopsWhenCaughtUp = true;
       case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message, nowMs, out);
@@ -241,7 +250,7 @@ public final class SubscriptionMember
     if (isTick) {
       out.after(TICK_MS, Timer.TICK);
       view.tick(nowMs, out);
-      reader.tick(nowMs, dispatcher.position::forget);
+      reader.tick(nowMs, dispatcher::forget);
       if (dispatcher.window.tick(nowMs, reader::isCaughtUp)) {
         reader.rewind();
       }
@@ -474,12 +483,16 @@ public final class SubscriptionMember
       hasCaughtUp = true;
       stopping = true;
     }
-    long wanted = stopping || isStuck ? 0 : share;
+    // A stuck member keeps the buckets of its calls, and stores the dead letters that end them.
+    long needed =
+        isStuck
+            ? dispatcher.window.active() & (dispatcher.queue.busy() | dispatcher.queue.givenUp())
+            : share;
+    long wanted = stopping ? 0 : needed;
     long claimedBefore = leases.claimed();
     leaving = (leaving | ~wanted) & leases.owned();
     dispatcher.deactivate(leaving);
-    leases.release(
-        (leaving & ~dispatcher.draining()) | (leases.claimed() & ~leases.owned() & ~wanted));
+    leases.release(releasable(nowMs) | (leases.claimed() & ~leases.owned() & ~wanted));
     leaving &= leases.owned();
     boolean released = leases.claimed() != claimedBefore;
     long missing = wanted & ~leases.claimed() & ~dispatcher.draining();
@@ -499,16 +512,37 @@ public final class SubscriptionMember
     reader.request(nowMs, out);
   }
 
+  /**
+   * Returns the buckets whose leases end now. They wait a while if one heartbeat cannot carry the
+   * whole position.
+   */
+  private long releasable(long nowMs) {
+    long drained = leaving & ~dispatcher.draining();
+    if (drained == 0) {
+      releaseMs = nowMs + MAX_RELEASE_DELAY_MS;
+      return 0;
+    }
+    collectPositions();
+    return positions.fits() || nowMs >= releaseMs ? drained : 0;
+  }
+
+  private void collectPositions() {
+    dispatcher
+        .position
+        .takeChanges()
+        .forEach(
+            (stream, position) ->
+                positions.merge(
+                    stream, position, (earlier, later) -> earlier.max(later).bounded()));
+  }
+
   private void heartbeat(
       Definition current, long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
     sentMs.put(++lastRequest, nowMs);
     sentMs.values().removeIf(earlierMs -> nowMs - earlierMs > Leases.DURATION_MS);
     Progress full = takeProgress(current);
-    boolean isReading =
-        hasCaughtUp
-            || (leases.owned() != 0
-                && dispatcher.window.reading() == dispatcher.window.active()
-                && reader.takeHasRead());
+    boolean isReading = hasCaughtUp || (leases.owned() != 0 && reader.takeHasRead());
+
     KeyedQueue<MemberJob> queue = dispatcher.queue;
     var load =
         new SubscriptionDetails.Load(
@@ -549,7 +583,7 @@ public final class SubscriptionMember
 
   /** Returns what the next heartbeat commits. */
   private Progress takeProgress(Definition current) {
-    dispatcher.position.takeChanges().forEach(positions::put);
+    collectPositions();
     dispatcher.attempts.takeChanges().forEach(state -> states.put(state.bucket(), state));
     dispatcher.retries.takeEnded().forEach(retry -> resolved.put(retry, retry.resolved()));
     return new Progress(

@@ -13,6 +13,11 @@ public interface TrialLock {
     return true;
   }
 
+  /** Returns whether the caller must wait before it starts any event on probation. */
+  default boolean isHeldByAnother() {
+    return false;
+  }
+
   /** Releases the lock, if the caller holds it. */
   default void release() {}
 }

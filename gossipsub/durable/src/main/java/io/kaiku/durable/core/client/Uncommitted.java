@@ -2,6 +2,7 @@ package io.kaiku.durable.core.client;
 
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.BinaryOperator;
 import java.util.function.ToIntFunction;
 
 /**
@@ -29,6 +30,18 @@ final class Uncommitted<K, V> {
 
   void put(K key, V value) {
     values.put(key, new Pending<>(value, UNSENT));
+  }
+
+  /** Adds a value, and combines it with the one that it replaces. */
+  void merge(K key, V value, BinaryOperator<V> combine) {
+    Pending<V> earlier = values.get(key);
+    put(key, earlier == null ? value : combine.apply(earlier.value, value));
+  }
+
+  /** Returns whether one heartbeat carries all values. */
+  boolean fits() {
+    return values.values().stream().mapToLong(pending -> sizeOf.applyAsInt(pending.value)).sum()
+        <= maxSize;
   }
 
   boolean contains(K key) {

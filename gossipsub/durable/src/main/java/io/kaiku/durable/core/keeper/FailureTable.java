@@ -88,6 +88,19 @@ final class FailureTable {
     }
   }
 
+  /** Forgets the failures of each bucket in which all of them have long expired. */
+  void forgetOld() {
+    for (BucketState state : List.copyOf(buckets.values())) {
+      if (partOf(state) != REST
+          && state.failures().stream()
+              .allMatch(failure -> failure.timeMs() < context.forgetBeforeMs())) {
+        buckets.put(state.bucket(), state.withoutFailures());
+        unsaved.set(state.bucket());
+        unsaved.set(REST);
+      }
+    }
+  }
+
   List<InterventionState> onIntervene(DurableMessage.Intervene request) {
     EventRef skip = request.skip();
     if (skip == null) {

@@ -51,12 +51,26 @@ final class RetryTable {
     return List.copyOf(resolved.values());
   }
 
-  /** Returns the first retries of some buckets. */
+  /**
+   * Returns the first retries of each of some buckets, so that a failing one does not hold up the
+   * other buckets.
+   */
   List<Retry> offeredTo(long buckets) {
-    return pending.stream()
-        .filter(retry -> BucketOffsets.contains(buckets, retry.bucket()))
-        .limit(MAX_OFFERED)
-        .toList();
+    List<Retry> own =
+        pending.stream().filter(retry -> BucketOffsets.contains(buckets, retry.bucket())).toList();
+    long each = MAX_OFFERED / Math.max(1, own.stream().mapToInt(Retry::bucket).distinct().count());
+    int[] counts = new int[BucketOffsets.BUCKETS];
+    List<Retry> offered = new ArrayList<>();
+    for (Retry retry : own) {
+      if (counts[retry.bucket()]++ < each) {
+        offered.add(retry);
+      }
+    }
+    return offered;
+  }
+
+  boolean hasPending() {
+    return !pending.isEmpty();
   }
 
   InterventionState stateOf(Retry retry) {

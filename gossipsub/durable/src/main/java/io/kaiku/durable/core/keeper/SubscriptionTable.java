@@ -58,7 +58,10 @@ final class SubscriptionTable {
    */
   private static final long MAX_CHANGES_STEP = 1 << 20;
 
-  /** The most bytes of offsets in a {@link Grant}. Those that are left out cause repeats. */
+  /**
+   * The most bytes of offsets in a {@link Grant}, and the most of finished events beyond them.
+   * Those that are left out cause repeats.
+   */
   private static final int MAX_GRANT_BYTES = 2 << 20;
 
   /**
@@ -68,7 +71,7 @@ final class SubscriptionTable {
   private static final long MAX_RESERVED_BYTES = 56 << 20;
 
   /** The size of the state at which neither failures nor events beyond the offsets are stored. */
-  private static final long MAX_FAILURES_BYTES = 60 << 20;
+  private static final long MAX_FAILURES_BYTES = 40 << 20;
 
   /** The size of the state at which members cannot add streams to their position. */
   private static final long MAX_STATE_BYTES = 64 << 20;
@@ -425,7 +428,9 @@ final class SubscriptionTable {
     Refusal commitRefusal =
         commit(new Progress(heartbeat.name(), heartbeat.generation(), usedMs, offsets));
     FailureState failures = heartbeat.failures();
-    if (failures != null && isCurrent) {
+    if (failures != null
+        && isCurrent
+        && (!failures.equals(FailureState.EMPTY) || entry.failures.retries.hasPending())) {
       // Only managers add skips and retries.
       mergeFailures(
           entry,
@@ -455,7 +460,7 @@ final class SubscriptionTable {
                 .reduce(0, (some, more) -> some | more);
     Progress progress =
         entry.progressWith(
-            acquired == 0 ? Collections.emptyMap() : offsetsForGrant(entry),
+            acquired == 0 ? Collections.emptyMap() : offsetsForGrant(entry, acquired),
             entry.failures.forGrant(leases.granted(), acquired));
     return grant(
         heartbeat,
@@ -515,16 +520,20 @@ final class SubscriptionTable {
         otherRole);
   }
 
-  private static Map<StreamId, BucketOffsets> offsetsForGrant(KeptSubscription entry) {
+  private static Map<StreamId, BucketOffsets> offsetsForGrant(
+      KeptSubscription entry, long acquired) {
     Map<StreamId, BucketOffsets> offsets = new LinkedHashMap<>();
     long bytes = 0;
+    long aheadBytes = 0;
     for (var known : entry.offsets.entrySet()) {
-      bytes += known.getValue().maxEncodedSize();
+      BucketOffsets plain = known.getValue().onlyOffsets();
+      BucketOffsets full = known.getValue().withAheadOf(acquired);
+      bytes += plain.maxEncodedSize();
+      aheadBytes += full.maxEncodedSize() - plain.maxEncodedSize();
+      BucketOffsets exact = aheadBytes <= MAX_GRANT_BYTES ? full : plain;
       offsets.put(
           known.getKey(),
-          bytes <= MAX_GRANT_BYTES
-              ? known.getValue()
-              : BucketOffsets.of(known.getValue().lowest(-1)));
+          bytes <= MAX_GRANT_BYTES ? exact : BucketOffsets.of(known.getValue().lowest(-1)));
     }
     return offsets;
   }
@@ -541,6 +550,7 @@ final class SubscriptionTable {
         }
       }
       entry.unknown = unknown;
+      entry.failures.forgetOld();
       mergeFailures(entry, FailureState.EMPTY);
     }
   }

@@ -202,6 +202,14 @@ public final class BucketOffsets {
     return new BucketOffsets(moved.offsets, rest);
   }
 
+  /** Returns all offsets, with what is known beyond them only for some buckets. */
+  public BucketOffsets withAheadOf(long buckets) {
+    Map<Integer, Ahead> some = new TreeMap<>(ahead);
+    return some.keySet().removeIf(bucket -> !contains(buckets, bucket))
+        ? new BucketOffsets(offsets, some)
+        : this;
+  }
+
   /** Returns the part that release 1.0 understands. */
   public BucketOffsets onlyOffsets() {
     return ahead.isEmpty() ? this : new BucketOffsets(offsets);
