@@ -22,13 +22,11 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.IdentityHashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.SequencedSet;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -89,9 +87,10 @@ final class StreamReader {
   private long horizonMs;
   private boolean hasRead;
 
-  /** The result of {@link #prepare}, for the identical list. */
-  private final IdentityHashMap<List<Bytes>, Optional<List<Batch>>> prepared =
-      new IdentityHashMap<>(1);
+  private @Nullable Prepared prepared;
+
+  /** The result of {@link #prepare}. */
+  private record Prepared(List<Bytes> encoded, @Nullable List<Batch> batches) {}
 
   /** Takes the events. Each call moves its position in the stream beyond them. */
   interface Destination {
@@ -458,18 +457,19 @@ final class StreamReader {
 
   /** Verifies the batches of the next response, without using the destination. */
   void prepare(PeerId from, long client, long request, List<Bytes> encoded) {
-    prepared.clear();
+    prepared = null;
     if (awaiting(from, client, request) != null) {
-      prepared.put(encoded, Optional.ofNullable(verify(encoded)));
+      prepared = new Prepared(encoded, verify(encoded));
     }
   }
 
   /** Decodes batches. Returns null if one is invalid. */
   @Nullable List<Batch> verify(List<Bytes> encoded) {
-    Optional<List<Batch>> known = prepared.remove(encoded);
+    Prepared known = prepared;
+    prepared = null;
     // Keepers apply the publisher list when they accept a batch. It may have changed since.
-    return known != null
-        ? known.orElse(null)
+    return known != null && known.encoded.equals(encoded)
+        ? known.batches
         : SignedBatches.verify(config.topic(), encoded, author -> true, config.isSigned());
   }
 

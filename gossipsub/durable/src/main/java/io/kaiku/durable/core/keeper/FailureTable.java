@@ -12,6 +12,7 @@ import io.kaiku.durable.core.rpc.InterventionState;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -164,7 +165,7 @@ final class FailureTable {
         .filter(state -> BucketOffsets.contains(some, state.bucket()))
         .flatMap(state -> state.failures().stream())
         .map(FailedEvent::event)
-        .collect(Collectors.toSet());
+        .collect(Collectors.toCollection(LinkedHashSet::new));
   }
 
   private void markIf(boolean changed) {

@@ -14,6 +14,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -117,7 +118,7 @@ final class KeptSubscription {
     Set<EventRef> retried =
         failures.retries.pending().stream()
             .map(FailureState.Retry::event)
-            .collect(Collectors.toSet());
+            .collect(Collectors.toCollection(LinkedHashSet::new));
     List<SubscriptionDetails.Blocked> blocked = new ArrayList<>();
     for (BucketState state : failures.buckets()) {
       for (FailedEvent failure : state.failures()) {
