@@ -1,11 +1,8 @@
 package io.kaiku.examples;
 
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.streams.bus.Delivery;
-import io.kaiku.streams.bus.Event;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
-import io.kaiku.streams.bus.EventHandler;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
@@ -15,6 +12,8 @@ import io.kaiku.streams.topic.Overflow;
 import io.kaiku.streams.topic.Subscription;
 import io.kaiku.streams.topic.TopicRules;
 import io.kaiku.streams.topic.Verdict;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
@@ -48,6 +47,13 @@ final class BusRecipes {
     return builder;
   }
 
+  static EventBusBuilder restrict(Path secrets) {
+    return EventBus.builder()
+        .keyFile(secrets.resolve("eu-1.key"))
+        .networkKeyFile(secrets.resolve("network.key"))
+        .membersFile(secrets.resolve("members"));
+  }
+
   static EventBus startIn(ActorSystem<?> system, String listen) {
     EventBusBuilder builder = EventBus.builder().listen(listen);
     builder.peer().system(system);
@@ -64,8 +70,17 @@ final class BusRecipes {
   }
 
   static Subscription subscribe(EventTopic<Order> orders, Consumer<Order> ship) {
-    Subscription subscription = orders.subscribe(event -> ship.accept(event.value()));
+    Subscription subscription = orders.consumer().start(message -> ship.accept(message.value()));
     return subscription;
+  }
+
+  static void subscribeWithRetries(EventTopic<Order> orders, Consumer<Order> ship) {
+    orders
+        .consumer()
+        .concurrency(100)
+        .retry(3, Duration.ofMillis(200))
+        .timeout(Duration.ofSeconds(5))
+        .start(message -> ship.accept(message.value()));
   }
 
   static Subscription publishAndConsumeWithMeta(
@@ -77,40 +92,24 @@ final class BusRecipes {
             .start(message -> ship.accept(message.key(), message.value()));
 
     Meta meta = Meta.key(order.id()).subject("eu.placed").header("tenant", "acme");
-    var unused = orders.publish(order, meta);
+    orders.publish(order, meta).toCompletableFuture().join();
     return placed;
   }
 
   static Subscription subscribeWithGaps(
       EventTopic<Order> orders, Consumer<Order> updateCache, Runnable reloadCache) {
     Subscription subscription =
-        orders.subscribe(
-            Buffer.of(Overflow.DROP_OLDEST).withEvents(100),
-            new EventHandler<>() {
-              @Override
-              public void on(Event<Order> event) {
-                updateCache.accept(event.value());
-              }
-
-              @Override
-              public void missed(long count) {
-                reloadCache.run();
-              }
-            });
+        orders
+            .consumer()
+            .buffer(Buffer.of(Overflow.DROP_OLDEST).withEvents(100))
+            .onMissed(count -> reloadCache.run())
+            .start(message -> updateCache.accept(message.value()));
     return subscription;
   }
 
   static Source<String, NotUsed> describe(EventTopic<Order> orders) {
     Source<String, NotUsed> lines =
-        orders
-            .source(Buffer.spilling())
-            .map(
-                delivery ->
-                    switch (delivery) {
-                      case Event<Order> event -> "order " + event.value().id();
-                      case Delivery.Missed<Order> gap -> "missed " + gap.count();
-                      case Delivery.Unreadable<Order> bad -> "unreadable, from " + bad.from();
-                    });
+        orders.consumer().source().map(message -> "order " + message.value().id());
     return lines;
   }
 

@@ -60,6 +60,7 @@ public final class DurableOrders {
             .consumer("billing")
             .concurrency(16)
             .retry(5, Duration.ofSeconds(1))
+            .giveUpOn(failure -> failure instanceof IllegalArgumentException)
             .start(message -> charge.accept(message.value()));
 
     orders.deadLetters("billing").start(dead -> System.err.println(dead.value().reason()));

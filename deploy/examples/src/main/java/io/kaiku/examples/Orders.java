@@ -17,7 +17,9 @@ public final class Orders {
         EventBus.builder().dataCentre(dataCentre).listen(listen).seeds(seeds).startBlocking();
 
     EventTopic<Order> orders = bus.topic("orders", Codec.json(Order.class));
-    orders.subscribe(event -> System.out.println(event.dataCentre() + " sold " + event.value()));
+    orders
+        .consumer()
+        .start(message -> System.out.println(message.dataCentre() + " sold " + message.value()));
 
     orders
         .publish(new Order("42", 19_99))

@@ -1,8 +1,6 @@
 package io.kaiku.examples;
 
-import io.kaiku.streams.bus.Event;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.bus.EventHandler;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.Overflow;
@@ -14,7 +12,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * A subscriber that is slower than its topic. It keeps the newest events and counts those that it
  * missed.
  */
-final class SlowReader implements EventHandler<String> {
+final class SlowReader {
   final AtomicLong read = new AtomicLong();
   final AtomicLong missed = new AtomicLong();
   private final Semaphore permits;
@@ -27,17 +25,14 @@ final class SlowReader implements EventHandler<String> {
   /** Subscribes with a buffer of ten events. */
   Subscription subscribe(EventBus bus, String topic) {
     Buffer ten = Buffer.of(Overflow.DROP_OLDEST).withEvents(10);
-    return bus.topic(topic, Codec.utf8()).subscribe(ten, this);
-  }
-
-  @Override
-  public void on(Event<String> event) throws InterruptedException {
-    permits.acquire();
-    read.incrementAndGet();
-  }
-
-  @Override
-  public void missed(long count) {
-    missed.addAndGet(count);
+    return bus.topic(topic, Codec.utf8())
+        .consumer()
+        .buffer(ten)
+        .onMissed(missed::addAndGet)
+        .start(
+            message -> {
+              permits.acquire();
+              read.incrementAndGet();
+            });
   }
 }

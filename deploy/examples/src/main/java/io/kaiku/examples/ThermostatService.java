@@ -19,7 +19,9 @@ final class ThermostatService {
             .keep("commands")
             .startBlocking();
     EventBus bus = EventBus.of(gateway);
-    bus.topic("readings", Codec.utf8()).subscribe(event -> onReading.accept(event.value()));
+    bus.topic("readings", Codec.utf8())
+        .consumer()
+        .start(message -> onReading.accept(message.value()));
     bus.topic("commands", Codec.utf8()).durable().publish("19").toCompletableFuture().join();
     return gateway;
   }

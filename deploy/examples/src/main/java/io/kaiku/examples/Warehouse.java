@@ -12,7 +12,8 @@ public final class Warehouse {
   static EventBus start(String address) {
     EventBus bus = EventBus.builder().dataCentre("eu").listen(address).startBlocking();
     bus.topic("orders", Codec.json(Order.class))
-        .subscribe(event -> System.out.println(event.value() + " from " + event.dataCentre()));
+        .consumer()
+        .start(message -> System.out.println(message.value() + " from " + message.dataCentre()));
     return bus;
   }
 

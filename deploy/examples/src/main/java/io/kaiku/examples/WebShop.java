@@ -64,7 +64,8 @@ public final class WebShop {
     EventTopic<Shipment> shipments =
         bus.topic("shipments", Codec.json(Shipment.class), ownEventsOnly);
     bus.topic("orders", Codec.json(Order.class), TopicRules.signed().withMaxBytes(256))
-        .subscribe(event -> ship(event.value(), event.from(), shipments));
+        .consumer()
+        .start(message -> ship(message.value(), message.from(), shipments));
     return bus;
   }
 

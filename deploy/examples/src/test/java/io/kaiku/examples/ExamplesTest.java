@@ -7,6 +7,7 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -23,6 +24,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import org.apache.pekko.Done;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -109,6 +112,7 @@ class ExamplesTest {
       var firstLine = BusRecipes.describe(orders).runWith(Sink.head(), subscriber.peer().system());
       var plain = BusRecipes.subscribe(orders, handled::add);
       var unused = BusRecipes.subscribeWithGaps(orders, handled::add, () -> {});
+      BusRecipes.subscribeWithRetries(orders, handled::add);
       var unvalidated = publisher.topic("orders", Codec.json(BusRecipes.Order.class));
       await(unvalidated.ready());
       await(unvalidated.publish(new BusRecipes.Order("free", 0)));
@@ -117,7 +121,7 @@ class ExamplesTest {
       // The source subscribes asynchronously, and so may miss the first orders.
       awaitCondition(
           () -> await(BusRecipes.publish(publisher)) && firstLine.toCompletableFuture().isDone());
-      awaitCondition(() -> plain.counts().delivered() > 0 && handled.size() >= 2);
+      awaitCondition(() -> plain.counts().delivered() > 0 && handled.size() >= 3);
 
       assertThat(await(firstLine)).isEqualTo("order 42");
       assertThat(handled).containsOnly(new BusRecipes.Order("42", 1_999));
@@ -235,6 +239,42 @@ class ExamplesTest {
       awaitCondition(() -> reader.read.get() + reader.missed.get() == 100);
 
       assertThat(reader.missed.get()).isGreaterThanOrEqualTo(89);
+    }
+  }
+
+  @Test
+  void everyKindOfConsumerHandlesAStoredOrderAndBillingSkipsIt(@TempDir Path data) {
+    var order = new DurableOrders.Order("42", 1_999);
+    List<DurableOrders.Order> handled = new CopyOnWriteArrayList<>();
+    Function<DurableOrders.Order, CompletionStage<Done>> handle =
+        value -> {
+          handled.add(value);
+          return CompletableFuture.completedStage(Done.done());
+        };
+    try (EventBus bus =
+        EventBus.builder().listen().dataFolder(data).keep("orders").startBlocking()) {
+      var orders = bus.topic("orders", Codec.json(DurableOrders.Order.class)).durable();
+      DurableRecipes.consumeInEachMode(orders.live(), message -> handled.add(message.value()));
+      DurableRecipes.consumeBatches(orders, handled::addAll);
+      DurableRecipes.acknowledgeLater(orders, handle);
+      var unused = DurableRecipes.stream(bus, orders, handle);
+      Billing.subscribe(bus, 1_000);
+      var reason = new CompletableFuture<String>();
+      await(
+          orders
+              .deadLetters("billing")
+              .start(dead -> reason.complete(dead.value().reason()))
+              .ready());
+
+      await(orders.publish(order, Meta.key("acme")));
+      awaitCondition(
+          () -> {
+            DurableRecipes.skipBlockedEvents(orders, "acme");
+            return reason.isDone() && handled.size() >= 6;
+          });
+
+      assertThat(handled).hasSize(6).containsOnly(order);
+      assertThat(await(reason)).contains("the order exceeds the limit");
     }
   }
 
