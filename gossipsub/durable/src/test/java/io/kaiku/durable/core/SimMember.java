@@ -126,7 +126,7 @@ final class SimMember
       case MemberEvent.Stuck() -> waiting = "stuck";
       case MemberEvent.Waiting(String cause) -> waiting = cause;
       case MemberEvent.Ready() -> ready = true;
-      case MemberEvent.RolesDiffer roles -> throw new AssertionError(roles);
+      case MemberEvent.RolesDiffer roles -> failure = roles.toString();
       case MemberEvent.Stopped() -> stopped = true;
       case MemberEvent.Failed failed -> failure = failed.cause();
     }
