@@ -32,23 +32,12 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Runs the contract for each kind of consumer. The tests share two buses, and each has a topic. */
+/** Runs the contract for each kind of consumer. The tests share buses, and each has a topic. */
 @Execution(ExecutionMode.SAME_THREAD) // The byte limits are measured on a shared connection.
 class ConsumerContractTest {
   private static final MemoryBuses BUSES = new MemoryBuses();
-  private static final int KEPT_TOPICS = 26;
   private static final AtomicInteger LIVE_TOPICS = new AtomicInteger();
-  private static final AtomicInteger STORED_TOPICS = new AtomicInteger();
-
-  private static EventBus keeper;
-  private static EventBus service;
-
-  @BeforeAll
-  static void start(@TempDir Path directory) {
-    List<String> kept = IntStream.range(0, KEPT_TOPICS).mapToObj(i -> "stored" + i).toList();
-    keeper = BUSES.start("eu", Orders.keptIn(directory) + "durable.keep = " + kept);
-    service = BUSES.start("eu", "", keeper);
-  }
+  private static final EventBus LONE = BUSES.start("eu", "");
 
   @AfterAll
   static void close() {
@@ -62,7 +51,7 @@ class ConsumerContractTest {
   @Nested
   class Serial extends LiveConsumerContract {
     Serial() {
-      super(service, liveTopic(), Calls.SERIAL, Closing.DISCARDS);
+      super(LONE, liveTopic(), Calls.SERIAL, Closing.DISCARDS);
     }
 
     @Override
@@ -120,7 +109,7 @@ class ConsumerContractTest {
   @Nested
   class Concurrent extends LiveConsumerContract {
     Concurrent() {
-      super(service, liveTopic(), Calls.BY_KEY, Closing.DRAINS);
+      super(LONE, liveTopic(), Calls.BY_KEY, Closing.DRAINS);
     }
 
     @Override
@@ -157,7 +146,7 @@ class ConsumerContractTest {
   @Nested
   class Group extends LiveConsumerContract {
     Group() {
-      super(service, liveTopic(), Calls.BY_KEY, Closing.DRAINS);
+      super(LONE, liveTopic(), Calls.BY_KEY, Closing.DRAINS);
     }
 
     @Override
@@ -173,7 +162,14 @@ class ConsumerContractTest {
 
   /** A consumer that reads from the keeper. Its byte limit includes a page that is on its way. */
   abstract static class FromKeeper extends ConsumerContract {
-    private final String name = "stored" + STORED_TOPICS.getAndIncrement();
+    /** At least the number of tests. */
+    private static final int KEPT_TOPICS = 13;
+
+    private static final AtomicInteger USED_TOPICS = new AtomicInteger();
+    private static EventBus keeper;
+    private static EventBus service;
+
+    private final String name = "stored" + USED_TOPICS.getAndIncrement();
     private final DurableTopic<Bytes> payloads = keeper.topic(name, Codec.bytes()).durable();
     private final long receivedBefore = receivedBytes();
 
@@ -181,6 +177,20 @@ class ConsumerContractTest {
 
     FromKeeper(Policies policies) {
       super(policies);
+    }
+
+    @BeforeAll
+    static void startBuses(@TempDir Path directory) {
+      List<String> kept = IntStream.range(0, KEPT_TOPICS).mapToObj(i -> "stored" + i).toList();
+      USED_TOPICS.set(0);
+      keeper = BUSES.start("eu", Orders.keptIn(directory) + "durable.keep = " + kept);
+      service = BUSES.start("eu", "", keeper);
+    }
+
+    @AfterAll
+    static void stopBuses() {
+      service.close();
+      keeper.close();
     }
 
     private static long receivedBytes() {
