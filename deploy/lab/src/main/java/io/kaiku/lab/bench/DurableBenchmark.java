@@ -33,9 +33,9 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "durable",
     description =
-        "Acknowledged events of 1 KiB on a durable topic, a subscriber's catch-up, and a keeper's"
-            + " restart. All events are read back, and a run in which one is missed, duplicated or"
-            + " reordered has no result.")
+        "Acknowledged events of 1 KiB on a durable topic, a subscriber's catch-up, a concurrent"
+            + " handler, and a keeper's restart. All events are read back, and a run in which one"
+            + " is missed, duplicated or reordered has no result.")
 final class DurableBenchmark implements Callable<Integer>, Measurable {
   @Option(
       names = "--against",
@@ -68,9 +68,10 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
       names = "--only",
       split = ",",
       paramLabel = "WORKLOAD",
-      defaultValue = "throughput,latency,catch-up,restart",
+      defaultValue = "throughput,latency,catch-up,concurrent,restart",
       description =
-          "The workloads to run; restart has one keeper and no rivals (default: ${DEFAULT-VALUE}).")
+          "The workloads to run; concurrent and restart have no rivals, and restart has one keeper"
+              + " (default: ${DEFAULT-VALUE}).")
   private List<String> only = new ArrayList<>();
 
   @Mixin private final DurableOptions options = new DurableOptions();
@@ -100,6 +101,7 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
         "--only", only, Stream.of(DurableWorkload.values()).map(DurableWorkload::label).toList());
     Set<DurableWorkload> workloads = EnumSet.allOf(DurableWorkload.class);
     workloads.removeIf(workload -> !only.contains(workload.label()));
+    boolean concurrent = workloads.remove(DurableWorkload.CONCURRENT);
     boolean restarts = workloads.remove(DurableWorkload.RESTART);
     List<DurableSystem> rivals =
         Stream.of(DurableSystem.values())
@@ -116,6 +118,14 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
     if (!workloads.isEmpty()) {
       for (Setup setup : setups(rivals)) {
         measure(setup, workloads, credentials);
+      }
+    }
+    if (concurrent) {
+      if (options.hasConcurrentTarget()) {
+        results.setMinimum(DurableWorkload.CONCURRENT_RATE, DurableWorkload.CONCURRENT_TARGET);
+      }
+      for (Setup setup : setups(List.of())) {
+        measure(setup, EnumSet.of(DurableWorkload.CONCURRENT), credentials);
       }
     }
     if (restarts) {
@@ -175,6 +185,8 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
             .put("windowMiB", options.windowMiB)
             .put("roundTripMs", options.roundTripMs)
             .put("backlogMiB", options.backlogMiB)
+            .put("concurrency", options.concurrency)
+            .put("handlerMs", options.handlerMs)
             .put("storeMiB", options.storeMiB)
             .put("fileSystem", fileSystem)
             .put("jvmOptions", options.jvmOptions)

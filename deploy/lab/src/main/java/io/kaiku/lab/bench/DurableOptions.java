@@ -10,6 +10,9 @@ import picocli.CommandLine.Option;
 
 /** The options of {@code kaiku bench durable} that apply to each of its runs. */
 final class DurableOptions {
+  private static final int TARGET_CONCURRENCY = 1_000;
+  private static final int TARGET_HANDLER_MS = 100;
+
   @Option(
       names = "--seconds",
       converter = TimeConverter.WholeSeconds.class,
@@ -49,6 +52,23 @@ final class DurableOptions {
   int backlogMiB;
 
   @Option(
+      names = "--concurrency",
+      paramLabel = "N",
+      defaultValue = "" + TARGET_CONCURRENCY,
+      description =
+          "Calls of the concurrent handler at a time, 1 to 4096 (default: ${DEFAULT-VALUE}).")
+  int concurrency;
+
+  @Option(
+      names = "--handler-ms",
+      paramLabel = "N",
+      defaultValue = "" + TARGET_HANDLER_MS,
+      description =
+          "How long each of these calls waits, 0 to 1000 (default: ${DEFAULT-VALUE}). The handler"
+              + " gets work for --seconds, but at most --backlog-mib.")
+  int handlerMs;
+
+  @Option(
       names = "--store-mib",
       paramLabel = "N",
       defaultValue = "10240",
@@ -73,12 +93,19 @@ final class DurableOptions {
               + " with a name such as kaiku-3-keeper2.")
   List<String> jvmOptions = new ArrayList<>();
 
+  /** Returns whether {@link DurableWorkload#CONCURRENT_TARGET} applies. */
+  boolean hasConcurrentTarget() {
+    return concurrency == TARGET_CONCURRENCY && handlerMs == TARGET_HANDLER_MS;
+  }
+
   void validate(CommandSpec spec) {
     OptionChecks.check(spec, "--seconds", seconds, 1, 600);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, 600);
     OptionChecks.check(spec, "--window-mib", windowMiB, 1, 64);
     OptionChecks.check(spec, "--round-trip-ms", roundTripMs, 0, 1_000);
     OptionChecks.check(spec, "--backlog-mib", backlogMiB, 1, 16_384);
+    OptionChecks.check(spec, "--concurrency", concurrency, 1, 4_096);
+    OptionChecks.check(spec, "--handler-ms", handlerMs, 0, 1_000);
     OptionChecks.check(spec, "--store-mib", storeMiB, 10, 32_768);
     OptionChecks.require(
         spec,

@@ -25,10 +25,15 @@ final class DurableResults implements Figures {
       Map.of(BusWorkload.RATE, 1.5, BusWorkload.P99, 1.0, DurableWorkload.CATCH_UP_RATE, 1.0);
 
   private final Map<Setup, Map<Metric, Double>> figures = new LinkedHashMap<>();
+  private final Map<Metric, Integer> minimums = new HashMap<>();
   private final List<String> failures = new ArrayList<>();
 
   /** A figure of all setups with one number of copies. */
   private record Row(int copies, Metric metric, Map<Setup, Double> values) {
+    boolean reaches(int minimum) {
+      return values.values().stream().allMatch(value -> value >= minimum);
+    }
+
     /**
      * Returns the ratio to the best rival that syncs, rounded down. It is above 1 if Kaiku is
      * better.
@@ -47,6 +52,11 @@ final class DurableResults implements Figures {
 
   void add(Setup setup, Map<Metric, Double> values) {
     figures.computeIfAbsent(setup, key -> new LinkedHashMap<>()).putAll(values);
+  }
+
+  /** Sets the target of a figure that has no rivals. */
+  void setMinimum(Metric metric, int minimum) {
+    minimums.put(metric, minimum);
   }
 
   void addFailure(Setup setup, String reason) {
@@ -110,6 +120,10 @@ final class DurableResults implements Figures {
                   json.put("target", target).put("met", ratio >= target);
                 }
               });
+      Integer minimum = minimums.get(row.metric);
+      if (minimum != null) {
+        json.put("minimum", minimum).put("met", row.reaches(minimum));
+      }
       all.add(json);
     }
     return JsonFields.document()
@@ -145,7 +159,11 @@ final class DurableResults implements Figures {
     return lines;
   }
 
-  private static String comparison(Row row) {
+  private String comparison(Row row) {
+    Integer minimum = minimums.get(row.metric);
+    if (minimum != null) {
+      return "(" + text(minimum) + (row.reaches(minimum) ? " met)" : " NOT met)");
+    }
     if (row.ratio().isEmpty()) {
       return "";
     }

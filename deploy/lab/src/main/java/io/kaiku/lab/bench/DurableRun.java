@@ -82,12 +82,13 @@ final class DurableRun implements AutoCloseable {
       TlsCredentials credentials)
       throws IOException {
     try (var run = new DurableRun(setup, options, credentials)) {
-      run.start(workloads.contains(DurableWorkload.RESTART) ? 0 : options.roundTripMs);
+      run.start(workloads);
       for (DurableWorkload workload : workloads) {
         switch (workload) {
           case CATCH_UP -> run.catchUp();
           case THROUGHPUT -> run.throughput();
           case LATENCY -> run.latency();
+          case CONCURRENT -> run.concurrent();
           case RESTART -> run.restart();
         }
       }
@@ -102,7 +103,8 @@ final class DurableRun implements AutoCloseable {
     }
   }
 
-  private void start(int roundTripMs) throws IOException {
+  private void start(Set<DurableWorkload> workloads) throws IOException {
+    int roundTripMs = workloads.contains(DurableWorkload.RESTART) ? 0 : options.roundTripMs;
     if (setup.system() == DurableSystem.KAIKU) {
       for (int index = 0; index < setup.copies(); index++) {
         Path key = DurableWorker.keyOf(Files.createDirectory(directoryOf(index)));
@@ -126,6 +128,9 @@ final class DurableRun implements AutoCloseable {
     }
     publisher = startWorker("publisher", List.of());
     publisher.execute("create " + options.windowMiB * EVENTS_PER_MIB);
+    if (workloads.contains(DurableWorkload.CONCURRENT)) {
+      publisher.execute("use-keys");
+    }
     publishUpTo(1);
   }
 
@@ -185,6 +190,25 @@ final class DurableRun implements AutoCloseable {
       figures.put(DurableWorkload.CATCH_UP_CPU, cpu * 1e6 / (double) backlog);
       figures.put(DurableWorkload.CATCH_UP_P99, stopPacing().percentile(99));
       read(subscriber, published);
+      requireProxied(subscriber);
+    }
+  }
+
+  /** Times a new subscriber with a concurrent handler, on a backlog that has many keys. */
+  private void concurrent() throws IOException {
+    long backlog = (long) options.backlogMiB * EVENTS_PER_MIB;
+    if (options.handlerMs > 0) {
+      backlog =
+          Math.min(backlog, options.seconds * 1_000L * options.concurrency / options.handlerMs);
+    }
+    publishUpTo(backlog);
+    try (WorkerProcess subscriber = startWorker("subscriber", SMALL_HEAP)) {
+      double cpuBefore = cpuSeconds() + subscriber.cpuSeconds();
+      subscriber.execute("subscribe-by-key " + options.concurrency + ' ' + options.handlerMs);
+      long nanos = read(subscriber, backlog).path("nanos").asLong();
+      double cpu = cpuSeconds() + subscriber.cpuSeconds() - cpuBefore;
+      figures.put(DurableWorkload.CONCURRENT_RATE, (double) backlog * 1e9 / (double) nanos);
+      figures.put(DurableWorkload.CONCURRENT_CPU, cpu * 1e6 / (double) backlog);
       requireProxied(subscriber);
     }
   }

@@ -10,10 +10,14 @@ enum DurableWorkload {
   THROUGHPUT,
   LATENCY,
   CATCH_UP,
+  CONCURRENT,
   RESTART;
 
   /** The events a second whose latency is measured, and of the live traffic during a catch-up. */
   static final int LIVE_RATE = 1_000;
+
+  /** The least events a second with the default handler, which allows 10,000. */
+  static final int CONCURRENT_TARGET = 8_000;
 
   static final Metric RATE_CPU = new Metric("cpuMicrosPerEvent", "CPU µs/event", false);
   static final Metric CATCH_UP_RATE = new Metric("catchUpMiBPerSecond", "catch-up MiB/s", true);
@@ -21,6 +25,10 @@ enum DurableWorkload {
       new Metric("catchUpCpuMicrosPerEvent", "catch-up CPU µs/event", false);
   static final Metric CATCH_UP_P99 =
       new Metric("catchUpP99Micros", "p99 µs during catch-up", false);
+  static final Metric CONCURRENT_RATE =
+      new Metric("concurrentEventsPerSecond", "concurrent events/s", true);
+  static final Metric CONCURRENT_CPU =
+      new Metric("concurrentCpuMicrosPerEvent", "concurrent CPU µs/event", false);
   static final Metric RESTART_TIME = new Metric("restartMillis", "restart ms", false);
   static final Metric HEAP_AT_TENTH =
       new Metric("heapMiBAtTenth", "heap MiB, tenth of store", false);

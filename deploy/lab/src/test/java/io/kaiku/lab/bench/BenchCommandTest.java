@@ -34,7 +34,8 @@ class BenchCommandTest {
         "bus --jvm-option Xmx1g    | --jvm-option must start with a hyphen, not Xmx1g",
         "durable --against pekko   | --against accepts nats, kafka, not pekko",
         "durable --copies 2        | --copies accepts 1, 3, not 2",
-        "durable --only replay     | --only accepts throughput, latency, catch-up, restart",
+        "durable --only replay     | --only accepts throughput, latency, catch-up, concurrent,"
+            + " restart",
         "durable --directory none  | --directory must be a writable directory, not none",
         "soak --seconds 0          | --seconds must be from 1 to 86400, not 0",
         "soak --warm-up 3600       | --warm-up must be from 0 to 3599, not 3600",

@@ -29,7 +29,12 @@ class DurableBenchmarkTest {
       JsonNode figures = new JsonMapper().readTree(bench.output()).path("figures");
 
       assertThat(figures.findValuesAsText("figure"))
-          .contains("catchUpMiBPerSecond", "eventsPerSecond", "p99Micros", "restartMillis");
+          .contains(
+              "catchUpMiBPerSecond",
+              "concurrentEventsPerSecond",
+              "eventsPerSecond",
+              "p99Micros",
+              "restartMillis");
       for (String system : List.of("kaiku", "nats", "kafka")) {
         assertThat(figures.findValues(system))
             .hasSizeGreaterThanOrEqualTo(7)

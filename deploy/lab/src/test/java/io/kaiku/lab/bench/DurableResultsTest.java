@@ -35,6 +35,18 @@ class DurableResultsTest {
   }
 
   @Test
+  void comparesAFigureWithoutRivalsWithItsMinimum() {
+    var rate = DurableWorkload.CONCURRENT_RATE;
+    results.setMinimum(rate, 8_000);
+    results.add(new Setup(DurableSystem.KAIKU, true, 1), Map.of(rate, 8_000.0));
+    results.add(new Setup(DurableSystem.KAIKU, true, 3), Map.of(rate, 7_999.0));
+
+    assertThat(results.lines().get(1)).endsWith("8,000  (8,000 met)");
+    assertThat(results.lines().get(2)).endsWith("7,999  (8,000 NOT met)");
+    assertThat(results.json().json()).contains("7999.0,\"minimum\":8000,\"met\":false");
+  }
+
+  @Test
   void reportsAFailedRun() {
     results.addFailure(new Setup(DurableSystem.NATS, false, 3), "1 missed");
 

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,7 +33,7 @@ public final class DurableWorker {
   private @Nullable AcknowledgedLoad load;
   private @Nullable FutureTask<List<Long>> pacing;
   private volatile boolean stopsPacing;
-  private @Nullable ReadBack readBack;
+  private @Nullable LongFunction<JsonFields> awaitRead;
 
   private DurableWorker(LogClient client) {
     this.client = client;
@@ -125,11 +126,18 @@ public final class DurableWorker {
         return published().put("eachNanos", latencies);
       }
       case "subscribe" -> {
-        readBack = new ReadBack(numbers.getFirst());
+        var readBack = new ReadBack(numbers.getFirst());
+        awaitRead = readBack::await;
         client.subscribe("reader" + ProcessHandle.current().pid(), readBack);
       }
+      case "use-keys" -> ((KaikuLog) client).useKeys();
+      case "subscribe-by-key" -> {
+        var readBack = new KeyedReadBack(numbers.get(1));
+        awaitRead = readBack::await;
+        ((KaikuLog) client).subscribe("by-key", Math.toIntExact(numbers.get(0)), readBack);
+      }
       case "read" -> {
-        return Objects.requireNonNull(readBack).await(numbers.getFirst());
+        return Objects.requireNonNull(awaitRead).apply(numbers.getFirst());
       }
       case "stored" -> {
         return JsonFields.event("stored").put("events", client.storedByAll(load().published()));

@@ -2,10 +2,12 @@ package io.kaiku.lab.bench.durable;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.lab.bench.bus.Payload;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.LogStatus;
+import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -17,6 +19,7 @@ final class KaikuLog implements LogClient {
   private final DurableTopic<Bytes> topic;
   private final EventBus bus;
   private final List<String> keepers;
+  private boolean usesKeys;
 
   /** Starts a bus that connects to the keepers at these addresses. */
   KaikuLog(EventBusBuilder builder, List<String> keepers) {
@@ -39,6 +42,11 @@ final class KaikuLog implements LogClient {
         .count();
   }
 
+  /** Gives later events the keys that a {@link KeyedReadBack} expects. */
+  void useKeys() {
+    usesKeys = true;
+  }
+
   @Override
   public void createTopic() {}
 
@@ -46,9 +54,15 @@ final class KaikuLog implements LogClient {
   public CompletionStage<?> publish(List<byte[]> payloads) {
     for (byte[] payload : payloads.subList(0, payloads.size() - 1)) {
       // The bus logs a failure, and the subscriber counts the event as missed.
-      var unused = topic.publish(Bytes.wrap(payload));
+      var unused = publishOne(payload);
     }
-    return topic.publish(Bytes.wrap(payloads.getLast()));
+    return publishOne(payloads.getLast());
+  }
+
+  private CompletionStage<?> publishOne(byte[] payload) {
+    Meta meta =
+        usesKeys ? Meta.key("k" + KeyedReadBack.keyOf(Payload.sequence(payload, 0))) : Meta.none();
+    return topic.publish(Bytes.wrap(payload), meta);
   }
 
   @Override
@@ -61,9 +75,15 @@ final class KaikuLog implements LogClient {
 
   @Override
   public void subscribe(String name, Handler handler) {
+    subscribe(name, 1, handler);
+  }
+
+  /** Subscribes with a handler that runs for several keys at a time. */
+  void subscribe(String name, int concurrency, Handler handler) {
     var unused =
         topic
             .consumer(name)
+            .concurrency(concurrency)
             .start(
                 message -> {
                   Bytes payload = message.value();

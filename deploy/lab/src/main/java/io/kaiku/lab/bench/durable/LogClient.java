@@ -9,7 +9,7 @@ import java.util.concurrent.CompletionStage;
 interface LogClient {
   String TOPIC = "bench";
 
-  /** Receives payloads, one at a time. */
+  /** Receives payloads, one at a time for each key. */
   @FunctionalInterface
   interface Handler {
     void on(byte[] array, int offset, int size);

@@ -45,9 +45,17 @@ final class ReadBack implements LogClient.Handler {
    * far.
    */
   JsonFields await(long events) {
+    awaitCount(highest, events);
+    return checker
+        .faults(events)
+        .addTo(JsonFields.event("read").put("nanos", lastNanos - firstNanos));
+  }
+
+  /** Waits until a count has reached a number of events, or has stalled. */
+  static void awaitCount(AtomicLong count, long events) {
     long seen = -1;
     long movedNanos = 0;
-    for (long now = highest.get(); now < events; now = highest.get()) {
+    for (long now = count.get(); now < events; now = count.get()) {
       if (now != seen) {
         seen = now;
         movedNanos = System.nanoTime();
@@ -56,8 +64,5 @@ final class ReadBack implements LogClient.Handler {
       }
       LockSupport.parkNanos(POLL_NANOS);
     }
-    return checker
-        .faults(events)
-        .addTo(JsonFields.event("read").put("nanos", lastNanos - firstNanos));
   }
 }
