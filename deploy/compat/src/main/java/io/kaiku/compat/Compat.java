@@ -120,6 +120,12 @@ public final class Compat {
               MixedFleet.faults(current, release.build()));
         }
       }
+      if (full && release.samples().exist()) {
+        report(
+            release,
+            "mixed keepers and consumers with failing events",
+            MixedFailures.faults(current, release.build()));
+      }
       Path networkKey = release.files().resolve("network.key");
       if (full && Files.exists(networkKey)) {
         String settings =

@@ -1,17 +1,12 @@
 package io.kaiku.compat;
 
 import io.kaiku.compat.probe.FleetMember;
-import io.kaiku.streams.Keys;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 
@@ -20,60 +15,34 @@ import java.util.stream.IntStream;
  * them on their data directories: one is upgraded, and another is rolled back. Each version has the
  * majority of the keepers at some time. No event may be lost, and every replica must do its share.
  */
-final class MixedFleet implements AutoCloseable {
+final class MixedFleet {
   private static final List<String> CONSUMERS = List.of("durable", "group");
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
-  private final Path directory;
-  private final String settings;
-  private final SortedMap<String, ProbeProcess> replicas = new TreeMap<>();
+  private final SortedMap<String, ProbeProcess> replicas;
   private final List<String> published = new ArrayList<>();
   private final List<String> faults = new ArrayList<>();
   private int rounds;
 
-  private MixedFleet(Path directory) throws IOException {
-    this.directory = directory;
-    List<String> keepers = new ArrayList<>();
-    for (String name : List.of("a", "b", "c")) {
-      Path key = Files.createDirectories(directory.resolve(name)).resolve("key");
-      keepers.add(Keys.plain(key).loadOrCreate().peerId().toString());
-    }
-    settings =
-        "kaiku.durable.topics.orders { version = 1, delay-leases = off, keepers.eu = "
-            + keepers
-            + " }";
+  private MixedFleet(SortedMap<String, ProbeProcess> replicas) {
+    this.replicas = replicas;
   }
 
   /** Returns one line for each fault. */
   static List<String> faults(Build current, Build release) throws Exception {
     try (var work = new WorkDirectory();
-        var fleet = new MixedFleet(work.path())) {
-      fleet.start("a", release);
-      fleet.start("b", release);
-      fleet.start("c", current);
+        var replicas = new Replicas(FleetMember.class, work.path())) {
+      var fleet = new MixedFleet(replicas.running());
+      replicas.start("a", release);
+      replicas.start("b", release);
+      replicas.start("c", current);
       fleet.check("mixed");
-      fleet.start("b", current);
+      replicas.start("b", current);
       fleet.check("upgraded");
-      fleet.start("c", release);
+      replicas.start("c", release);
       fleet.check("rolled-back");
       return fleet.faults;
     }
-  }
-
-  /** Starts a replica, after it has stopped any running one with that name. */
-  private void start(String name, Build build) throws Exception {
-    try (ProbeProcess previous = replicas.remove(name)) {
-      if (previous != null) {
-        previous.finish();
-      }
-    }
-    List<String> arguments =
-        new ArrayList<>(List.of(name, directory.resolve(name).toString(), settings));
-    for (ProbeProcess seed : replicas.values()) {
-      arguments.add(seed.await("address"));
-    }
-    replicas.put(
-        name, ProbeProcess.probe(build, FleetMember.class, arguments.toArray(String[]::new)));
   }
 
   private void check(String phase) throws Exception {
@@ -91,12 +60,12 @@ final class MixedFleet implements AutoCloseable {
     List<String> events = publishRound();
     for (var entry : replicas.entrySet()) {
       ProbeProcess replica = entry.getValue();
-      execute(replica, "call " + phase);
+      replica.execute("call " + phase);
       compare(
           phase + ", calls of " + entry.getKey(),
           List.copyOf(replicas.keySet()),
           replica.printed("response " + phase));
-      execute(replica, "replay " + phase);
+      replica.execute("replay " + phase);
       compare(
           phase + ", replay of " + entry.getKey(), published, replica.printed("replayed " + phase));
     }
@@ -111,7 +80,7 @@ final class MixedFleet implements AutoCloseable {
     rounds++;
     for (var replica : replicas.entrySet()) {
       String prefix = replica.getKey() + rounds;
-      execute(replica.getValue(), "publish " + prefix);
+      replica.getValue().execute("publish " + prefix);
       IntStream.range(0, FleetMember.EVENTS).forEach(i -> events.add(prefix + "-" + i));
     }
     published.addAll(events);
@@ -156,17 +125,7 @@ final class MixedFleet implements AutoCloseable {
     MixedBus.differences(expected, actual).forEach(fault -> faults.add(what + ": " + fault));
   }
 
-  private static void execute(ProbeProcess replica, String command) throws Exception {
-    replica.send(command);
-    replica.await("done " + command);
-  }
-
   private static void pause(Duration duration) {
     LockSupport.parkNanos(duration.toNanos());
-  }
-
-  @Override
-  public void close() {
-    replicas.values().forEach(ProbeProcess::close);
   }
 }

@@ -83,6 +83,15 @@ final class ProbeProcess implements AutoCloseable {
     child.send(line);
   }
 
+  /** Sends a line, and waits until the program has printed it after the word {@code done}. */
+  void execute(String line) throws IOException, InterruptedException {
+    int before = printed("done").size();
+    send(line);
+    if (!await("done", done -> done.size() > before, TIMEOUT)) {
+      throw failure("did not finish '" + line + "'");
+    }
+  }
+
   /**
    * Closes the process's standard input, reads all its output, and fails unless the process exits
    * successfully.

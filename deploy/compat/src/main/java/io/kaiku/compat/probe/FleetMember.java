@@ -50,15 +50,8 @@ public final class FleetMember {
 
   public static void main(String[] args) throws IOException {
     Codec<Text> codec = Codec.json(Text.class);
-    try (EventBus bus =
-            EventBus.builder()
-                .listen(LOOPBACK)
-                .dataFolder(Path.of(args[1]))
-                .config(args[2])
-                .seeds(Arrays.copyOfRange(args, 3, args.length))
-                .startBlocking();
+    try (EventBus bus = start(args);
         var in = new BufferedReader(new InputStreamReader(System.in, UTF_8))) {
-      print("address", addressOf(bus.peer()));
       RequestTopic<Text, Text> names = bus.requests("names", codec, codec);
       names.respond(request -> new Text(request.value().text() + " " + args[0]));
       EventTopic<Text> jobs = bus.topic("jobs", codec);
@@ -91,6 +84,19 @@ public final class FleetMember {
         }
       }
     }
+  }
+
+  /** Starts the bus that the arguments describe, and prints its address. */
+  static EventBus start(String[] args) {
+    EventBus bus =
+        EventBus.builder()
+            .listen(LOOPBACK)
+            .dataFolder(Path.of(args[1]))
+            .config(args[2])
+            .seeds(Arrays.copyOfRange(args, 3, args.length))
+            .startBlocking();
+    print("address", addressOf(bus.peer()));
+    return bus;
   }
 
   private static void publish(DurableTopic<Text> orders, EventTopic<Text> jobs, String prefix) {
