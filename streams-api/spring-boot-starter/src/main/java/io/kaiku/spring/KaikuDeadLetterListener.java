@@ -14,7 +14,8 @@ import java.lang.annotation.Target;
  *
  * <p>Dead letters are stored, and replicas share them. If the method throws, it is called again
  * without a limit. With the message, {@link io.kaiku.streams.bus.DurableTopic#retryDeadLetters} has
- * the event handled again; see {@link KaikuTemplate#durableTopic}.
+ * the event handled again; see {@link KaikuTemplate#durableTopic}. An {@code @Async} method has one
+ * unsettled message at a time.
  *
  * @see io.kaiku.streams.bus.DurableTopic#deadLetters(String)
  */

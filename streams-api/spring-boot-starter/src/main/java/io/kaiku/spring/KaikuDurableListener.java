@@ -63,7 +63,9 @@ public @interface KaikuDurableListener {
 
   /**
    * Returns how many {@link io.kaiku.streams.bus.AcknowledgeableMessage}s may be unsettled at a
-   * time, up to 4,096. The default of 0 means 256, or the concurrency if that is higher.
+   * time, up to 4,096. The default of 0 means 256, or the concurrency if that is higher. For an
+   * {@code @Async} method it means the concurrency, because the timeout of a message also runs
+   * while that waits in the executor.
    */
   int maxUnacknowledged() default 0;
 
@@ -81,7 +83,8 @@ public @interface KaikuDurableListener {
 
   /**
    * Returns the exceptions that make an event a dead letter without a further attempt. Their
-   * subclasses count, and so do the causes of an exception.
+   * subclasses count, and so do the causes of an exception. The exceptions of an {@code @Async}
+   * method never get here, so it must catch them and settle its message.
    */
   Class<? extends Exception>[] giveUpOn() default {};
 

@@ -66,7 +66,8 @@ public @interface KaikuListener {
 
   /**
    * Returns the exceptions that skip an event without a further attempt. Their subclasses count,
-   * and so do the causes of an exception.
+   * and so do the causes of an exception. The exceptions of an {@code @Async} method never get
+   * here.
    */
   Class<? extends Exception>[] giveUpOn() default {};
 

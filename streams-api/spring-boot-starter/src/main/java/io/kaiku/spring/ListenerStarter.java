@@ -109,6 +109,9 @@ final class ListenerStarter {
             .timeout(durationOf("timeout", options.timeout()));
     if (options.maxUnacknowledged() != 0) {
       consumer.maxUnacknowledged(options.maxUnacknowledged());
+    } else if (listener.isAsync()) {
+      // Further messages would use up their deadlines in the queue of the executor.
+      consumer.maxUnacknowledged(options.concurrency());
     }
     attributes.all("subjects", options.subjects()).forEach(consumer::subject);
     var handler = new ListenerAdapter<>(listener, signature, topic.name(), observations);
@@ -135,10 +138,11 @@ final class ListenerStarter {
     var handler =
         new ListenerAdapter<DeadLetter>(
             listener, signature, topic.deadLetters().name(), observations);
-    consumers.start(
-        topic.deadLetters(),
-        subscription,
-        () -> start(topic.deadLetters(subscription), signature, handler));
+    DurableConsumerBuilder<DeadLetter> consumer = topic.deadLetters(subscription);
+    if (listener.isAsync()) {
+      consumer.maxUnacknowledged(1);
+    }
+    consumers.start(topic.deadLetters(), subscription, () -> start(consumer, signature, handler));
   }
 
   private static <T> DurableConsumer start(

@@ -62,6 +62,7 @@ class ListenerOptionsTest {
     final Inbox<DeadLetter> letters = new Inbox<>();
     final Inbox<Placed> unsettled = new Inbox<>();
     final Inbox<List<String>> lists = new Inbox<>();
+    final Inbox<String> async = new Inbox<>();
     final Inbox<String> live = new Inbox<>();
     final CountDownLatch concurrent = new CountDownLatch(CONCURRENCY);
 
@@ -98,6 +99,12 @@ class ListenerOptionsTest {
       message.retryAfter(Duration.ofHours(message.attempt() < 3 ? 0 : 1), "a secret error");
     }
 
+    @Async
+    @KaikuDurableListener(topic = "async", subscription = "test", concurrency = 2)
+    void holdAsync(AcknowledgeableMessage<String> message) {
+      async.on(message);
+    }
+
     @KaikuListener(topic = "lists", maxBatch = 4)
     void takeLists(List<Message<List<String>>> batch) {
       batch.forEach(lists::on);
@@ -113,7 +120,8 @@ class ListenerOptionsTest {
   @BeforeAll
   static void start() {
     network = new TestNetwork();
-    EventBus bus = network.bus(network.keep("batches", "settled", "concurrent", "stalled"));
+    EventBus bus =
+        network.bus(network.keep("batches", "settled", "concurrent", "stalled", "async"));
     // Events that are stored before the listener starts arrive together.
     DurableTopic<Change> batches = bus.topic("batches", Codec.json(Change.class)).durable();
     for (Change change :
@@ -208,6 +216,23 @@ class ListenerOptionsTest {
                     .isEqualTo("kaiku.process"))
         .map(each -> tag(each, "messaging.operation.name") + " " + tag(each, "outcome"))
         .containsExactly("acknowledge applied", "retry ignored", "giveUp applied");
+  }
+
+  @Test
+  void anAsyncListenerHoldsOnlyAsManyMessagesAsItsConcurrency() {
+    DurableTopic<String> topic = kaiku.durableTopic("async", String.class);
+    for (String key : List.of("a", "b", "c", "d")) {
+      topic.publish(key, Meta.key(key)).toCompletableFuture().join();
+    }
+
+    listeners.async.takeAcknowledgeable().acknowledge();
+    var held =
+        List.of(listeners.async.takeAcknowledgeable(), listeners.async.takeAcknowledgeable());
+    network.awaitSubscription(topic, "test", status -> status.lag() == 3);
+
+    assertThat(listeners.async.size()).isZero();
+    held.forEach(AcknowledgeableMessage::acknowledge);
+    assertThat(listeners.async.takeAcknowledgeable().acknowledge()).isTrue();
   }
 
   @Test
