@@ -210,9 +210,16 @@ public final class DeadLettersCommand extends CommandGroup {
             ExitCode.FAILED,
             Output.count(expired, "dead letter")
                 + " cannot be retried, because the event has expired or the subscription is"
-                + " deleted; `kaiku dead-letters republish` sends a copy to all subscriptions");
+                + " deleted; "
+                + remedyForExpired(selection.firstExpired(), expired));
       }
       return ExitCode.OK;
+    }
+
+    private static String remedyForExpired(List<String> ids, long count) {
+      return "to send copies to all subscriptions, run `kaiku dead-letters republish` with --id "
+          + String.join(" --id ", ids)
+          + (count > ids.size() ? "; `kaiku dead-letters list` shows the others as expired" : "");
     }
   }
 
@@ -221,29 +228,57 @@ public final class DeadLettersCommand extends CommandGroup {
       description =
           "Publish the events of dead letters again, with their keys, subjects and headers. Every"
               + " subscription of the topic receives them again. The dead letters stay listed until"
-              + " they expire. Prefer `retry` while the events are stored.")
+              + " they expire. --from omits those that are resolved or being retried. Prefer"
+              + " `retry` while the events are stored.")
   static final class Republish extends Selecting {
     /** The epochs of this run. Its events may fail again, and must not be published in a loop. */
     private final Set<String> ownEpochs = new HashSet<>();
 
     private long count;
+    private long omitted;
+    private long unknown;
 
     @Override
     int run(DurableTopic<Bytes> topic, Output output) {
       LetterSelection selection = selection();
+      var states = new LetterStates(topic);
       selection.forEachPortion(
           replay(topic, selection, output),
           letters -> {
-            letters.stream()
-                .filter(letter -> !ownEpochs.contains(letter.value().epoch()))
-                .forEach(letter -> publish(topic, letter, output));
+            var earlier =
+                letters.stream()
+                    .filter(letter -> !ownEpochs.contains(letter.value().epoch()))
+                    .toList();
+            if (selection.isById()) {
+              earlier.forEach(letter -> publish(topic, letter, output));
+            } else {
+              states.forEach(
+                  earlier, (letter, state) -> publishUnlessRetried(topic, letter, state, output));
+            }
             return true;
           });
-      output.event(
-          JsonFields.event("deadLetters").put("count", count),
-          () -> "published " + Output.count(count, "dead letter") + " again, to all subscriptions");
+      output.event(JsonFields.event("deadLetters").put("count", count), this::summary);
       requireFound(selection);
       return ExitCode.OK;
+    }
+
+    private String summary() {
+      return "published "
+          + Output.count(count, "dead letter")
+          + " again, to all subscriptions"
+          + (omitted > 0 ? "; omitted " + omitted + " as resolved or being retried" : "")
+          + (unknown > 0 ? "; the keepers have reported no state for " + unknown : "");
+    }
+
+    /** A letter without a state is published, because keepers of release 1.0 report none. */
+    private void publishUnlessRetried(
+        DurableTopic<Bytes> topic, Message<DeadLetter> letter, String state, Output output) {
+      if (state.equals("resolved") || state.equals("retrying")) {
+        omitted++;
+      } else {
+        unknown += state.equals("unknown") ? 1 : 0;
+        publish(topic, letter, output);
+      }
     }
 
     private void publish(DurableTopic<Bytes> topic, Message<DeadLetter> message, Output output) {

@@ -22,12 +22,14 @@ import java.util.function.Predicate;
 public final class LetterSelection {
   private static final int PORTION_LETTERS = 256;
   private static final int PORTION_BYTES = 4 << 20;
+  private static final int MAX_EXPIRED_IDS = 20;
 
   private final String subscription;
   private final boolean isById;
   private final Set<String> missing;
   private final Start start;
   private final List<Message<DeadLetter>> portion = new ArrayList<>();
+  private final List<String> expired = new ArrayList<>();
   private long portionBytes;
 
   /**
@@ -49,6 +51,10 @@ public final class LetterSelection {
             .orElse(from);
   }
 
+  public boolean isById() {
+    return isById;
+  }
+
   /** Returns where the replay must start. */
   public Start start() {
     return start;
@@ -64,7 +70,8 @@ public final class LetterSelection {
       Replays.forEachWhile(
           subscription.isEmpty() ? replay : replay.subject(subscription),
           letter -> {
-            if (!isById || missing.remove(LogFormat.idOf(letter))) {
+            if (matchesSubscription(letter)
+                && (!isById || missing.remove(LogFormat.idOf(letter)))) {
               portion.add(letter);
               portionBytes += letter.value().bytes().size();
             }
@@ -74,6 +81,11 @@ public final class LetterSelection {
     } finally {
       flush(handler);
     }
+  }
+
+  /** The replay filters by subject, but a retry acts on the subscription in the payload. */
+  private boolean matchesSubscription(Message<DeadLetter> letter) {
+    return subscription.isEmpty() || letter.subject().equals(letter.value().subscription());
   }
 
   private boolean flush(Predicate<List<Message<DeadLetter>>> handler) {
@@ -89,11 +101,21 @@ public final class LetterSelection {
     forEachPortion(
         replay,
         letters -> {
-          Blocking.join(topic.retryDeadLetters(letters))
-              .forEach(state -> counts.merge(state, 1L, Long::sum));
+          List<DeadLetter.State> states = Blocking.join(topic.retryDeadLetters(letters));
+          for (int i = 0; i < states.size(); i++) {
+            counts.merge(states.get(i), 1L, Long::sum);
+            if (states.get(i) == DeadLetter.State.EXPIRED && expired.size() < MAX_EXPIRED_IDS) {
+              expired.add(LogFormat.idOf(letters.get(i)));
+            }
+          }
           return true;
         });
     return counts;
+  }
+
+  /** Returns the IDs of the first letters that a retry has found expired. */
+  public List<String> firstExpired() {
+    return List.copyOf(expired);
   }
 
   /** Returns the IDs that the replay has not found. */

@@ -197,6 +197,10 @@ class DurableCommandsTest {
           () -> Wait.value(orders.status()).subscriptions().getFirst().pendingRetries() == 0);
 
       assertThat(follow(retry).lines()).contains("  state resolved");
+      assertThat(client("dead-letters", "republish", "orders", "billing", "--from", "1h").lines())
+          .singleElement()
+          .asString()
+          .contains("published 0 dead letters", "omitted 1");
       assertThat(handled).containsExactly("next", "bad\n");
     }
   }
@@ -249,6 +253,14 @@ class DurableCommandsTest {
             client("sub", "orders", "--subscription", "eu", "--subject", "eu.*", "--count", "2")
                 .lines())
         .containsExactly("1", "1");
+
+    assertThat(client("subscription", "delete", "orders", "billing").exitCode()).isZero();
+    assertThat(client("dead-letters", "retry", "orders", "billing", "--from", "1h").stderr())
+        .contains(
+            "--id " + listed.get(2).replaceFirst(".* ", ""),
+            "--id " + listed.get(7).replaceFirst(".* ", ""));
+    assertThat(client("dead-letters", "republish", "orders", "billing", "--from", "1h").lines())
+        .endsWith("published 2 dead letters again, to all subscriptions");
   }
 
   @Test
