@@ -13,6 +13,7 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,6 +33,9 @@ final class PageEndpoint {
   private static final int MAX_PAGE_BYTES = 4 << 20;
   private static final Size MAX_SCAN = new Size(100_000, 64 << 20);
   private static final long MAX_SCAN_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+  /** It exceeds the ten seconds after which a replay names the keepers that do not respond. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(15);
 
   private final BlockingRequests scans = new BlockingRequests("searches");
 
@@ -108,10 +112,16 @@ final class PageEndpoint {
       this.page = new PageCollector<>(after, new Size(limit, MAX_PAGE_BYTES), MAX_SCAN);
     }
 
-    /** Returns the page. If keepers are missing, that is what the others hold. */
+    /** Returns the page. If keepers or events are missing, that is what could be read. */
     List<R> run(EventLog<T> log) {
       try {
-        Replays.forEachWhile(log.replay(start).onUnreadable(skipped -> {}), this::offer);
+        var replay = log.replay(start).onUnreadable(skipped -> {});
+        if (!Replays.forEachWithin(replay, TIMEOUT, this::offer)) {
+          error =
+              "the search was still waiting for events after "
+                  + TIMEOUT.toSeconds()
+                  + " s; check the status of the topic for unavailable events";
+        }
       } catch (DurableException e) {
         if (page.scanned() == 0) {
           throw e;
