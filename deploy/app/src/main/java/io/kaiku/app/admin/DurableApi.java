@@ -10,6 +10,7 @@ import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
@@ -59,8 +60,8 @@ final class DurableApi {
             .withParameters("from", "until", "key", "event", "limit", "cursor"),
         topicRoute("GET", TOPIC + "/dead-letters/page", pages::serveDeadLetters)
             .withParameters("from", "until", "key", "subscription", "limit", "cursor"),
-        topicRoute("GET", TOPIC + "/blocked", recovery::listBlocked).withParameters("subscription"),
-        topicRoute("POST", SUBSCRIPTION + "/skip", recovery::skip).withParameters("event"),
+        logRoute("GET", TOPIC + "/blocked", recovery::listBlocked).withParameters("subscription"),
+        logRoute("POST", SUBSCRIPTION + "/skip", recovery::skip).withParameters("event"),
         topicRoute("POST", SUBSCRIPTION + "/retry", recovery::retry)
             .withParameters("letter", "from"),
         topicRoute("PUT", SUBSCRIPTION, DurableApi::create).withParameters("from", "subject"),
@@ -96,6 +97,20 @@ final class DurableApi {
         path,
         Scope.ADMIN,
         call -> endpoint.accept(call, bus.topic(call.variable(), Codec.bytes()).durable()));
+  }
+
+  /** Returns a route that also serves the dead letters of a topic, as {@code TOPIC.dead}. */
+  private HttpRoute logRoute(
+      String method, String path, BiConsumer<HttpCall, EventLog<?>> endpoint) {
+    return route(
+        method,
+        path,
+        Scope.ADMIN,
+        call -> {
+          String name = call.variable();
+          var topic = bus.topic(LogFormat.topicOf(name), Codec.bytes()).durable();
+          endpoint.accept(call, LogFormat.isDeadLetters(name) ? topic.deadLetters() : topic);
+        });
   }
 
   private static HttpRoute route(

@@ -78,7 +78,10 @@ final class DurableFormat {
                 .toList())
         .put(
             "subscriptions",
-            topic.subscriptions().stream().map(DurableFormat::subscription).toList());
+            topic.subscriptions().stream().map(DurableFormat::subscription).toList())
+        .put(
+            "deadLetterSubscriptions",
+            deadLetters.subscriptions().stream().map(DurableFormat::subscription).toList());
   }
 
   private static JsonFields subscription(LogStatus.Subscription subscription) {

@@ -7,6 +7,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.BlockedEvent;
 import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,9 +16,9 @@ import java.util.List;
 final class RecoveryEndpoint {
   private final BlockingRequests retries = new BlockingRequests("retries of dead letters");
 
-  void listBlocked(HttpCall call, DurableTopic<Bytes> topic) {
+  void listBlocked(HttpCall call, EventLog<?> log) {
     String name = call.parameters().single("subscription");
-    call.respondWith(topic.status().thenApply(status -> blockedIn(status, name)));
+    call.respondWith(log.status().thenApply(status -> blockedIn(status, name)));
   }
 
   private static JsonFields blockedIn(LogStatus status, String name) {
@@ -41,15 +42,14 @@ final class RecoveryEndpoint {
     return JsonFields.document().put("blocked", blocked);
   }
 
-  void skip(HttpCall call, DurableTopic<Bytes> topic) {
+  void skip(HttpCall call, EventLog<?> log) {
     String event = call.parameters().single("event");
     if (event.isEmpty()) {
       throw new IllegalArgumentException(
           "a skip needs the parameter event, which is the id of a blocked event");
     }
     call.respondWith(
-        topic
-            .skip(call.variable(1), event)
+        log.skip(call.variable(1), event)
             .thenApply(
                 isStored -> {
                   if (!isStored) {

@@ -7,6 +7,7 @@ import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.StdoutPipe;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.app.peer.LogFormat;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
@@ -23,7 +24,6 @@ import picocli.CommandLine.Spec;
 
 /** A command that starts a peer to send requests to the keepers of one topic. */
 public abstract class KeeperClientCommand implements Callable<Integer> {
-  private static final String DEAD = ".dead";
   private static final long SEED_TIMEOUT_S = 30;
 
   @Parameters(index = "0", paramLabel = "TOPIC", description = "The durable topic.")
@@ -55,7 +55,7 @@ public abstract class KeeperClientCommand implements Callable<Integer> {
       if (output.isJson()) {
         live.announce(output, true);
       }
-      String topic = isDeadLetters() ? name.substring(0, name.length() - DEAD.length()) : name;
+      String topic = LogFormat.topicOf(name);
       var durable = EventBus.of(live.peer()).topic(topic, Codec.bytes()).durable();
       if (options.hasSeeds()) {
         var unused =
@@ -80,7 +80,7 @@ public abstract class KeeperClientCommand implements Callable<Integer> {
 
   /** Returns whether the user has named the dead letters of a topic, as {@code TOPIC.dead}. */
   final boolean isDeadLetters() {
-    return name.endsWith(DEAD);
+    return LogFormat.isDeadLetters(name);
   }
 
   /** Returns the log that the user has named: the topic, or its dead letters. */

@@ -18,6 +18,7 @@ import java.util.stream.Stream;
  * HTTP API share.
  */
 public final class LogFormat {
+  private static final String DEAD = ".dead";
   private static final Pattern LETTER_ID = Pattern.compile("([0-9]{1,18})-[0-9a-f]+");
 
   private LogFormat() {}
@@ -27,6 +28,16 @@ public final class LogFormat {
    */
   public static String idOf(Message<DeadLetter> letter) {
     return EventFormat.millis(letter.publishedAt()) + "-" + letter.id().hex();
+  }
+
+  /** Returns whether a name stands for the dead letters of a topic, as {@code TOPIC.dead}. */
+  public static boolean isDeadLetters(String name) {
+    return name.endsWith(DEAD);
+  }
+
+  /** Returns the topic in {@code TOPIC} or {@code TOPIC.dead}. */
+  public static String topicOf(String name) {
+    return isDeadLetters(name) ? name.substring(0, name.length() - DEAD.length()) : name;
   }
 
   /** Returns the timestamp in the ID of a dead letter. */

@@ -2,16 +2,18 @@
 import { html } from './lit-html/lit-html.js';
 import { repeat } from './lit-html/directives/repeat.js';
 import * as actions from './durable-actions.js';
+import { labelOf } from './subscriptions.js';
 import { duration, plural } from './words.js';
 
 /**
  * @typedef {import('./durable.js').Controls} Controls
- * @typedef {import('./subscriptions.js').Subscription} Subscription
+ * @typedef {import('./subscriptions.js').ListedSubscription} ListedSubscription
  */
 
 /**
  * @typedef {object} BlockedEvent
  * @property {string} subscription
+ * @property {boolean} ofDeadLetters Whether it is a dead letter that blocks a consumer of those.
  * @property {string} id
  * @property {string | null} key
  * @property {number} publishedMs
@@ -44,15 +46,17 @@ export class BlockedList {
     this.#onShow = onShow;
   }
 
-  /** @param {Subscription[]} subscriptions */
+  /** @param {ListedSubscription[]} subscriptions */
   render(subscriptions) {
-    const shown = subscriptions.flatMap(({ name }) =>
-      this.events.filter((it) => it.subscription === name).slice(0, this.#showsAll ? undefined : FIRST_SHOWN),
+    const shown = subscriptions.flatMap(({ name, ofDeadLetters }) =>
+      this.events
+        .filter((it) => it.subscription === name && it.ofDeadLetters === ofDeadLetters)
+        .slice(0, this.#showsAll ? undefined : FIRST_SHOWN),
     );
     const peers = new Map(subscriptions.flatMap(({ members }) => members).map(({ id, peer }) => [id, peer]));
     const cards = repeat(
       shown,
-      (/** @type {BlockedEvent} */ { subscription, id }) => `${subscription}/${id}`,
+      (/** @type {BlockedEvent} */ { subscription, ofDeadLetters, id }) => `${labelOf(subscription, ofDeadLetters)}/${id}`,
       (/** @type {BlockedEvent} */ event) => this.#card(event, peers.get(event.consumer ?? '')),
     );
     const toggle = () => {
@@ -77,11 +81,12 @@ export class BlockedList {
    */
   #card(event, peer) {
     const { subscription, id, key, attempts, error, sinceMs, consumer } = event;
+    const label = labelOf(subscription, event.ofDeadLetters);
     return html`<li class="flagged">
       <div class="buttons">
-        <strong><bdi>${subscription}</bdi> waits for an event ${key ? html`of key <bdi>${key}</bdi>` : ''}</strong>
+        <strong><bdi>${label}</bdi> waits for an event ${key ? html`of key <bdi>${key}</bdi>` : ''}</strong>
         <button aria-label="Show event" @click=${() => this.#onShow(event)}>Show event</button>
-        ${this.#controls.button('Skip…', () => actions.skip(this.#topic, event), `for ${subscription}`)}
+        ${this.#controls.button('Skip…', () => actions.skip(this.#topic, event), `for ${label}`)}
       </div>
       <dl>
         <dt>Last error</dt>

@@ -18,6 +18,9 @@ import { count, plural } from './words.js';
 /** @param {string[]} segments */
 export const pathOf = (...segments) => `api/durable/${segments.map(encodeURIComponent).join('/')}`;
 
+/** @type {(topic: string, ofDeadLetters: boolean) => string} */
+export const logOf = (topic, ofDeadLetters) => (ofDeadLetters ? `${topic}.dead` : topic);
+
 /**
  * Returns a query with the fields of a form that are not empty.
  * @param {FormData} form
@@ -111,17 +114,19 @@ export const giveUp = (topic, events) => ({
 });
 
 /** @type {(topic: string, event: import('./blocked.js').BlockedEvent) => Action} */
-export const skip = (topic, { id, subscription, key, consumer }) => ({
+export const skip = (topic, { id, subscription, ofDeadLetters, key, consumer }) => ({
   title: html`Skip this event${key ? html` of <bdi>${key}</bdi>` : ''}?`,
-  consequence: html`It becomes a dead letter of <bdi>${subscription}</bdi>, which can be retried later, and the next
-    events of its key are handled without it. No other event is skipped or repeated.`,
+  consequence: ofDeadLetters
+    ? html`The dead letter stays stored, but <bdi>${subscription}</bdi> goes on to the next ones without handling it.`
+    : html`It becomes a dead letter of <bdi>${subscription}</bdi>, which can be retried later, and the next
+        events of its key are handled without it. No other event is skipped or repeated.`,
   verb: 'Skip',
   isDestructive: true,
   request: () => ({
     method: 'POST',
-    path: `${pathOf(topic, 'subscriptions', subscription, 'skip')}?${new URLSearchParams({ event: id })}`,
+    path: `${pathOf(logOf(topic, ofDeadLetters), 'subscriptions', subscription, 'skip')}?${new URLSearchParams({ event: id })}`,
   }),
-  onSuccess: () => `The event becomes a dead letter${consumer ? '' : ' when a consumer runs'}.`,
+  onSuccess: () => `The event ${ofDeadLetters ? 'is skipped' : 'becomes a dead letter'}${consumer ? '' : ' when a consumer runs'}.`,
 });
 
 /** @param {Response} response */

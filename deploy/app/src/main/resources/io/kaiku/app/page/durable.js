@@ -3,7 +3,7 @@ import { html, render } from './lit-html/lit-html.js';
 import { ActionDialog } from './action-dialog.js';
 import * as actions from './durable-actions.js';
 import { Poller } from './poller.js';
-import { consumerTable, subscriptionTable } from './subscriptions.js';
+import { allSubscriptions, consumerTable, subscriptionTable } from './subscriptions.js';
 import { age, cell, table } from './table.js';
 import { TopicEvents } from './topic-events.js';
 import { read } from './views.js';
@@ -42,6 +42,7 @@ import { bytes, count, duration, link, plural } from './words.js';
  * @property {string[]} deadLetterProblems
  * @property {Keeper[]} keepers
  * @property {Subscription[]} subscriptions
+ * @property {Subscription[]} deadLetterSubscriptions
  */
 
 /**
@@ -247,7 +248,7 @@ function topicTable(topics, chosen) {
     </p>`;
   }
   /** @param {Topic} topic */
-  const rank = ({ status }) => (status?.subscriptions.some((it) => it.stalled) ? 0 : 1);
+  const rank = ({ status }) => (allSubscriptions(status).some((it) => it.stalled) ? 0 : 1);
   const rows = topics.toSorted((a, b) => rank(a) - rank(b)).map(
     ({ name, status, error }) =>
       html`<tr class=${name === chosen ? 'chosen' : ''}>
@@ -262,7 +263,9 @@ function topicTable(topics, chosen) {
 }
 
 /** @param {Status} status */
-function summary({ keepers, subscriptions, deadLetters, deadLetterProblems }) {
+function summary(status) {
+  const { keepers, deadLetters, deadLetterProblems } = status;
+  const subscriptions = allSubscriptions(status);
   const active = keepers.filter(({ retired }) => !retired);
   const working = active.filter(({ problem }) => !problem).length;
   const unavailable = unavailableIn(keepers);

@@ -1,7 +1,7 @@
 /** `<stalled-banner>`: names the stalled subscriptions of the topics that the node keeps or uses. */
 import { html, render } from './lit-html/lit-html.js';
 import { Poller } from './poller.js';
-import { causeOfStall } from './subscriptions.js';
+import { allSubscriptions, causeOfStall } from './subscriptions.js';
 import { read } from './views.js';
 import { link, plural } from './words.js';
 
@@ -31,11 +31,11 @@ class StalledBanner extends HTMLElement {
 /** @param {Topic[]} topics */
 function banner(topics) {
   const stalled = topics.flatMap(({ name: topic, status }) =>
-    (status?.subscriptions ?? []).filter((it) => it.stalled).map((subscription) => ({ topic, subscription })),
+    allSubscriptions(status).filter((it) => it.stalled).map((subscription) => ({ topic, subscription })),
   );
   const lines = stalled.slice(0, MAX_SHOWN).map(
     ({ topic, subscription }) =>
-      html`<a href=${link('durable', topic)}>The subscription <bdi>${subscription.name}</bdi> of <bdi>${topic}</bdi> is stalled</a>:
+      html`<a href=${link('durable', topic)}>The subscription <bdi>${subscription.label}</bdi> of <bdi>${topic}</bdi> is stalled</a>:
         ${causeOfStall(subscription)}.`,
   );
   if (stalled.length > MAX_SHOWN) {

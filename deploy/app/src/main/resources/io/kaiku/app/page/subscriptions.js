@@ -33,8 +33,25 @@ import { count, plural } from './words.js';
  * @property {Consumer[]} members
  */
 
+/** @typedef {Subscription & { label: string, ofDeadLetters: boolean }} ListedSubscription */
+
 /** The share of the retention from which an unhandled event is highlighted. */
 const NEAR_RETENTION = 0.8;
+
+/** @type {(subscription: string, ofDeadLetters: boolean) => string} */
+export const labelOf = (subscription, ofDeadLetters) => (ofDeadLetters ? `${subscription} (dead letters)` : subscription);
+
+/**
+ * Returns the subscriptions of a topic and those of its dead letters, which often have the same names.
+ * @param {Status | null} status
+ * @returns {ListedSubscription[]}
+ */
+export function allSubscriptions(status) {
+  /** @type {(subscriptions: Subscription[], ofDeadLetters: boolean) => ListedSubscription[]} */
+  const list = (subscriptions, ofDeadLetters) =>
+    subscriptions.map((it) => ({ ...it, label: labelOf(it.name, ofDeadLetters), ofDeadLetters }));
+  return status ? [...list(status.subscriptions, false), ...list(status.deadLetterSubscriptions, true)] : [];
+}
 
 /** @param {Subscription} subscription */
 export function causeOfStall({ consumers, blockedCount, members }) {
@@ -62,23 +79,27 @@ function stateOf(subscription) {
  * @param {Status} status
  * @param {Controls} controls
  */
-export function subscriptionTable({ name: topic, maxAgeMs, subscriptions }, { button }) {
-  /** @param {Subscription} subscription */
+export function subscriptionTable(status, { button }) {
+  const { name: topic, maxAgeMs } = status;
+  const subscriptions = allSubscriptions(status);
+  /** @param {ListedSubscription} subscription */
   const row = (subscription) => {
-    const { name, consumers, lag, oldestMs, stalled } = subscription;
+    const { name, label, ofDeadLetters, consumers, lag, oldestMs, stalled } = subscription;
     const isAtRisk = oldestMs !== null && Date.now() - oldestMs > NEAR_RETENTION * maxAgeMs;
     return html`<tr>
-      <th scope="row"><bdi>${name}</bdi></th>
+      <th scope="row"><bdi>${label}</bdi></th>
       <td class=${stalled ? 'serious' : ''}>${stateOf(subscription)}</td>
       ${cell(count(consumers), !consumers && lag > 0)} ${cell(count(lag))}
       ${cell(isAtRisk ? `${age(oldestMs)}, expires soon` : age(oldestMs), isAtRisk)}
       ${cell(
-        html`${button('Reset…', () => actions.reset(topic, name), name)}
-        ${button('Delete…', () => actions.remove(topic, name), name)}`,
+        ofDeadLetters
+          ? ''
+          : html`${button('Reset…', () => actions.reset(topic, name), name)}
+            ${button('Delete…', () => actions.remove(topic, name), name)}`,
       )}
     </tr>`;
   };
-  const rows = repeat(subscriptions, (/** @type {Subscription} */ { name }) => name, row);
+  const rows = repeat(subscriptions, (/** @type {ListedSubscription} */ { label }) => label, row);
   return html`<div class="buttons">
       <h3>Subscriptions</h3>
       ${button('Create…', () => actions.create(topic), 'a subscription')}
@@ -94,13 +115,13 @@ export function subscriptionTable({ name: topic, maxAgeMs, subscriptions }, { bu
  * @param {Status} status
  * @param {Controls} controls
  */
-export function consumerTable({ subscriptions }, controls) {
-  const rows = subscriptions.flatMap(({ name, members }) =>
+export function consumerTable(status, controls) {
+  const rows = allSubscriptions(status).flatMap(({ label, members }) =>
     members.map(
       ({ id, peer, dataCentre, buckets, running, queued, stuck }) =>
         html`<tr>
           <th scope="row">${controls.peer(peer)} <code>${id}</code></th>
-          <td><bdi>${name}</bdi></td>
+          <td><bdi>${label}</bdi></td>
           <td><bdi>${dataCentre}</bdi></td>
           <td class=${stuck ? 'serious' : ''}>${stuck ? 'stuck: it takes no events' : 'ok'}</td>
           ${cell(count(buckets))} ${cell(count(running))} ${cell(count(queued))}

@@ -5,6 +5,7 @@ import { fieldsOf, isDenial, messageOf, sendAsAdmin } from './admin-request.js';
 import { BlockedList } from './blocked.js';
 import * as actions from './durable-actions.js';
 import { LogBrowser } from './log-browser.js';
+import { allSubscriptions } from './subscriptions.js';
 import { cell, table } from './table.js';
 import { bytes, plural } from './words.js';
 
@@ -69,7 +70,9 @@ export class TopicEvents {
     }
     this.#isUpdating = true;
     try {
-      this.#blocked.events = (await (await sendAsAdmin(actions.pathOf(this.#topic, 'blocked'))).json()).blocked;
+      const hasBlockedLetters = status.deadLetterSubscriptions.some((it) => it.blockedCount);
+      const lists = await Promise.all([this.#loadBlocked(false), hasBlockedLetters ? this.#loadBlocked(true) : []]);
+      this.#blocked.events = lists.flat();
       this.#problem = '';
       if (!this.#isUnlocked) {
         this.#isUnlocked = true;
@@ -85,6 +88,14 @@ export class TopicEvents {
     }
     this.#isUpdating = false;
     this.#controls.draw();
+  }
+
+  /** @param {boolean} ofDeadLetters */
+  async #loadBlocked(ofDeadLetters) {
+    const response = await sendAsAdmin(actions.pathOf(actions.logOf(this.#topic, ofDeadLetters), 'blocked'));
+    /** @type {import('./blocked.js').BlockedEvent[]} */
+    const events = (await response.json()).blocked;
+    return events.map((event) => ({ ...event, ofDeadLetters }));
   }
 
   /** @param {Status} status */
@@ -109,16 +120,17 @@ export class TopicEvents {
   }
 
   /** @param {import('./blocked.js').BlockedEvent} event */
-  async #show({ id, publishedMs }) {
-    await this.#events.load({ from: isoTime(publishedMs), until: isoTime(publishedMs), event: id });
-    const heading = document.getElementById('stored-events');
+  async #show({ id, publishedMs, ofDeadLetters }) {
+    const time = { from: isoTime(publishedMs), until: isoTime(publishedMs) };
+    await (ofDeadLetters ? this.#letters.load(time) : this.#events.load({ ...time, event: id }));
+    const heading = document.getElementById(ofDeadLetters ? 'dead-letters' : 'stored-events');
     heading?.focus();
     heading?.scrollIntoView();
   }
 
   /** @param {Status} status */
   renderBlocked(status) {
-    return html`${this.#isUnlocked ? this.#blocked.render(status.subscriptions) : this.#tokenForm(status)}
+    return html`${this.#isUnlocked ? this.#blocked.render(allSubscriptions(status)) : this.#tokenForm(status)}
       <p class="serious" role="status">${this.#problem}</p>`;
   }
 
@@ -149,7 +161,7 @@ export class TopicEvents {
     const retryAll = () => actions.retryAll(this.#topic, subscriptions.map(({ name }) => name));
     const filter = this.#letters.field('Subscription', 'subscription', 'any');
     return html`<div class="buttons">
-        <h3>Dead letters</h3>
+        <h3 id="dead-letters" tabindex="-1">Dead letters</h3>
         ${deadLetters && subscriptions.length ? this.#controls.button('Retry all…', retryAll) : ''}
       </div>
       <p>The keepers hold ${plural(deadLetters, 'dead letter')}.${deadLetters ? ' Resolved ones stay until they expire.' : ''}</p>
@@ -186,7 +198,7 @@ export class TopicEvents {
   /** @param {StoredEvent} event */
   #eventRow(event) {
     const blocks = this.#blocked.events
-      .filter(({ id }) => id === eventIdOf(event))
+      .filter(({ id, ofDeadLetters }) => !ofDeadLetters && id === eventIdOf(event))
       .map((it) => html`<div><bdi>${it.subscription}</bdi> ${this.#controls.button('Skip…', () => actions.skip(this.#topic, it))}</div>`);
     return html`<tr>
       <th scope="row"><time>${isoTime(event.publishedMs)}</time></th>

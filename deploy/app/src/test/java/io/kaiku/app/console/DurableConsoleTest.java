@@ -147,6 +147,7 @@ class DurableConsoleTest {
     awaitRow("Subscriptions", "billing ok 1 0 none");
     assertThat(textOf("Dead letters")).contains("declined " + MARKUP);
     inspect("dead-letter");
+    skipABlockedDeadLetter();
 
     submit("Publish again…", Map.of());
     awaitText("Stored as event 26.");
@@ -178,6 +179,22 @@ class DurableConsoleTest {
     submitForm(labelled("Admin token"), Map.of("token", TOKEN));
     awaitRow("Blocked events", "[0-9]+ failures");
     assertThat(textOf("Blocked events")).contains("key " + MARKUP, "declined " + MARKUP);
+  }
+
+  private static void skipABlockedDeadLetter() {
+    try (var unused =
+        topic
+            .deadLetters("billing")
+            .startAcknowledging(
+                letter ->
+                    letter.retryAfter(Duration.ofHours(letter.attempt() < 3 ? 0 : 1), "no mail"))) {
+      awaitRow("Durable topics", "1 stalled subscription");
+      awaitRow("Blocked events", "billing .dead letters. waits .* no mail");
+      click("Show event");
+      browser.await("document.activeElement.id === 'dead-letters'");
+      submit("Skip… for billing (dead letters)", Map.of());
+      awaitRow("Subscriptions", "billing .dead letters. ok 1 0 none");
+    }
   }
 
   private static void browseTheStoredEvents() throws IOException {
