@@ -34,17 +34,21 @@ final class ConsumeEndpoint {
     HttpParameters given = call.parameters();
     Duration timeout = timeoutOf(call).orElse(Duration.ofMillis(ConsumerDefaults.TIMEOUT_MS));
     boolean failsOnDisconnect = given.flag("failOnDisconnect");
+    int concurrency = (int) given.number("concurrency", 1, ConsumerDefaults.MAX_COUNT).orElse(1);
+    var givenAttempts = given.number("attempts", 1, Integer.MAX_VALUE);
+    int attempts = (int) givenAttempts.orElse(ConsumerDefaults.ATTEMPTS);
+    if (failsOnDisconnect && (concurrency > 1 || attempts < 2)) {
+      throw new IllegalArgumentException(
+          "failOnDisconnect needs concurrency=1 and at least 2 attempts, because a disconnection"
+              + " could otherwise make a dead letter of an event that has not caused it");
+    }
     var builder =
         topic
             .consumer(call.variable(1))
             .from(DurableFormat.start(call))
-            .maxUnacknowledged(
-                (int) given.number("concurrency", 1, ConsumerDefaults.MAX_COUNT).orElse(1))
+            .maxUnacknowledged(concurrency)
             .retry(
-                (int)
-                    given
-                        .number("attempts", 1, Integer.MAX_VALUE)
-                        .orElse(ConsumerDefaults.ATTEMPTS),
+                attempts,
                 given
                     .duration("backoffMs", 0, MAX_DURATION_MS)
                     .orElse(Duration.ofMillis(ConsumerDefaults.BACKOFF_MS)));
@@ -53,7 +57,10 @@ final class ConsumeEndpoint {
         call,
         client -> {
           builder.onMissed(count -> client.send("missed", EventFormat.missed(topic.name(), count)));
-          return start(new HttpConsumer(client, timeout), builder, failsOnDisconnect);
+          return start(
+              new HttpConsumer(client, timeout, givenAttempts.isPresent()),
+              builder,
+              failsOnDisconnect);
         });
   }
 

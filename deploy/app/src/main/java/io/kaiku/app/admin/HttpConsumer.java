@@ -24,13 +24,14 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  *
  * <p>It keeps the deadlines itself, because silence may mean a slow event or a dead host, to which
- * writes can succeed for minutes. The first deadline that passes fails one attempt and ends the
- * stream, and all other deliveries are released. A slow event thus becomes a dead letter, while a
- * dead client costs a single attempt.
+ * writes can succeed for minutes. The first deadline that passes ends the stream, and releases the
+ * deliveries. If timeouts count, the overdue one fails an attempt instead. A slow event then
+ * becomes a dead letter, while a dead client costs a single attempt.
  */
 final class HttpConsumer {
   private final EventStreams.Client client;
   private final Duration timeout;
+  private final boolean countsTimeouts;
   private final CompletableFuture<DurableConsumer> consumer = new CompletableFuture<>();
 
   // Guarded by this object. The deliveries are in the order in which they were sent.
@@ -43,9 +44,10 @@ final class HttpConsumer {
       long deadlineNanos,
       CompletableFuture<Boolean> timer) {}
 
-  HttpConsumer(EventStreams.Client client, Duration timeout) {
+  HttpConsumer(EventStreams.Client client, Duration timeout, boolean countsTimeouts) {
     this.client = client;
     this.timeout = timeout;
+    this.countsTimeouts = countsTimeouts;
   }
 
   void start(DurableConsumerBuilder<Bytes> builder) {
@@ -109,22 +111,22 @@ final class HttpConsumer {
 
   private void expire() {
     DurableConsumer started = consumer.join();
-    failOverdue(started)
+    closeIfOverdue(started)
         .ifPresent(
             id ->
                 client.endWith(
                     new TimeoutException(
                         "the delivery "
                             + id
-                            + " was not acknowledged within timeoutMs, which counts as a failed"
-                            + " attempt; connect again, and use /api/deliveries/extend for slow"
-                            + " events")));
+                            + " was not acknowledged within timeoutMs"
+                            + (countsTimeouts ? ", which counts as a failed attempt" : "")
+                            + "; connect again, and use /api/deliveries/extend for slow events")));
   }
 
   /**
    * Closes the consumer if a deadline has passed, and returns the delivery with the earliest one.
    */
-  private synchronized Optional<String> failOverdue(DurableConsumer started) {
+  private synchronized Optional<String> closeIfOverdue(DurableConsumer started) {
     long nowNanos = System.nanoTime();
     Optional<String> overdue =
         pending.values().stream()
@@ -132,10 +134,13 @@ final class HttpConsumer {
             .min(Comparator.comparingLong(delivery -> delivery.deadlineNanos - nowNanos))
             .map(Pending::id);
     if (overdue.isPresent()) {
-      settle(
-          overdue.get(),
-          message ->
-              message.retry("the HTTP client has not acknowledged the event before its deadline"));
+      if (countsTimeouts) {
+        settle(
+            overdue.get(),
+            message ->
+                message.retry(
+                    "the HTTP client has not acknowledged the event before its deadline"));
+      }
       close(started);
     }
     return overdue;

@@ -1,17 +1,29 @@
 package io.kaiku.app.admin;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.app.peer.Replays;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.actor.TopicPublisher;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.harness.Wait;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Keys;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.access.PeerAccess;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -36,7 +48,7 @@ class DurableApiTest {
         new KeeperNode(
             directory,
             "durable.keep = [\"orders/eu\", managed, acked, slow, dead, gone, silent, crash, stuck,"
-                + " paged, hooks]",
+                + " paged, hooks, patient, letters, mislabelled, waiting]",
             () -> "");
   }
 
@@ -108,7 +120,7 @@ class DurableApiTest {
   void onlyTheStatusOfKnownTopicsIsOpenToReaders() {
     var list = KaikuProcess.json(node.sendAnonymously("GET", "/api/durable").body());
 
-    assertThat(list.path("topics")).hasSize(11).allMatch(topic -> topic.path("error").isNull());
+    assertThat(list.path("topics")).hasSize(15).allMatch(topic -> topic.path("error").isNull());
     assertFails(node.sendAnonymously("GET", "/api/durable/other"), 404, "no keeper");
     assertThat(node.bus.peer().topics()).noneMatch(topic -> topic.name().equals("other"));
     assertThat(new DurableApi(node.bus).routes())
@@ -170,6 +182,20 @@ class DurableApiTest {
   }
 
   @Test
+  void aTimeoutIsNoAttemptUnlessTheRequestNamesAttempts() throws IOException {
+    var billing = "/api/durable/patient/subscriptions/billing/events";
+    node.call("POST", "/api/durable/patient/events", "slow");
+
+    assertThat(node.readAll(billing + "?timeoutMs=1").getLast().path("error").asText())
+        .contains("not acknowledged")
+        .doesNotContain("attempt");
+
+    try (var next = node.open(billing)) {
+      assertThat(next.next("message").path("attempt").asInt()).isOne();
+    }
+  }
+
+  @Test
   void aSilentClientFailsOnlyOneOfItsDeliveries() throws IOException {
     var billing =
         "/api/durable/silent/subscriptions/billing/events?attempts=1&concurrency=100&timeoutMs=1h";
@@ -204,9 +230,13 @@ class DurableApiTest {
   @Test
   void aDisconnectionCountsAsAnAttemptOnRequest() throws IOException {
     node.call("POST", "/api/durable/crash/events", "fatal");
-    try (var crashing =
-        node.open("/api/durable/crash/subscriptions/billing/events?attempts=1&failOnDisconnect")) {
-      crashing.next("message");
+    var billing = "/api/durable/crash/subscriptions/billing/events?failOnDisconnect&backoffMs=0";
+    assertFails(node.send("GET", billing + "&attempts=1", ""), 400, "at least 2 attempts");
+    assertFails(node.send("GET", billing + "&concurrency=2", ""), 400, "needs concurrency=1");
+    for (int i = 0; i < 2; i++) {
+      try (var crashing = node.open(billing + "&attempts=2")) {
+        crashing.next("message");
+      }
     }
 
     try (var letters = node.open("/api/durable/crash/dead-letters?follow")) {
@@ -252,6 +282,118 @@ class DurableApiTest {
       assertThat(node.call("POST", billing + "/retry?from=beginning", ""))
           .hasToString("{\"retrying\":1,\"resolved\":1,\"expired\":0,\"notFound\":[]}");
       assertThat(consumer.next("message").path("data").asText()).isEqualTo("invalid");
+    }
+  }
+
+  @Test
+  void aBlockedConsumerOfDeadLettersIsShownAndItsLetterSkipped() {
+    var path = "/api/durable/letters";
+    var topic = node.bus.topic("letters", Codec.utf8()).durable();
+    Wait.value(topic.publish("bad"));
+    var billing = topic.consumer("billing").startAcknowledging(event -> event.giveUp("invalid"));
+    var notifier =
+        topic
+            .deadLetters("billing")
+            .startAcknowledging(letter -> letter.retryAfter(Duration.ofHours(1), "no mail"));
+    try (billing;
+        notifier) {
+      Wait.until(
+          "it is blocked",
+          () ->
+              node.call("GET", path, "").at("/deadLetterSubscriptions/0/blockedCount").asInt()
+                  == 1);
+      var blocked = node.call("GET", path + ".dead/blocked", "").at("/blocked/0");
+      assertThat(blocked.path("error").asText()).isEqualTo("no mail");
+
+      node.call(
+          "POST",
+          path + ".dead/subscriptions/billing/skip?event=" + blocked.path("id").asText(),
+          "");
+
+      Wait.until(
+          "it is skipped",
+          () -> node.call("GET", path, "").at("/deadLetterSubscriptions/0/lag").asInt(-1) == 0);
+    }
+  }
+
+  @Test
+  void aRetryIgnoresALetterWhoseSubjectNamesAnotherSubscription() throws Exception {
+    var path = "/api/durable/mislabelled";
+    var stored = Wait.value(node.bus.topic("mislabelled", Codec.utf8()).durable().publish("paid"));
+    node.call("PUT", path + "/subscriptions/billing", "");
+    var event = EventRef.parse("mislabelled", node.bus.id() + "/" + stored.epoch() + "/1");
+    var letter =
+        new DeadLetterRecord(
+            "billing",
+            "",
+            1,
+            event.stream(),
+            1,
+            stored.publishedAt().toEpochMilli(),
+            new Batch.Entry(Bytes.utf8(""), Bytes.utf8("paid")));
+    storeLetter("mislabelled", "audit", letter);
+    awaitStates(path, "open");
+
+    for (String subscription : List.of("audit", "billing")) {
+      assertThat(
+              node.call(
+                  "POST", path + "/subscriptions/" + subscription + "/retry?from=beginning", ""))
+          .hasToString("{\"retrying\":0,\"resolved\":0,\"expired\":0,\"notFound\":[]}");
+    }
+  }
+
+  private static void storeLetter(String topic, String subject, DeadLetterRecord letter) {
+    var stored = new CompletableFuture<Batch>();
+    var outcome =
+        new TopicPublisher.Outcome() {
+          @Override
+          public void onStored(Batch batch, int index) {
+            stored.complete(batch);
+          }
+
+          @Override
+          public void onFailed(DurableFailure failure) {
+            stored.completeExceptionally(failure);
+          }
+        };
+    var entry =
+        new Batch.Entry(new EventAttributes("", subject, Map.of()).encode(), letter.encode());
+    var runtime = PeerAccess.durableOf(node.bus.peer());
+    runtime
+        .module()
+        .publisher(DeadLetterRecord.topicFor(topic), runtime.pubSub())
+        .publish(entry, -1, outcome);
+    Wait.value(stored);
+  }
+
+  @Test
+  void aSearchEndsAtItsTimeLimitAlthoughNoEventArrives() {
+    var replay = node.bus.topic("waiting", Codec.utf8()).durable().replay(Start.beginning());
+
+    assertThat(Replays.forEachWithin(replay.following(), Duration.ofMillis(1), event -> true))
+        .isFalse();
+    assertThat(Replays.forEachWithin(replay, Duration.ofHours(1), event -> true)).isTrue();
+  }
+
+  @Test
+  @Tag("long")
+  void aSearchOverUnavailableEventsReturnsAPartialPage(@TempDir Path directory) throws IOException {
+    var events = "/api/durable/orders/events";
+    try (var keeper = new KeeperNode(directory, "durable.keep = [orders]", () -> "")) {
+      List.of("intact", "doomed", "later").forEach(event -> keeper.call("POST", events, event));
+    }
+    try (var files = Files.walk(directory)) {
+      for (Path segment : files.filter(file -> file.toString().endsWith(".segment")).toList()) {
+        Files.writeString(
+            segment, Files.readString(segment, ISO_8859_1).replace("doomed", "zoomed"), ISO_8859_1);
+      }
+    }
+
+    try (var damaged = new KeeperNode(directory, "durable.keep = [orders]", () -> "")) {
+      var page = damaged.call("GET", events + "/page", "");
+
+      assertThat(page.findValuesAsText("data")).containsExactly("intact");
+      assertThat(page.path("error").asText()).contains("still waiting for events");
     }
   }
 

@@ -182,12 +182,13 @@ class DurableConsoleTest {
   }
 
   private static void skipABlockedDeadLetter() {
-    try (var unused =
+    var notifier =
         topic
             .deadLetters("billing")
             .startAcknowledging(
                 letter ->
-                    letter.retryAfter(Duration.ofHours(letter.attempt() < 3 ? 0 : 1), "no mail"))) {
+                    letter.retryAfter(Duration.ofHours(letter.attempt() < 3 ? 0 : 1), "no mail"));
+    try (notifier) {
       awaitRow("Durable topics", "1 stalled subscription");
       awaitRow("Blocked events", "billing .dead letters. waits .* no mail");
       click("Show event");
