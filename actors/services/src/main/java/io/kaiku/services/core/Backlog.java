@@ -191,6 +191,10 @@ final class Backlog<E> {
     return buckets.get(bucket).retained;
   }
 
+  boolean isRetained(GroupJob<E> job) {
+    return retained(job.bucket()).contains(job);
+  }
+
   /** Returns the pending events of a bucket before its first placeholder. */
   Stream<GroupJob<E>> unblocked(int bucket) {
     return pending(bucket).stream().takeWhile(job -> !job.isPlaceholder());
@@ -199,7 +203,7 @@ final class Backlog<E> {
   /** Returns the {@link #unblocked} events after which a later one of their stream has finished. */
   Stream<GroupJob<E>> overtaken(int bucket) {
     updateProgress(bucket);
-    return unblocked(bucket).filter(job -> job.sequence <= job.source.frontier(bucket));
+    return unblocked(bucket).filter(GroupJob::isOvertaken);
   }
 
   /** Returns the events in the buckets of another member that this one would handle. */

@@ -8,16 +8,12 @@ import java.util.stream.Stream;
  * thread-safe.
  */
 final class Departure<E> {
-  /** How long a leaving member retries an event that it cannot pass on. */
-  private static final long RETRY_GRACE_MS = 3_000;
-
   private final LocalMember self;
   private final GroupRoster roster;
   private final OwnerTable table;
   private final GroupDispatcher<E> dispatcher;
   private final Backlog<E> backlog;
   private final GroupStreams streams;
-  private long beganMs;
 
   Departure(LocalMember self, GroupRoster roster, OwnerTable table, GroupDispatcher<E> dispatcher) {
     this.self = self;
@@ -36,7 +32,7 @@ final class Departure<E> {
    */
   void begin(boolean noMoreEvents, long nowMs) {
     if (!self.leaving) {
-      beganMs = nowMs;
+      self.graceEndMs = nowMs + LocalMember.RETRY_GRACE_MS;
       streams.all().forEach(source -> source.cutoff = source.received);
     }
     self.leaving = true;
@@ -49,11 +45,29 @@ final class Departure<E> {
    * one from ever leaving.
    */
   void endRetries(long nowMs) {
-    if (self.leaving
-        && (nowMs - beganMs >= RETRY_GRACE_MS || (roster.all().isEmpty() && hasHandedOver()))) {
-      dispatcher.dropFailingKeys(
-          job -> job.dueMs() - Math.max(beganMs, job.firstFailedMs) >= RETRY_GRACE_MS, nowMs);
+    if (self.leaving) {
+      dispatcher.cancelRetries(this::isTooLate, this::lacksSuccessor, nowMs);
     }
+  }
+
+  /** A member that is alone does not wait for the end of the grace if no attempt is due in it. */
+  private boolean isTooLate(GroupJob<E> failed) {
+    return failed.dueMs() >= self.graceEndMs
+        && (self.isGraceOver() || (roster.all().isEmpty() && hasHandedOver()));
+  }
+
+  private boolean lacksSuccessor(GroupJob<E> job) {
+    if (backlog.isRetained(job)) {
+      return true;
+    }
+    // A bucket that is still active has no successor yet. With equal filters, the oldest member
+    // takes it as soon as the events that it lacks are gone.
+    List<RemoteMember> staying = roster.staying();
+    return dispatcher.isActive(job.bucket())
+        && (staying.isEmpty()
+            || roster.filtersDiffer()
+            || !staying.getFirst().beganBy(job)
+            || staying.getFirst().isStalledBefore(job));
   }
 
   /**

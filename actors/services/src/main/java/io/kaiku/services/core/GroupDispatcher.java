@@ -34,6 +34,11 @@ final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
   /** The buckets in which only the overtaken events run. */
   private long catchingUp;
 
+  /** The buckets with an event that another member has finished while its call was running here. */
+  private long superseded;
+
+  private Predicate<GroupJob<E>> cancelled = job -> false;
+
   /** The notice that has not started, to which further gaps are added. */
   private @Nullable GroupJob<E> notice;
 
@@ -58,7 +63,7 @@ final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
    */
   boolean add(GroupJob<E> job, boolean wanted, long nowMs) {
     boolean runs =
-        Buckets.contains(active, job.bucket())
+        isActive(job.bucket())
             && !job.isPlaceholder()
             && !job.isPassed()
             && !backlog.hasPlaceholder(job.bucket());
@@ -86,6 +91,9 @@ final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
    *     run
    */
   void schedule(long activeBuckets, long catchingUpBuckets, long nowMs) {
+    for (; superseded != 0; superseded &= superseded - 1) {
+      backlog.trim(Long.numberOfTrailingZeros(superseded), job -> false);
+    }
     long changed = (active ^ activeBuckets) | catchingUpBuckets;
     active = activeBuckets;
     catchingUp = catchingUpBuckets;
@@ -128,7 +136,7 @@ final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
 
   private Set<GroupJob<E>> runnable(int bucket) {
     Set<GroupJob<E>> jobs = new LinkedHashSet<>(backlog.retained(bucket));
-    if (Buckets.contains(active, bucket)) {
+    if (isActive(bucket)) {
       backlog.unblocked(bucket).forEach(jobs::add);
     } else if (Buckets.contains(catchingUp, bucket)) {
       backlog.overtaken(bucket).forEach(jobs::add);
@@ -158,17 +166,24 @@ final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
     }
   }
 
-  /** Drops some of the events that wait for a retry, and the later ones of their keys. */
-  void dropFailingKeys(Predicate<GroupJob<E>> selected, long nowMs) {
+  /**
+   * Drops failed events instead of retrying them, and the later ones of their keys. Those that are
+   * running get no further attempt, and are dropped by a later call.
+   *
+   * @param tooLate selects the failed events
+   * @param mayDrop is false for the events that must stay in any case
+   */
+  void cancelRetries(Predicate<GroupJob<E>> tooLate, Predicate<GroupJob<E>> mayDrop, long nowMs) {
+    Predicate<GroupJob<E>> fails = job -> job.attempts() > 0 && tooLate.test(job);
+    cancelled = fails.and(mayDrop);
     for (long buckets = queue.failing(); buckets != 0; buckets &= buckets - 1) {
       Set<String> keys = new HashSet<>();
       for (GroupJob<E> job : queue.jobs(Long.numberOfTrailingZeros(buckets))) {
-        boolean fails =
-            (job.attempts() > 0 && selected.test(job))
-                || (!job.key().isEmpty() && keys.contains(job.key()));
-        if (fails && job.queued && !job.isRunning()) {
+        if (job.queued && (fails.test(job) || (!job.key().isEmpty() && keys.contains(job.key())))) {
           keys.add(job.key());
-          drop(job, Loss.RETRYING, nowMs);
+          if (!job.isRunning() && mayDrop.test(job)) {
+            drop(job, Loss.RETRYING, nowMs);
+          }
         }
       }
     }
@@ -224,6 +239,11 @@ final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
     losses.clear();
   }
 
+  /** Returns whether this member owns a bucket, and is not about to pass it on. */
+  boolean isActive(int bucket) {
+    return Buckets.contains(active, bucket);
+  }
+
   boolean isRunning(int bucket) {
     return Buckets.contains(queue.busy(), bucket);
   }
@@ -247,8 +267,32 @@ final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
       buffer.onStarted(job);
       job.delivered = true;
       delivered++;
+    } else if (job.queued) {
+      return checkRepeat(job);
     }
     return true;
+  }
+
+  /**
+   * Returns whether an event may have another call. If not, it requests the step that removes it.
+   */
+  private boolean checkRepeat(GroupJob<E> job) {
+    if (job.isPassed() && !backlog.isRetained(job)) {
+      superseded |= 1L << job.bucket();
+    } else if (isScheduled(job) && !cancelled.test(job)) {
+      return true;
+    }
+    needsStep = true;
+    return false;
+  }
+
+  /**
+   * A running event cannot be withdrawn, so it may be queued although it is no longer scheduled.
+   */
+  private boolean isScheduled(GroupJob<E> job) {
+    return isActive(job.bucket())
+        || backlog.isRetained(job)
+        || (Buckets.contains(catchingUp, job.bucket()) && job.isOvertaken());
   }
 
   @Override
@@ -266,7 +310,9 @@ final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
 
   @Override
   public void onFailed(GroupJob<E> job, long nowMs) {
-    job.firstFailedMs = Math.min(job.firstFailedMs, nowMs);
+    if (job.queued) {
+      checkRepeat(job);
+    }
     checkHandOver(job.bucket());
   }
 
@@ -274,7 +320,7 @@ final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
   private void checkHandOver(int bucket) {
     needsStep |=
         !isRunning(bucket)
-            && (Buckets.contains(active, bucket)
+            && (isActive(bucket)
                 ? backlog.blocker(bucket) != null
                 : backlog.retained(bucket).isEmpty());
   }

@@ -33,8 +33,6 @@ public final class GroupJob<E> extends Job<GroupJob<E>> {
   /** Whether the local handler has been called for it. */
   boolean delivered;
 
-  long firstFailedMs = Long.MAX_VALUE;
-
   /** The number of events that a notice reports; otherwise 0. */
   long missed;
 
@@ -88,6 +86,11 @@ public final class GroupJob<E> extends Job<GroupJob<E>> {
   /** Returns whether some member is known to have finished this event. */
   boolean isPassed() {
     return source.isPassed(bucket(), sequence);
+  }
+
+  /** Returns whether a later event of its stream and bucket is known to be finished. */
+  boolean isOvertaken() {
+    return sequence <= source.frontier(bucket());
   }
 
   EventId id() {

@@ -5,6 +5,9 @@ package io.kaiku.services.core;
  * thread-safe.
  */
 final class LocalMember {
+  /** How long a leaving member retries the events that it cannot pass on exactly. */
+  static final long RETRY_GRACE_MS = 3_000;
+
   final long id;
   final long startedMs;
 
@@ -22,6 +25,9 @@ final class LocalMember {
 
   boolean leaving;
   boolean inputEnded;
+
+  /** When the {@link #RETRY_GRACE_MS} of a leaving member ends. */
+  long graceEndMs = Long.MAX_VALUE;
 
   /** Whether all calls of its handler hang. */
   boolean stuck;
@@ -43,6 +49,10 @@ final class LocalMember {
    */
   boolean isOutdated(long sentCounter) {
     return sentCounter < dueCounter;
+  }
+
+  boolean isGraceOver() {
+    return tickMs >= graceEndMs;
   }
 
   boolean takesShare() {

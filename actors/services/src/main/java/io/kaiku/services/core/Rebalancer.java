@@ -205,17 +205,22 @@ final class Rebalancer<E> {
     }
     // Any member may be the first to tell the successor, and release 1.0 forwards only positions.
     boolean isExact = !roster.hasOldRelease() && streams.fitsInStatus(bucket);
+    // If an event keeps failing, repeating those that have overtaken it is better than losing it.
+    boolean catchesUp =
+        !isExact
+            && !(self.isGraceOver()
+                && backlog.overtaken(bucket).anyMatch(job -> job.attempts() > 0));
     List<GroupJob<E>> outstanding =
         Stream.concat(
                 backlog.retained(bucket).stream(),
-                isExact ? Stream.empty() : backlog.overtaken(bucket))
+                catchesUp ? backlog.overtaken(bucket) : Stream.empty())
             .toList();
     if (outstanding.isEmpty() && !dispatcher.isRunning(bucket)) {
       pass(bucket, successor);
     } else if (self.leaving || outstanding.stream().allMatch(job -> job.attempts() == 0)) {
       // A member that stays does not hold up the other keys of a bucket for a failing one.
       releasing |= 1L << bucket;
-      catchingUp |= isExact ? 0 : 1L << bucket;
+      catchingUp |= catchesUp ? 1L << bucket : 0;
     }
   }
 

@@ -55,9 +55,11 @@ final class ShareBuffer<E> {
       return null;
     }
     GroupJob<E> newest = waiting.getLast();
-    return limit.whenFull() == WhenFull.DROP_OLDEST && newest.bytes() <= maxBytes
-        ? waiting.getFirst()
-        : newest;
+    if (limit.whenFull() != WhenFull.DROP_OLDEST || newest.bytes() > maxBytes) {
+      return newest;
+    }
+    // The newest event stays even if the running ones leave no room for it.
+    return waiting.size() > 1 ? waiting.getFirst() : null;
   }
 
   void onStarted(GroupJob<E> job) {

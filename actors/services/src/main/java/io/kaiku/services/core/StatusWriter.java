@@ -64,11 +64,11 @@ final class StatusWriter<E> {
   }
 
   /**
-   * Returns whether an unknown peer may be the new owner of a bucket, and would repeat events if it
-   * started from the positions.
+   * Returns whether an unknown peer may be the new owner of a bucket, or the first to tell it. The
+   * owner would repeat events if it started from the positions.
    */
   private boolean couldMisleadOwner(int bucket) {
-    return !roster.isAlive(self, table.get(bucket).owner) && streams.openEvents(bucket) > 0;
+    return !table.owns(bucket) && streams.openEvents(bucket) > 0;
   }
 
   private Claim rowOf(int bucket) {

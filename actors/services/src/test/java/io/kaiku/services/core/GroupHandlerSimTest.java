@@ -6,6 +6,8 @@ import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.services.core.GroupSimulation.Node;
 import io.kaiku.services.core.ShareLimit.WhenFull;
 import io.kaiku.simkit.GroupHistoryChecker.Verdict;
+import io.kaiku.simkit.SimPeer;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -66,8 +68,83 @@ class GroupHandlerSimTest {
     assertThat(group.finish()).matches(Verdict::isExactlyOnce);
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {0, 10})
+  void aKeyThatKeepsFailingMovesToASuccessorThatReadsOnlyPositions(int backoffMs) {
+    group.policy = new QueuePolicy(8, QueuePolicy.UNLIMITED, backoffMs);
+    group.minHandlerMs = 1;
+    Node leaving = group.join();
+    group.join().oldWireFormat = true;
+    group.run(1_500).fails = event -> event.key().endsWith("7");
+    group.run(1_000).eventsPerStep = 0;
+
+    leaving.leave();
+
+    assertThat(group.runUntil(() -> !leaving.running)).isBetween(3_000L, 3_500L);
+    group.fails = event -> false;
+    assertThat(group.finish()).matches(Verdict::isAtLeastOnce);
+    assertThat(leaving.missed).isZero();
+  }
+
+  @Test
+  void aClosingMemberDropsOnlyTheFailingEventsThatItsSuccessorLacks() {
+    failOneKeyInTen();
+    Node leaving = group.join();
+    group.run(1_000).eventsPerStep = 0;
+    group.run(100).join();
+    int lacking = leaving.member.unfinished();
+    group.eventsPerStep = 3;
+    group.run(1_000).eventsPerStep = 0;
+
+    leaving.leave();
+
+    group.runUntil(() -> !leaving.running);
+    group.fails = event -> false;
+    assertThat(group.finish().unhandled()).isEqualTo(lacking).isEqualTo(leaving.missed);
+  }
+
+  @Test
+  void anUnknownPeerLearnsOfABucketWithOpenEventsOnlyFromItsOwner() {
+    failOneKeyInTen();
+    Node first = group.join();
+    Node second = group.join();
+    group.run(2_000);
+
+    GroupStatus full = first.member.status(second.peer, 0);
+    GroupStatus initial = first.member.status(SimPeer.numbered(9), 0);
+
+    long open =
+        full.ahead().stream()
+            .mapToLong(each -> 1L << each.bucket())
+            .reduce(0, (some, more) -> some | more);
+    Predicate<GroupStatus.Claim> misleads =
+        claim -> claim.owner() != full.member() && (claim.buckets() & open) != 0;
+    assertThat(full.claims()).anyMatch(misleads);
+    assertThat(initial.claims()).isNotEmpty().noneMatch(misleads);
+  }
+
   @Test
   void aBucketWithMoreOpenEventsThanAStatusHoldsCatchesUpBeforeItMoves() {
+    Node owner = leaveWithTooManyOpenEvents();
+
+    group.run(300).fails = event -> false;
+
+    assertThat(owner.member.buckets()).isOne();
+    assertThat(group.finish()).matches(Verdict::isExactlyOnce);
+    assertThat(owner.running).isFalse();
+  }
+
+  @Test
+  void aBucketThatCannotCatchUpMovesWithoutALoss() {
+    Node owner = leaveWithTooManyOpenEvents();
+
+    group.runUntil(() -> !owner.running);
+
+    group.fails = event -> false;
+    assertThat(group.finish()).matches(Verdict::isAtLeastOnce);
+  }
+
+  private Node leaveWithTooManyOpenEvents() {
     group.policy = new QueuePolicy(8, 50, 0, 20, 10, 0);
     group.eventsPerStep = 0;
     group.keys = 1;
@@ -81,13 +158,47 @@ class GroupHandlerSimTest {
             .filter(node -> node.member.unfinished() > GroupStatus.MAX_OPEN)
             .findAny()
             .orElseThrow();
-
     owner.leave();
+    return owner;
+  }
 
-    group.run(300).fails = event -> false;
-    assertThat(owner.member.buckets()).isOne();
+  @ParameterizedTest
+  @ValueSource(ints = {0, 500})
+  void theLastMemberHasOneGraceForAllItsEventsInAnOutage(int backoffMs) {
+    group.policy = new QueuePolicy(200, QueuePolicy.UNLIMITED, backoffMs);
+    group.minHandlerMs = 50;
+    group.maxHandlerMs = 60;
+    group.keys = 100_000;
+    group.eventsPerStep = 40;
+    group.fails = event -> true;
+    Node only = group.join();
+    group.run(1_000).eventsPerStep = 0;
+    group.run(100);
+
+    only.leave();
+
+    assertThat(group.runUntil(() -> !only.running)).isLessThan(5_500);
+    assertThat(only.missed).isEqualTo(4_000);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 8})
+  void aCallThatFailsAfterAnotherMemberHasHandledItsEventsIsNotRepeated(int maxBatch) {
+    group.policy = new QueuePolicy(2, maxBatch, 0, QueuePolicy.UNLIMITED, 0, 100);
+    group.maxHandlerMs = 80;
+    Node stuck = group.join();
+    group.join();
+    group.run(1_000).maxHandlerMs = 10;
+    stuck.hangs = true;
+    group.run(100).eventsPerStep = 0;
+    group.run(8_000);
+    assertThat(stuck.member.buckets()).isZero();
+    stuck.recoverOneCall();
+    group.runUntil(() -> stuck.member.buckets() == 32);
+
+    stuck.recover();
+
     assertThat(group.finish()).matches(Verdict::isExactlyOnce);
-    assertThat(owner.running).isFalse();
   }
 
   @Test

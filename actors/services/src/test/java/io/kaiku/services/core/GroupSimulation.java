@@ -49,6 +49,7 @@ final class GroupSimulation {
   final List<Node> nodes = new ArrayList<>();
   final RandomGenerator random;
   int eventsPerStep = 3;
+  int minHandlerMs;
   int maxHandlerMs = 10;
   long backlogBytes = 64 << 20;
   QueuePolicy policy = new QueuePolicy(8, 1, 0);
@@ -123,9 +124,15 @@ final class GroupSimulation {
 
     /** Lets the hanging calls fail. */
     void recover() {
+      while (!hanging.isEmpty()) {
+        recoverOneCall();
+      }
+    }
+
+    /** Lets the oldest hanging call fail, and new calls return. */
+    void recoverOneCall() {
       hangs = false;
-      hanging.forEach(task -> end(task, new Outcome.Failed("interrupted")));
-      hanging.clear();
+      end(hanging.removeFirst(), new Outcome.Failed("interrupted"));
     }
 
     void delayLookup(long delayMs) {
@@ -257,7 +264,9 @@ final class GroupSimulation {
           hanging.add(task);
         } else {
           after(
-              task.jobs().getFirst().isNotice() ? 0 : random.nextInt(maxHandlerMs),
+              task.jobs().getFirst().isNotice()
+                  ? 0
+                  : minHandlerMs + random.nextInt(maxHandlerMs - minHandlerMs),
               this,
               () -> end(task, run(task.jobs())));
         }
