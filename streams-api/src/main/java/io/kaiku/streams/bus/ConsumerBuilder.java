@@ -75,9 +75,9 @@ public final class ConsumerBuilder<T> {
    * member are lost.
    *
    * <p>An event that waits for a {@link #retry} moves with its key, and its attempts start again.
-   * If no other member can take it, a closing member retries it for up to 3 s, and then reports it
-   * as missed. A member gives its share up while all calls of its handler have passed their {@link
-   * #timeout} by 5 s.
+   * If no other member can take it, a member retries it until 3 s after it began to close, and then
+   * reports it as missed. A member gives its share up while all calls of its handler have passed
+   * their {@link #timeout} by 5 s.
    *
    * @param name 1 to 128 characters; it is local to the topic
    */
@@ -104,7 +104,8 @@ public final class ConsumerBuilder<T> {
   /**
    * Lets the handler run for several events at a time, which must have different keys or none. The
    * handler and the callbacks must then be thread-safe. A slow event delays only its own key, until
-   * the events behind it have reached the capacity of the {@link #buffer}.
+   * the events behind it have filled the {@link #buffer}. For a spilling buffer, only its capacity
+   * in bytes counts here.
    *
    * @param handlers 1 to 4,096
    */
@@ -116,8 +117,8 @@ public final class ConsumerBuilder<T> {
   /**
    * Sets how often the handler is called for an event before that is skipped. The default is one
    * attempt. Between the attempts, later events of the same key wait in the {@link #buffer}, while
-   * those with another key or none go on. If 16 or more events await a retry at once, other keys
-   * may have to wait too.
+   * those with another key or none go on until it is full, as for a {@link #concurrency}. If 16 or
+   * more events await a retry at once, other keys may have to wait too.
    *
    * <p>The attempts are kept only in memory. For dead letters, and for retries that survive a
    * restart, use a {@linkplain EventLog#consumer durable consumer}.

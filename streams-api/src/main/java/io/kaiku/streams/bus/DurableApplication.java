@@ -113,7 +113,7 @@ final class DurableApplication<T> implements SubscriptionClient.Application {
         current.onMissed(gap);
         List<Message<T>> messages = new ArrayList<>(task.jobs().size());
         for (MemberJob job : task.jobs()) {
-          var turn = new ReceivedMessage.Turn(job.bucket(), job.attempts() + 1, job.token());
+          var turn = new ReceivedMessage.Turn(job.attempts() + 1, job.token());
           messages.add(
               Objects.requireNonNull(
                   current.decode(

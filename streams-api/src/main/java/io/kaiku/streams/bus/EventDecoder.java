@@ -79,6 +79,15 @@ final class EventDecoder<T> {
 
   /** Decodes an event, or records a gap. */
   Delivery<T> decode(Element element) {
+    Delivery<T> decoded = tryDecode(element);
+    if (decoded instanceof Delivery.Unreadable<T>) {
+      counters.count("event.unreadable");
+    }
+    return decoded;
+  }
+
+  /** Decodes like {@link #decode}, but does not count an unreadable event. */
+  Delivery<T> tryDecode(Element element) {
     return switch (element) {
       case OrderedEvent event -> decodeOrdered(event);
       case Element.Plain message ->
@@ -117,7 +126,6 @@ final class EventDecoder<T> {
               : codec.decode(payload);
     } catch (RuntimeException e) {
       // Not only CodecException: a remote payload must never end a subscription.
-      counters.count("event.unreadable");
       String name = from.id.isEmpty() ? "an unknown publisher" : from.id;
       String mismatch = mismatchOf(attributes);
       return new Delivery.Unreadable<>(

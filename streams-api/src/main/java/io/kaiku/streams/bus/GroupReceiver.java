@@ -275,6 +275,12 @@ final class GroupReceiver implements ElementReceiver, QueueGroup.Application<Ele
     return group.handOver();
   }
 
+  /** Only the member can tell which of the buffered events belong to its share. */
+  @Override
+  public boolean takesBufferAtClose() {
+    return true;
+  }
+
   @Override
   public int abandon() {
     return group.abandon();

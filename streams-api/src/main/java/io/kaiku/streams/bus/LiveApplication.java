@@ -10,6 +10,7 @@ import io.kaiku.node.consumer.HandlerRunner;
 import io.kaiku.node.consumer.PermanentException;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.streams.internal.Element;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -20,6 +21,9 @@ import org.jspecify.annotations.Nullable;
  * Decodes the jobs of a live consumer, and passes them to the application's handler. Thread-safe.
  */
 final class LiveApplication<T> {
+  /** The deadline while a callback runs, which is the longest timeout that a handler can have. */
+  private static final long CALLBACK_TIMEOUT_MS = Duration.ofDays(1).toMillis();
+
   private final LiveConsumer<T> consumer;
   private final QueuePolicy policy;
   private final String role;
@@ -59,7 +63,7 @@ final class LiveApplication<T> {
     Tools tools = consumer.topic().services().environment().peer().tools();
     return new HandlerRunner<>(
         queue,
-        runner -> new Calls<>(elementOf),
+        runner -> new Calls<>(runner, elementOf),
         wakeSource,
         consumer.failures(),
         tools.clock()::nowMs,
@@ -76,12 +80,14 @@ final class LiveApplication<T> {
   }
 
   private final class Calls<J extends Job<J>> implements HandlerRunner.Handler<J> {
+    private final HandlerRunner<J> runner;
     private final Function<J, Element> elementOf;
 
     /** Created on first use, because the codec must not be called under the runner's lock. */
     private @Nullable EventDecoder<T> decoder;
 
-    Calls(Function<J, Element> elementOf) {
+    Calls(HandlerRunner<J> runner, Function<J, Element> elementOf) {
+      this.runner = runner;
       this.elementOf = elementOf;
     }
 
@@ -89,13 +95,13 @@ final class LiveApplication<T> {
     public void handle(Task<J> task) throws Exception {
       if (elementOf.apply(task.jobs().getFirst()) instanceof Element.Gap(long count)) {
         addMissed(count);
-        reportMissed();
+        reportMissed(task);
         return;
       }
-      reportMissed();
+      reportMissed(task);
       long gap = take(missedForMessage);
       try {
-        List<Message<T>> messages = decode(task.jobs(), gap);
+        List<Message<T>> messages = decode(task, gap);
         if (!messages.isEmpty()) {
           // A call that can be repeated has reported the gap only when it has succeeded.
           gap = policy.maxAttempts() > 1 || messages.size() > 1 ? gap : 0;
@@ -111,15 +117,25 @@ final class LiveApplication<T> {
       }
     }
 
-    private void reportMissed() {
+    private void reportMissed(Task<J> task) {
       long count = take(missedForCallback);
       if (count > 0) {
         missedForMessage.accumulateAndGet(count, Saturating::add);
-        consumer.reportMissed(count);
+        runCallback(task, () -> consumer.reportMissed(count));
       }
     }
 
-    private List<Message<T>> decode(List<J> jobs, long gap) {
+    /** Runs a callback outside the handler's timeout, which then starts again. */
+    private void runCallback(Task<J> task, Runnable callback) {
+      boolean suspended = policy.timeoutMs() > 0 && runner.extend(task, CALLBACK_TIMEOUT_MS);
+      callback.run();
+      if (suspended) {
+        runner.extend(task, policy.timeoutMs());
+      }
+    }
+
+    private List<Message<T>> decode(Task<J> task, long gap) {
+      List<J> jobs = task.jobs();
       EventDecoder<T> current = decoder == null ? consumer.topic().newDecoder() : decoder;
       decoder = current;
       current.clearMissed();
@@ -127,17 +143,16 @@ final class LiveApplication<T> {
       List<Message<T>> messages = new ArrayList<>(jobs.size());
       for (J job : jobs) {
         Element element = elementOf.apply(job);
-        Delivery<T> decoded = current.decode(element);
+        Delivery<T> decoded =
+            jobs.size() == 1 ? current.decode(element) : current.tryDecode(element);
         if (decoded instanceof Event<T> event) {
-          var turn =
-              job.attempts() == 0
-                  ? null
-                  : new ReceivedMessage.Turn(job.bucket(), job.attempts() + 1, 0);
+          var turn = job.attempts() == 0 ? null : new ReceivedMessage.Turn(job.attempts() + 1, 0);
           messages.add(
               ReceivedMessage.of(
                   event, EventAttributes.decode(element.attributes()), element, turn));
         } else if (jobs.size() == 1) {
-          consumer.reportUnreadable((Delivery.Unreadable<T>) decoded, element);
+          runCallback(
+              task, () -> consumer.reportUnreadable((Delivery.Unreadable<T>) decoded, element));
         } else {
           // The queue splits the batch, so that the event is reported once and at its position.
           throw new PermanentException("the batch has an unreadable event");

@@ -31,6 +31,7 @@ import org.slf4j.LoggerFactory;
  */
 final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueReceiver.LiveJob> {
   private static final Logger LOG = LoggerFactory.getLogger(EventHandler.class);
+  private static final long ALL_BUCKETS = -1L;
 
   private final LiveApplication<?> application;
   private final KeyedQueue<LiveJob> queue;
@@ -40,12 +41,18 @@ final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueRecei
   /** The jobs that await their first call, the oldest first. */
   private final SequencedSet<LiveJob> unstarted = new LinkedHashSet<>();
 
+  /** The keys that have lost an event since the input has ended. */
+  private final Set<String> cancelledKeys = new HashSet<>();
+
   private @Nullable ElementFeed feed;
   private State state = State.OPEN;
   private boolean hasRequested;
   private boolean hasEnded;
   private boolean needsSweep;
   private int cancelled;
+
+  /** The buckets with a cancelled job. */
+  private long unswept;
 
   // The components of the QueueLoad, which omits notices.
   private long taken;
@@ -56,7 +63,9 @@ final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueRecei
 
   private enum State {
     OPEN,
-    /** Queued events get their first attempt, but no retry, which might never end. */
+    /** Buffered and queued events get their first attempt, but no retry, which might never end. */
+    ENDING,
+    /** The same, but only for the queued events. */
     DRAINING,
     /** No further call starts. */
     DISCARDING
@@ -113,8 +122,13 @@ final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueRecei
   }
 
   private void addEvent(LiveJob job) {
-    if (state != State.OPEN) {
+    if (state == State.DRAINING || state == State.DISCARDING) {
       dropped++;
+      return;
+    }
+    if (hasCancelledKey(job)) {
+      dropped++;
+      cancelled++;
       return;
     }
     queue.add(job);
@@ -123,14 +137,12 @@ final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueRecei
     waitingBytes += job.bytes();
     bytes += job.bytes();
     ElementFeed source = Objects.requireNonNull(feed);
-    while (waiting > 0 && source.isOverfull()) {
+    // The newest event stays even if the running ones leave no room for it.
+    while (waiting > 1 && source.isOverfull()) {
       LiveJob oldest = unstarted.getFirst();
       drop(oldest);
       application.addMissed(oldest.element instanceof Element.Gap(long count) ? count : 1);
       report(source);
-    }
-    if (unstarted.isEmpty()) {
-      addGap(0); // No event is left whose task would report the loss.
     }
   }
 
@@ -172,7 +184,7 @@ final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueRecei
   @Override
   public boolean admit(LiveJob job, long nowMs) {
     if (isCancelled(job)) {
-      needsSweep = true;
+      requestSweep(job);
       return false;
     }
     stopWaiting(job);
@@ -181,7 +193,14 @@ final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueRecei
 
   @Override
   public void onFailed(LiveJob job, long nowMs) {
-    needsSweep |= state != State.OPEN && !job.isGivenUp();
+    if (state != State.OPEN && !job.isGivenUp()) {
+      requestSweep(job);
+    }
+  }
+
+  private void requestSweep(LiveJob job) {
+    unswept |= 1L << job.bucket();
+    needsSweep = true;
   }
 
   @Override
@@ -207,59 +226,69 @@ final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueRecei
     return wakes;
   }
 
+  /** Events that wait for their key use only bytes, so that they do not keep other keys out. */
   private boolean hasRoom(Buffer buffer) {
     return buffer.overflow() == Overflow.DROP_OLDEST
-        || (waiting < buffer.events() && bytes < buffer.bytes());
+        || (queue.ready() < buffer.events() && bytes < buffer.bytes());
   }
 
   private void onWakeUp() {
-    runner.update(() -> cancelled += sweep());
+    runner.update(() -> sweep(unswept));
   }
 
   private boolean isCancelled(LiveJob job) {
-    return state == State.DISCARDING || (state == State.DRAINING && job.attempts() > 0);
+    return state == State.DISCARDING || (state != State.OPEN && job.attempts() > 0);
   }
 
   /**
    * Drops the cancelled jobs, and the later ones of their keys, which must not overtake them.
    * Returns the number of dropped events.
    */
-  private int sweep() {
-    Set<String> keys = new HashSet<>();
+  private int sweep(long buckets) {
     int count = 0;
-    for (int bucket = 0; bucket < KeyedQueue.BUCKETS; bucket++) {
-      for (LiveJob job : queue.jobs(bucket)) {
-        if (!job.isRunning()
-            && (isCancelled(job) || (!job.key().isEmpty() && keys.contains(job.key())))) {
-          keys.add(job.key());
+    for (long rest = buckets; rest != 0; rest &= rest - 1) {
+      for (LiveJob job : queue.jobs(Long.numberOfTrailingZeros(rest))) {
+        if (!job.isRunning() && (isCancelled(job) || hasCancelledKey(job))) {
+          cancelledKeys.add(job.key());
           drop(job);
           count += job.isNotice() ? 0 : 1;
         }
       }
     }
+    unswept &= ~buckets;
+    cancelled += state == State.DISCARDING ? 0 : count;
     return count;
+  }
+
+  private boolean hasCancelledKey(LiveJob job) {
+    return !job.key().isEmpty() && cancelledKeys.contains(job.key());
+  }
+
+  /** Moves on to a later state, and returns the number of events that this drops. */
+  private int advanceTo(State next) {
+    if (next.compareTo(state) <= 0) {
+      return 0;
+    }
+    state = next;
+    return sweep(ALL_BUCKETS);
+  }
+
+  @Override
+  public void onInputEnded() {
+    runner.update(() -> advanceTo(State.ENDING));
   }
 
   @Override
   public CompletionStage<Void> beforeClose() {
     runner.update(
-        () -> {
-          if (state == State.OPEN) {
-            state = queue.policy().concurrency() > 1 ? State.DRAINING : State.DISCARDING;
-            cancelled += sweep();
-          }
-        });
+        () -> advanceTo(queue.policy().concurrency() > 1 ? State.DRAINING : State.DISCARDING));
     return CompletableFuture.completedFuture(null);
   }
 
   @Override
   public int abandon() {
     var count = new AtomicInteger();
-    runner.update(
-        () -> {
-          state = State.DISCARDING;
-          count.set(sweep());
-        });
+    runner.update(() -> count.set(advanceTo(State.DISCARDING)));
     return count.get();
   }
 
@@ -269,13 +298,13 @@ final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueRecei
     runner.update(() -> hasEnded = true);
     drained.join();
     runner.close();
-    int unhandled = runner.read(() -> state == State.DRAINING ? cancelled : 0);
+    int unhandled = runner.read(() -> cancelled);
     if (unhandled > 0) {
       String topic = application.consumer().topic().name();
       LOG.atWarn()
           .addKeyValue("topic", topic)
           .log(
-              "dropped {} events of topic {} because their consumer was closed while they waited"
+              "dropped {} events of topic {} because their consumer ended while they waited"
                   + " for a retry",
               unhandled,
               topic);

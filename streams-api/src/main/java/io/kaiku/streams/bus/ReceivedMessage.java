@@ -26,7 +26,7 @@ record ReceivedMessage<T>(
     implements Message<T> {
 
   /** One call of a handler for the event. */
-  record Turn(int bucket, int attempt, long token) {}
+  record Turn(int attempt, long token) {}
 
   /** Returns the message for a decoded element of a live subscription. */
   static <T> Message<T> of(

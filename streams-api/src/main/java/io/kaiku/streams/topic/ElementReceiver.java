@@ -6,9 +6,9 @@ import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The recipient of the elements of a {@link Subscription}. Its three signals follow the rules of
- * Reactive Streams, and run on the subscription's virtual thread. It is internal, and is in this
- * package only to reach the internals of {@link Topic}.
+ * The recipient of the elements of a {@link Subscription}. Its signals follow the rules of Reactive
+ * Streams, and run on the subscription's virtual thread. It is internal, and is in this package
+ * only to reach the internals of {@link Topic}.
  */
 public interface ElementReceiver {
 
@@ -16,6 +16,11 @@ public interface ElementReceiver {
 
   /** Receives an element, which uses one unit of demand. */
   void onElement(Element element);
+
+  /**
+   * Learns that only the buffered elements will follow. This needs no demand, and may be repeated.
+   */
+  default void onInputEnded() {}
 
   /** Receives the last signal. The subscription ends when this method returns. */
   void onEnd(@Nullable Throwable failure);
@@ -51,6 +56,11 @@ public interface ElementReceiver {
   /** Announces a close, and returns a stage that completes when no further event is needed. */
   default CompletionStage<Void> beforeClose() {
     return CompletableFuture.completedFuture(null);
+  }
+
+  /** Returns whether a close passes the buffered elements on instead of discarding them. */
+  default boolean takesBufferAtClose() {
+    return false;
   }
 
   /** Drops the queued events because the peer has stopped waiting, and returns their number. */

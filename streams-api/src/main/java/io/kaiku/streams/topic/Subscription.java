@@ -163,7 +163,7 @@ public final class Subscription implements ConsumerHandle {
   @Override
   public void close() {
     discarding = true;
-    var unused = receiver.beforeClose().thenRun(() -> finish(null, true));
+    var unused = receiver.beforeClose().thenRun(() -> finish(null, !receiver.takesBufferAtClose()));
   }
 
   /** Ends the subscription, counts its buffered events as missed, and returns their number. */
@@ -436,14 +436,19 @@ public final class Subscription implements ConsumerHandle {
       deliveryTask.afterCallback();
     }
     Throwable cause;
+    boolean isEmpty;
     synchronized (lock) {
-      if (terminated || !closing || !buffer.isEmpty()) {
+      if (terminated || !closing) {
         return;
       }
-      terminated = true;
+      isEmpty = buffer.isEmpty();
+      terminated = isEmpty;
       cause = failure;
     }
-    receiver.onEnd(cause);
+    receiver.onInputEnded();
+    if (isEmpty) {
+      receiver.onEnd(cause);
+    }
   }
 
   /** Returns the next element if there is demand for it; see {@link MessageBuffer#poll}. */
@@ -495,14 +500,19 @@ public final class Subscription implements ConsumerHandle {
     @Override
     public void report(QueueLoad load) {
       QueueLoad before;
+      boolean isOpen;
       synchronized (lock) {
+        isOpen = !closing;
         before = buffer.queued();
         // One event may have left the buffer without having reached the queue.
         buffer.setQueued(load.taken() < before.taken() ? load.plus(lastPassedBytes) : load);
         addDelivered(load.delivered() - delivered);
       }
-      if (!discarding) {
-        reportEvicted(load.dropped() - before.dropped());
+      long dropped = discarding ? 0 : load.dropped() - before.dropped();
+      if (isOpen) {
+        reportEvicted(dropped);
+      } else if (dropped > 0) {
+        onEvicted.accept(dropped); // The receiver logs the retries that it has cancelled.
       }
     }
 

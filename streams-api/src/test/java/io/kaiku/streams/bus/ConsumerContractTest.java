@@ -128,6 +128,53 @@ class ConsumerContractTest {
     }
 
     @Test
+    void theTimeoutOfTheHandlerDoesNotInterruptTheCallbackForAGap() {
+      var reloaded = new CompletableFuture<Boolean>();
+      consumer =
+          builder()
+              .buffer(Buffer.of(Overflow.DROP_NEWEST).withBytes(1_000))
+              .timeout(Duration.ofMillis(200))
+              .onMissed(
+                  count -> {
+                    blocked.complete(null);
+                    released.join();
+                    reloaded.complete(!Thread.interrupted());
+                  })
+              .start(this::blockFirst);
+      Poll.done(send("a", payload(2, 2_000)));
+      Poll.done(blocked);
+
+      publish("a", 1, 3);
+
+      // Event 3 starts when event 1 has timed out, whose call began after the callback.
+      awaitBuffer(2, 1, 0);
+      released.complete(null);
+      assertThat(Poll.done(reloaded)).isTrue();
+    }
+
+    @Test
+    void closingTheBusCancelsRetriesAndHandlesTheSpilledEventsOfOtherKeys() {
+      EventBus bus = BUSES.start("eu", "");
+      EventTopic<Integer> own = bus.topic("own", NUMBERS);
+      consumer =
+          own.consumer()
+              .buffer(Buffer.spilling().withBytes(500))
+              .retry(Integer.MAX_VALUE, Duration.ofHours(1))
+              .start(
+                  message -> {
+                    assertThat(message.value()).isNotEqualTo(1);
+                    handled.add(message.value());
+                  });
+      numbers(1, 5)
+          .forEach(number -> Poll.done(own.publish(number, Meta.key(number < 5 ? "a" : "b"))));
+
+      bus.close();
+
+      assertThat(handled).containsExactly(5);
+      assertThat(counts()).isEqualTo(new Subscription.Counts(5, 2, 3, 0, 0));
+    }
+
+    @Test
     void theShutdownTimeoutCountsTheQueuedEventsAsMissed() {
       EventBus bus = BUSES.start("eu", "kaiku.streams.shutdown-timeout = 50ms");
       EventTopic<Integer> own = bus.topic("own", NUMBERS);
@@ -157,6 +204,18 @@ class ConsumerContractTest {
     @Override
     boolean countsFilteredEvents() {
       return false;
+    }
+
+    @Test
+    void aCloseDuringABurstCountsNoEventAsMissed() {
+      buffer = Buffer.spilling();
+      start(message -> consumer.close());
+
+      publish(numbers(1, 500), number -> "a");
+
+      Poll.done(consumer.ended());
+      assertThat(counts())
+          .isEqualTo(new Subscription.Counts(handled.size(), handled.size(), 0, 0, 0));
     }
   }
 
@@ -212,6 +271,15 @@ class ConsumerContractTest {
     @Override
     protected long heldBytes() {
       return receivedBytes() - receivedBefore;
+    }
+
+    /**
+     * A consumer without a limit would finish before a replay that starts later on its connection.
+     */
+    @Override
+    protected void assertHoldsAtMost(long maxBytes) {
+      long largeEvents = Orders.valuesOf(topic.replay(Start.beginning())).size() - 1L;
+      assertThat(heldBytes() - largeEvents * LARGE_BYTES).isLessThanOrEqualTo(maxBytes);
     }
 
     @Override

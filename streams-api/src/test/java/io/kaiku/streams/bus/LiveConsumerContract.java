@@ -34,6 +34,7 @@ abstract class LiveConsumerContract extends ConsumerContract {
 
   private final EventTopic<Bytes> payloads;
   private final List<Bytes> unreadable = new CopyOnWriteArrayList<>();
+  private final List<String> counted = new CopyOnWriteArrayList<>();
   private final Calls calls;
   private int sent;
   private int filtered;
@@ -41,7 +42,12 @@ abstract class LiveConsumerContract extends ConsumerContract {
   LiveConsumerContract(EventBus bus, String name, Calls calls, Closing closing) {
     super(new Policies(calls, Failure.SKIPS, closing, MAX_BYTES));
     this.calls = calls;
-    this.topic = bus.topic(name, NUMBERS);
+    this.topic =
+        new EventTopic<>(
+            bus.topic(name, NUMBERS).raw(),
+            NUMBERS,
+            bus.peer(),
+            (counter, times) -> counted.add(counter));
     this.payloads = bus.topic(name, Codec.bytes());
   }
 
@@ -57,7 +63,7 @@ abstract class LiveConsumerContract extends ConsumerContract {
     ConsumerBuilder<Integer> builder =
         builder()
             .subject("wanted")
-            .buffer(buffer)
+            .buffer(options.defaultBuffer ? Buffer.spilling() : buffer)
             .onMissed(gaps::add)
             .onUnreadable(event -> unreadable.add(event.bytes()))
             .giveUpOn(options.permanent);
@@ -94,6 +100,12 @@ abstract class LiveConsumerContract extends ConsumerContract {
   protected long heldBytes() {
     awaitArrival();
     return (sent - 1 - counts().missed()) * LARGE_BYTES;
+  }
+
+  /** All events have arrived, so the held bytes can only fall. */
+  @Override
+  protected void assertHoldsAtMost(long maxBytes) {
+    Poll.until("the excess is dropped", () -> heldBytes() <= maxBytes);
   }
 
   @Override
@@ -159,6 +171,33 @@ abstract class LiveConsumerContract extends ConsumerContract {
   }
 
   @Test
+  void anOverflowEndsUnlimitedRetries() {
+    options.attempts = Integer.MAX_VALUE;
+    options.backoff = Duration.ofHours(1);
+    overflow(Buffer.of(Overflow.FAIL), false);
+    Poll.until("the subscription has left the topic", () -> !topic.raw().peers().joined());
+
+    released.completeExceptionally(new IOException("down"));
+
+    assertThat(Wait.failure(consumer.ended())).isInstanceOf(KaikuException.Overflowed.class);
+    assertThat(handled).isEmpty();
+  }
+
+  @Test
+  void droppingTheOldestKeepsTheNewestEventWhileARunningOneFillsTheBuffer() {
+    buffer = Buffer.of(Overflow.DROP_OLDEST).withBytes(MEDIUM_BYTES * 3 / 2);
+    start(this::blockFirst);
+    Poll.done(send("a", payload(1, MEDIUM_BYTES)));
+    Poll.done(blocked);
+
+    numbers(2, 3).forEach(number -> Poll.done(send("a", payload(number, MEDIUM_BYTES))));
+
+    awaitBuffer(1, 1, 1);
+    released.complete(null);
+    assertHandled(1, 3);
+  }
+
+  @Test
   void aFullBufferSpillsWithoutLoss() {
     overflow(Buffer.spilling(), true);
     awaitBuffer(1, 0, 6);
@@ -187,6 +226,7 @@ abstract class LiveConsumerContract extends ConsumerContract {
 
     assertHandled(1, 2, 4);
     assertThat(unreadable).containsExactly(NUMBERS.encode(-3));
+    assertThat(counted).containsOnlyOnce("event.unreadable");
   }
 
   @Test

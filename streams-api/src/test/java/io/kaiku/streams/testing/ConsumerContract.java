@@ -103,6 +103,7 @@ public abstract class ConsumerContract {
     public Predicate<Exception> permanent = failure -> false;
     public Optional<Duration> timeout = Optional.empty();
     public int maxBatch = 1;
+    public boolean defaultBuffer;
   }
 
   protected ConsumerContract(Policies policies) {
@@ -119,6 +120,9 @@ public abstract class ConsumerContract {
 
   /** Returns the bytes that a consumer has taken in while its first call is blocked. */
   protected abstract long heldBytes();
+
+  /** Asserts a limit on {@link #heldBytes} once the consumer could have taken in all events. */
+  protected abstract void assertHoldsAtMost(long maxBytes);
 
   /** Returns the payloads that have been stored as dead letters. */
   protected abstract List<Bytes> deadLetters();
@@ -280,7 +284,7 @@ public abstract class ConsumerContract {
     }
 
     Poll.until("the consumer has read ahead", () -> heldBytes() >= policies.maxBytes / 3);
-    Poll.until("it holds no more than its limit", () -> heldBytes() <= policies.maxBytes);
+    assertHoldsAtMost(policies.maxBytes);
   }
 
   @Test
@@ -329,17 +333,20 @@ public abstract class ConsumerContract {
 
   @Test
   protected void anEventThatAwaitsARetryDelaysNeitherOtherKeysNorStopping() {
+    options.defaultBuffer = true;
     options.attempts = Integer.MAX_VALUE;
     options.backoff = Duration.ofHours(1);
     startFailingFirst(attempt -> new IOException("down"));
 
-    publish(numbers(1, 200), number -> number <= 2 ? "a" : "k" + number);
+    for (int first = 1; first <= 3_000; first += 500) {
+      publish(numbers(first, first + 499), number -> number <= 2_000 ? "a" : "k" + number);
+    }
 
     if (policies.calls == Calls.PLAIN) {
-      assertGivenUp(1, numbers(1, 200), IOException.class);
+      assertGivenUp(1, numbers(1, 3_000), IOException.class);
     } else {
-      awaitHandled(198);
-      assertThat(handled.stream().sorted().toList()).isEqualTo(numbers(3, 200));
+      awaitHandled(1_000);
+      assertThat(handled.stream().sorted().toList()).isEqualTo(numbers(2_001, 3_000));
     }
     Poll.done(consumer.stop());
     assertAttempts(1);
