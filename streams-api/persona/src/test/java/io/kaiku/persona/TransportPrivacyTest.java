@@ -49,10 +49,12 @@ class TransportPrivacyTest {
               .overlay()
               .watch(
                   overlay -> {
-                    if (overlay.peers().stream()
-                        .anyMatch(
-                            member ->
-                                member.id().equals(seed.id().toString()) && member.reports())) {
+                    // The first report can precede the sample of the topics.
+                    if (overlay.toString().contains("calls")
+                        && overlay.peers().stream()
+                            .anyMatch(
+                                member ->
+                                    member.id().equals(seed.id().toString()) && member.reports())) {
                       reported.complete(overlay);
                     }
                   });
