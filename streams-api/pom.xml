@@ -293,6 +293,7 @@
             <include>io/kaiku/streams/rpc/ServiceRules.java</include>
             <include>io/kaiku/streams/rpc/package-info.java</include>
             <include>io/kaiku/streams/topic/Buffer.java</include>
+            <include>io/kaiku/streams/topic/ConsumerHandle.java</include>
             <include>io/kaiku/streams/topic/Handed.java</include>
             <include>io/kaiku/streams/topic/MessageIdentity.java</include>
             <include>io/kaiku/streams/topic/Overflow.java</include>

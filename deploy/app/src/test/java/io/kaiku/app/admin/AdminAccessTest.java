@@ -60,6 +60,8 @@ class AdminAccessTest {
         boolean adminOnly =
             !route.method().equals("GET")
                 || path.equals("/api/diagnosis")
+                || path.endsWith("/page")
+                || path.endsWith("/blocked")
                 || path.endsWith("/events")
                 || path.endsWith("/dead-letters");
         boolean open =
