@@ -61,8 +61,24 @@ final class JavaSurface implements Surface {
         }
       }
       japicmp(before, after, current).forEach(type -> addChanges(type, changes));
+      after.values().forEach(type -> allowDefaultedElements(ApiTypes.read(type), changes));
       return List.copyOf(changes);
     };
+  }
+
+  /**
+   * An annotation may gain an element with a default, which japicmp takes for an abstract method.
+   */
+  private static void allowDefaultedElements(ClassNode type, Collection<String> changes) {
+    type.methods.stream()
+        .filter(method -> method.annotationDefault != null)
+        .forEach(
+            method ->
+                changes.remove(
+                    type.name.replace('/', '.')
+                        + "#"
+                        + method.name
+                        + "(): METHOD_ABSTRACT_ADDED_TO_CLASS"));
   }
 
   private static List<JApiClass> japicmp(

@@ -48,6 +48,17 @@ class IncompatibleChangesTest {
   }
 
   @Test
+  void aNewElementOfAnAnnotationNeedsADefault() throws Exception {
+    var withoutElements =
+        List.of(
+            "type io/kaiku/spring/KaikuListener 2601 - java/lang/Object"
+                + " java/lang/annotation/Annotation");
+
+    assertThat(new JavaSurface().compare(BUILD).incompatibleWith(withoutElements))
+        .containsExactly("io.kaiku.spring.KaikuListener#topic(): METHOD_ABSTRACT_ADDED_TO_CLASS");
+  }
+
+  @Test
   void anInternalPackageMayMove() throws Exception {
     Path jar = overlay.resolve("kaiku-moved.jar");
     try (var out = new ZipOutputStream(Files.newOutputStream(jar))) {
