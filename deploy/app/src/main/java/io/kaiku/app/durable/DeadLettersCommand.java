@@ -93,6 +93,10 @@ public final class DeadLettersCommand extends CommandGroup {
       output.event(
           JsonFields.event("deadLetters").put("count", count),
           () -> Output.count(count, "dead letter"));
+      if (count == 0 && !subscription.isEmpty()) {
+        next(output)
+            .suggest("check the name of the subscription", "subscription", "list", topic.name());
+      }
       if (hasUnknown) {
         next(output)
             .suggest(
@@ -191,6 +195,10 @@ public final class DeadLettersCommand extends CommandGroup {
     int run(DurableTopic<Bytes> topic, Output output) {
       LetterSelection selection = selection();
       var counts = selection.retry(topic, replay(topic, selection, output));
+      if (counts.isEmpty()) {
+        var unused = SubscriptionCommand.find(Blocking.join(topic.status()), subscription);
+        requireFound(selection);
+      }
       long retrying = counts.getOrDefault(DeadLetter.State.RETRYING, 0L);
       long resolved = counts.getOrDefault(DeadLetter.State.RESOLVED, 0L);
       long expired = counts.getOrDefault(DeadLetter.State.EXPIRED, 0L);

@@ -1,6 +1,5 @@
 package io.kaiku.app.durable;
 
-import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
@@ -50,20 +49,16 @@ final class ShowSubscriptionCommand extends KeeperClientCommand {
   @Override
   int run(DurableTopic<Bytes> topic, Output output) {
     LogStatus status = Blocking.join(log(topic).status());
-    LogStatus.Subscription subscription =
-        SubscriptionCommand.subscriptionsOf(status).stream()
-            .filter(known -> known.name().equals(name))
-            .findFirst()
-            .orElseThrow(
-                () ->
-                    new CommandException(
-                        ExitCode.FAILED,
-                        status.topic()
-                            + " has no subscription "
-                            + name
-                            + "; `kaiku subscription list` shows the names"));
+    LogStatus.Subscription subscription = SubscriptionCommand.find(status, name);
     SubscriptionCommand.printTable(status.topic(), List.of(subscription), output);
     printConsumers(subscription, output);
+    if (subscription.pendingRetries() > 0 && !output.isJson()) {
+      output.stream()
+          .println(
+              "retrying "
+                  + Output.count(subscription.pendingRetries(), "dead letter")
+                  + ", which the lag does not include");
+    }
     List<BlockedEvent> blocked = subscription.blocked();
     var payloads =
         blocked.stream()
@@ -85,7 +80,8 @@ final class ShowSubscriptionCommand extends KeeperClientCommand {
               name,
               "--all");
     }
-    if (!blocked.isEmpty()) {
+    var skippable = blocked.stream().filter(event -> event.nextAttempt().isPresent()).findFirst();
+    if (skippable.isPresent()) {
       next(output)
           .suggest(
               "give up the first blocked event, so that its key goes on",
@@ -93,7 +89,7 @@ final class ShowSubscriptionCommand extends KeeperClientCommand {
               "skip",
               status.topic(),
               name,
-              blocked.getFirst().id());
+              skippable.get().id());
     }
     return ExitCode.OK;
   }
@@ -163,7 +159,10 @@ final class ShowSubscriptionCommand extends KeeperClientCommand {
                     "  event     "
                         + payload.map(ShowSubscriptionCommand::preview).orElse("(not read)"),
                     "  published " + event.publishedAt(),
-                    "  next try  " + Table.time(event.nextAttempt()),
+                    "  next try  "
+                        + (event.nextAttempt().isPresent()
+                            ? Table.time(event.nextAttempt())
+                            : "none; it waits for a consumer to store its dead letter"),
                     "  consumer  " + event.consumer().orElse("-"),
                     "  id        " + event.id())
                 .map(Output::escapeLine)

@@ -78,6 +78,21 @@ public final class SubscriptionCommand extends CommandGroup {
     return subscription.consumers() > 0 && subscription.members().isEmpty() ? "unknown" : "ok";
   }
 
+  /** Returns a subscription, and throws if it does not exist. */
+  static LogStatus.Subscription find(LogStatus status, String name) {
+    return subscriptionsOf(status).stream()
+        .filter(known -> known.name().equals(name))
+        .findFirst()
+        .orElseThrow(
+            () ->
+                new CommandException(
+                    ExitCode.FAILED,
+                    status.topic()
+                        + " has no subscription "
+                        + name
+                        + "; `kaiku subscription list` shows the names"));
+  }
+
   /** Returns the subscriptions, and throws if no keeper has reported them. */
   static List<LogStatus.Subscription> subscriptionsOf(LogStatus status) {
     if (status.keepers().stream().noneMatch(LogStatus.Keeper::reported)) {
@@ -126,9 +141,9 @@ public final class SubscriptionCommand extends CommandGroup {
               .put("subscription", subscription)
               .put("id", event),
           () ->
-              "the keepers have stored the skip; a running consumer of "
+              "the keepers have stored the skip; a consumer of "
                   + subscription
-                  + " now gives the event up");
+                  + " gives the event up now, or when it starts");
       if (!isDeadLetters()) {
         next(output)
             .suggest("see its dead letter", "dead-letters", "list", topic.name(), subscription);

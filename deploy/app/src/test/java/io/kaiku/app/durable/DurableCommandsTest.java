@@ -254,6 +254,8 @@ class DurableCommandsTest {
                 .lines())
         .containsExactly("1", "1");
 
+    assertThat(client("dead-letters", "retry", "orders", "biling", "--from", "1h").stderr())
+        .contains("has no subscription biling");
     assertThat(client("subscription", "delete", "orders", "billing").exitCode()).isZero();
     assertThat(client("dead-letters", "retry", "orders", "billing", "--from", "1h").stderr())
         .contains(

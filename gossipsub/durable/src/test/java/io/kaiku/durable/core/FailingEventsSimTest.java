@@ -285,6 +285,7 @@ class FailingEventsSimTest {
     EventRef event = blocked().event();
 
     assertThat(world.intervene(event, List.of())).containsExactly(InterventionState.PENDING);
+    assertThat(blocked().attempts().givenUp()).isTrue();
     member.start();
     assertThat(world.settle()).matches(Verdict::isExactlyOnce);
     assertThat(member.givenUp)

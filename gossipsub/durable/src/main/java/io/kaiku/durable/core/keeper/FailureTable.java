@@ -48,6 +48,16 @@ final class FailureTable {
     return buckets.values();
   }
 
+  /**
+   * Returns a failure as it is reported. One that an operator has skipped gets no further attempt.
+   */
+  FailedEvent reported(FailedEvent failure) {
+    FailedEvent.Attempts made = failure.attempts();
+    return skips.contains(failure.event())
+        ? failure.withAttempts(new FailedEvent.Attempts(made.count(), made.error(), 0, true))
+        : failure;
+  }
+
   /** Takes a stored part. Those of the buckets must come first. */
   void restore(int part, FailureState saved, boolean isCurrent) {
     var stale = (BitSet) unsaved.clone();

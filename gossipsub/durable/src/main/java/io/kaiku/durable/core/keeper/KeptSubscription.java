@@ -129,7 +129,7 @@ final class KeptSubscription {
         if (failure.hasFailed() && (isUnfinished || retried.contains(event))) {
           blocked.add(
               new SubscriptionDetails.Blocked(
-                  failure, leases.holderOf(state.bucket(), context.nowMs)));
+                  failures.reported(failure), leases.holderOf(state.bucket(), context.nowMs)));
         }
       }
     }
