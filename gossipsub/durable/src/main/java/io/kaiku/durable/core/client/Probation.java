@@ -148,7 +148,8 @@ final class Probation {
     if (roundSize < FULL_ROUND) {
       untilMs = nowMs + DURATION_MS;
     }
-    if (isTrial && attempts.hasCrashed(first) ? !lock.tryAcquire() : lock.isHeldByAnother()) {
+    boolean isSecondTrial = isTrial && attempts.hasCrashed(first);
+    if (isSecondTrial ? !lock.tryAcquire() : lock.isHeldByAnother()) {
       awaitsLock = true;
       return;
     }
