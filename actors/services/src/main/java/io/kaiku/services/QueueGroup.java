@@ -223,10 +223,11 @@ public final class QueueGroup<E> {
   private synchronized void replaceMember() {
     Run<E> failed = run;
     failed.runner.close();
-    failed.runner.interrupt();
     Run<E> next = newRun();
     failed.runner.update(() -> next.member.succeed(failed.member, nowMs()));
     run = next;
+    // An earlier interrupt could end a call before its event is counted as missed.
+    failed.runner.interrupt();
   }
 
   private long nowMs() {
