@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.kafka.KafkaBridge;
 import io.kaiku.kafka.KafkaBridgeBuilder;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.leaf.Leaf;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
@@ -137,17 +138,18 @@ final class Attempt {
     EventTopic<String> topic = site.topic(route);
     var unused = site.witness.topic(target).join();
     await("the witness subscribes", () -> topic.raw().peers().peers().contains(site.witness.id()));
-    visitor.bus.peer().disconnect(site.owner.peer().id());
+    var swarm = PeerAccess.runtimeOf(visitor.bus.peer()).handle().swarm();
+    PeerId owner = site.owner.peer().id();
+    // Otherwise the visitor may dial the owner again before its absence has been seen.
+    swarm.gate(gater -> gater.deny(owner));
+    visitor.bus.peer().disconnect(owner);
     await(
         "the visitor has left",
         () ->
-            PeerAccess.runtimeOf(visitor.bus.peer())
-                    .handle()
-                    .swarm()
-                    .peer(site.owner.peer().id())
-                    .isEmpty()
+            swarm.peer(owner).isEmpty()
                 && !topic.raw().peers().peers().contains(visitor.bus.peer().id()));
     done(topic.publish(name));
+    swarm.gate(gater -> gater.undeny(owner));
     done(visitor.bus.peer().connect(site.address()));
     return this::hasArrived;
   }
