@@ -1,7 +1,5 @@
 package io.kaiku.durable.core.client;
 
-import io.kaiku.durable.core.rpc.BucketOffsets;
-import io.kaiku.durable.core.rpc.BucketState;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
@@ -18,7 +16,6 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.gossipsub.core.rpc.Batch;
-import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -35,7 +32,6 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,9 +52,6 @@ public final class SubscriptionMember
   private static final long TICK_MS = 250;
   private static final long MAX_RELEASE_DELAY_MS = 2_000;
 
-  /** The most bytes of offsets in a heartbeat. Others follow with the next ones. */
-  private static final int MAX_COMMIT_BYTES = 1 << 20;
-
   private final Options options;
   private final KeeperView view;
   private final SubscriptionChange opening;
@@ -66,19 +59,13 @@ public final class SubscriptionMember
   private final StreamReader reader;
   private final LeaseHolder leases;
   private final KeeperVotes votes;
+  private final MemberCommits commits;
 
   /** Whether it exchanges only offsets with the keepers, as a device with a small heap does. */
   private final boolean isMinimal;
 
   /** When each recent heartbeat was sent. */
   private final NavigableMap<Long, Long> sentMs = new TreeMap<>();
-
-  private final Uncommitted<StreamId, BucketOffsets> positions =
-      new Uncommitted<>(BucketOffsets::maxEncodedSize, MAX_COMMIT_BYTES);
-  private final Uncommitted<Integer, BucketState> states =
-      new Uncommitted<>(state -> 1, BucketOffsets.BUCKETS);
-  private final Uncommitted<FailureState.Retry, FailureState.Resolved> resolved =
-      new Uncommitted<>(letter -> 1, FailureState.MAX_RESOLVED);
 
   private @Nullable Definition definition;
 
@@ -101,8 +88,12 @@ public final class SubscriptionMember
   /** The heartbeat whose response the dispatcher waits for. */
   private long awaitedRequest = Long.MAX_VALUE;
 
+  /** When drained buckets are released even if the position does not fit into one heartbeat. */
   private long releaseMs;
+
+  /** Counts the requests for the batches of retries, which go to the keepers in turn. */
   private int fetches;
+
   private boolean isStuck;
   private long finalRequest = Long.MAX_VALUE;
   private long waitingSinceMs = Long.MAX_VALUE;
@@ -212,6 +203,7 @@ public final class SubscriptionMember
     this.view = new KeeperView(config);
     this.opening = new SubscriptionChange(view, random);
     this.dispatcher = new Dispatcher(options, view, lock);
+    this.commits = new MemberCommits(dispatcher);
     this.votes = new KeeperVotes(view);
     this.reader = new StreamReader(config, view, dispatcher, pacer);
     this.leases = new LeaseHolder(view);
@@ -331,8 +323,7 @@ public final class SubscriptionMember
   private void adopt(Definition next, Outbox<DurableMessage, Timer, MemberEvent> out) {
     definition = next;
     dispatcher.reset(next.start());
-    positions.clear();
-    states.clear();
+    commits.reset();
     leaving = leases.owned();
     leases.release(leases.claimed() & ~leaving);
     if (next.deleted()) {
@@ -442,9 +433,9 @@ public final class SubscriptionMember
     }
     failures.skips().forEach(event -> dispatcher.attempts.skip(event, dispatcher.queue, nowMs));
     long committed = votes.committed();
-    Stream.of(positions, states, resolved).forEach(values -> values.onCommitted(committed));
-    dispatcher.retries.onOffered(votes.retries(nowMs), resolved::contains);
-    if (positions.isEmpty() && committed >= finalRequest) {
+    commits.onCommitted(committed);
+    dispatcher.retries.onOffered(votes.retries(nowMs), commits::isUncommitted);
+    if (commits.isPositionStored() && committed >= finalRequest) {
       end(new MemberEvent.Stopped(), out);
     }
     String commitProblem = grant.request() >= finalRequest ? votes.commitProblem() : null;
@@ -522,25 +513,14 @@ public final class SubscriptionMember
       releaseMs = nowMs + MAX_RELEASE_DELAY_MS;
       return 0;
     }
-    collectPositions();
-    return positions.fits() || nowMs >= releaseMs ? drained : 0;
-  }
-
-  private void collectPositions() {
-    dispatcher
-        .position
-        .takeChanges()
-        .forEach(
-            (stream, position) ->
-                positions.merge(
-                    stream, position, (earlier, later) -> earlier.max(later).bounded()));
+    return commits.fitsOneHeartbeat() || nowMs >= releaseMs ? drained : 0;
   }
 
   private void heartbeat(
       Definition current, long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
     sentMs.put(++lastRequest, nowMs);
     sentMs.values().removeIf(earlierMs -> nowMs - earlierMs > Leases.DURATION_MS);
-    Progress full = takeProgress(current);
+    Progress full = commits.send(current, lastRequest);
     boolean isReading = hasCaughtUp || (leases.owned() != 0 && reader.takeHasRead());
 
     KeyedQueue<MemberJob> queue = dispatcher.queue;
@@ -579,23 +559,6 @@ public final class SubscriptionMember
               isMinimal ? null : failures,
               load));
     }
-  }
-
-  /** Returns what the next heartbeat commits. */
-  private Progress takeProgress(Definition current) {
-    collectPositions();
-    dispatcher.attempts.takeChanges().forEach(state -> states.put(state.bucket(), state));
-    dispatcher.retries.takeEnded().forEach(retry -> resolved.put(retry, retry.resolved()));
-    return new Progress(
-        options.name,
-        current.generation(),
-        0,
-        positions.send(lastRequest),
-        new FailureState(
-            List.copyOf(states.send(lastRequest).values()),
-            List.of(),
-            List.of(),
-            List.copyOf(resolved.send(lastRequest).values())));
   }
 
   private void end(MemberEvent event, Outbox<DurableMessage, Timer, MemberEvent> out) {
