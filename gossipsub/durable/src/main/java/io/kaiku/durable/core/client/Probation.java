@@ -19,10 +19,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class Probation {
   private static final int FULL_ROUND = 256;
+
+  /** The number of events after which they start freely again. */
   private static final int MAX_EVENTS = 4_096;
 
-  /** How long trials go on, and how long a small round waits for the calls of the previous one. */
-  private static final long PATIENCE_MS = 30_000;
+  /** How long trials go on before the rounds begin to double. */
+  private static final long TRIALS_MS = 30_000;
+
+  /** How long a small round waits for the calls of the previous one. */
+  private static final long ROUND_TIMEOUT_MS = 30_000;
 
   /**
    * How long after the takeover, or after the last small round, a crash counts as a repeated one.
@@ -132,7 +137,7 @@ final class Probation {
       awaitsCommit = true;
       return true;
     }
-    if (!needsStep() && !(isRoundSpent() && nowMs - roundMs >= PATIENCE_MS)) {
+    if (!needsStep() && !(isRoundSpent() && nowMs - roundMs >= ROUND_TIMEOUT_MS)) {
       return false;
     }
     awaitsCommit = trial != null;
@@ -153,7 +158,7 @@ final class Probation {
       awaitsLock = true;
       return;
     }
-    trialsUntilMs = Math.min(trialsUntilMs, nowMs + PATIENCE_MS);
+    trialsUntilMs = Math.min(trialsUntilMs, nowMs + TRIALS_MS);
     if (isTrial) {
       trial = first;
       attempts.beginTrial(first, nowMs);
