@@ -26,7 +26,7 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
 
   private final Flow.Publisher<? extends T> publisher;
   private final int prefetch;
-  private final boolean awaitsPull;
+
   private final Function<? super T, ? extends R> map;
   private final Consumer<Throwable> onDownstreamFailure;
   private final Outlet<R> out = Outlet.create("PublisherSource.out");
@@ -54,19 +54,18 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
       int prefetch,
       Function<? super T, ? extends R> map,
       Consumer<Throwable> onDownstreamFailure) {
-    this(publisher, prefetch, map, onDownstreamFailure, false);
+    this(publisher, map, onDownstreamFailure, prefetch);
     if (prefetch < 1) {
       throw new IllegalArgumentException("prefetch must be at least 1, but is " + prefetch);
     }
   }
 
+  /** Also accepts a prefetch of 0. */
   private PublisherSource(
       Flow.Publisher<? extends T> publisher,
-      int prefetch,
       Function<? super T, ? extends R> map,
       Consumer<Throwable> onDownstreamFailure,
-      boolean awaitsPull) {
-    this.awaitsPull = awaitsPull;
+      int prefetch) {
     this.publisher = publisher;
     this.prefetch = prefetch;
     this.map = map;
@@ -78,7 +77,7 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
    * {@code onSubscribe} within {@code subscribe}.
    */
   public static <T> PublisherSource<T, T> withoutPrefetch(Flow.Publisher<T> publisher) {
-    return new PublisherSource<>(publisher, 0, element -> element, cause -> {}, true);
+    return new PublisherSource<>(publisher, element -> element, cause -> {}, 0);
   }
 
   @Override
@@ -104,7 +103,7 @@ public final class PublisherSource<T, R> extends GraphStage<SourceShape<R>> {
           new AbstractOutHandler() {
             @Override
             public void onPull() {
-              if (awaitsPull) {
+              if (prefetch == 0) {
                 upstream.requestOne();
               }
               emit();
