@@ -28,13 +28,14 @@ class AcknowledgementTest {
   private static final Duration HOUR = Duration.ofHours(1);
 
   @TempDir private static Path directory;
+  private static EventBus keeper;
   private static DurableTopic<Integer> orders;
 
   @BeforeAll
   static void publish() {
-    EventBus bus = BUSES.start("eu", Orders.keptIn(directory));
-    Orders.publish(bus, 1, 30);
-    orders = Orders.of(bus);
+    keeper = BUSES.start("eu", Orders.keptIn(directory));
+    Orders.publish(keeper, 1, 30);
+    orders = Orders.of(keeper);
   }
 
   @AfterAll
@@ -103,8 +104,15 @@ class AcknowledgementTest {
 
   @Test
   void aSourceTakesOnlyWhatIsPulledAndAcceptsAcknowledgementsAfterItsEnd() {
+    // Unsettled messages are released after a part of this timeout.
+    EventBus service = BUSES.start("eu", "streams.shutdown-timeout = 4m", keeper);
     var taken =
-        Poll.done(orders.consumer("stream").source().take(4).runWith(Sink.seq(), BUSES.system()));
+        Poll.done(
+            Orders.of(service)
+                .consumer("stream")
+                .source()
+                .take(4)
+                .runWith(Sink.seq(), BUSES.system()));
 
     assertThat(taken).allMatch(AcknowledgeableMessage::acknowledge);
     assertThat(awaitStatus("stream", status -> status.lag() == 26).blocked()).isEmpty();
