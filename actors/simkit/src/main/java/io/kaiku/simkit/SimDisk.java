@@ -225,7 +225,11 @@ public final class SimDisk implements Disk {
     if (!parent(from).equals(parent(to)) || find(to) != null) {
       throw new IOException(to + ": exists, or is not in the directory of " + from);
     }
-    parent(from).change(name(from), name(to), file(from));
+    parent(from)
+        .change(
+            name(from),
+            name(to),
+            find(from) instanceof Directory directory ? directory : file(from));
   }
 
   @Override
@@ -233,6 +237,11 @@ public final class SimDisk implements Disk {
     beginChange();
     if (find(file) instanceof File found) {
       used -= found.size();
+      parent(file).change(name(file), null, found);
+    } else if (find(file) instanceof Directory found) {
+      if (!found.visible.isEmpty()) {
+        throw new IOException(file + ": Directory not empty");
+      }
       parent(file).change(name(file), null, found);
     }
   }

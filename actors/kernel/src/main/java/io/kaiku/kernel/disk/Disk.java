@@ -44,13 +44,26 @@ public interface Disk extends AutoCloseable {
    */
   void sync(String file) throws IOException;
 
+  /** Syncs several files in any order, or at the same time. */
+  default void syncAll(List<String> files) throws IOException {
+    for (String file : files) {
+      sync(file);
+    }
+  }
+
+  /**
+   * Starts to write a file out without waiting, so that its next {@link #sync} is short. It
+   * promises nothing. If the writing fails, that sync or an earlier call throws.
+   */
+  default void flush(String file) throws IOException {}
+
   /** Makes the names in a directory durable. */
   void syncDirectory(String directory) throws IOException;
 
-  /** Renames a file atomically, within its directory. The new name must not exist. */
+  /** Renames a file or a directory atomically, within its parent. The new name must not exist. */
   void rename(String from, String to) throws IOException;
 
-  /** Deletes a file if it exists. */
+  /** Deletes a file or an empty directory if it exists. */
   void delete(String file) throws IOException;
 
   /** Releases open files and locks, without syncing. Idempotent. */

@@ -136,6 +136,9 @@ public final class StoreAdmin {
       if (!target.topics().isEmpty()) {
         throw occupied(to);
       }
+      if (source.version() > target.version()) {
+        target.upgrade();
+      }
       source.topics().forEach(name -> TopicAudit.markIncomplete(target.topic(name), true));
       source
           .topics()

@@ -15,6 +15,9 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 
 /**
  * A locked directory. It keeps at most {@value #MAX_OPEN_FILES} files open, with up to two
@@ -24,18 +27,31 @@ import java.util.List;
 public final class FileDisk implements Disk {
   static final int MAX_OPEN_FILES = 128;
 
+  private static final int SYNC_THREADS = 16;
   private static final Duration DESCRIPTOR_TIMEOUT = Duration.ofMinutes(1);
 
   private final Path root;
   private final DirectoryLock lock;
   private final LinkedHashMap<String, OpenFile> files = new LinkedHashMap<>(16, 0.75f, true);
   private final DescriptorShortage shortage;
+
+  /** Its queue holds at most one sync for each open file. */
+  private final ThreadPoolExecutor syncThreads =
+      new ThreadPoolExecutor(
+          SYNC_THREADS,
+          SYNC_THREADS,
+          1,
+          TimeUnit.MINUTES,
+          new LinkedBlockingQueue<>(),
+          Thread.ofPlatform().daemon().name("kaiku-store-sync-", 1).factory());
+
   private boolean closed;
 
   private FileDisk(Path root, DirectoryLock lock) {
     this.root = root;
     this.lock = lock;
     this.shortage = new DescriptorShortage(root, DESCRIPTOR_TIMEOUT, this::evictAll);
+    syncThreads.allowCoreThreadTimeOut(true);
   }
 
   /**
@@ -164,6 +180,32 @@ public final class FileDisk implements Disk {
     file(file, true).sync();
   }
 
+  /** Concurrent syncs share the commits of the journal and the flushes of the device. */
+  @Override
+  public void syncAll(List<String> names) throws IOException {
+    if (names.isEmpty()) {
+      return;
+    }
+    for (String name : names.subList(1, names.size())) {
+      file(name, true).startSync(syncThreads);
+    }
+    sync(names.getFirst());
+    for (String name : names) {
+      OpenFile file = files.get(name);
+      if (file != null) {
+        file.awaitSync();
+      }
+    }
+  }
+
+  @Override
+  public void flush(String name) throws IOException {
+    OpenFile file = files.get(name);
+    if (file != null && file.isDirty() && !file.isSyncing()) {
+      file.startSync(syncThreads);
+    }
+  }
+
   @Override
   public void syncDirectory(String directory) throws IOException {
     Path path = resolve(directory);
@@ -176,6 +218,10 @@ public final class FileDisk implements Disk {
   @Override
   public void rename(String from, String to) throws IOException {
     evict(from);
+    String within = from + "/";
+    for (String name : files.keySet().stream().filter(name -> name.startsWith(within)).toList()) {
+      evict(name);
+    }
     try {
       Files.move(resolve(from), resolve(to), StandardCopyOption.ATOMIC_MOVE);
     } catch (IOException e) {
@@ -199,6 +245,7 @@ public final class FileDisk implements Disk {
       closed = true;
       files.values().forEach(OpenFile::close);
       files.clear();
+      syncThreads.shutdown();
       lock.release();
     }
   }

@@ -12,6 +12,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 
@@ -29,7 +30,11 @@ final class OpenFile {
   /** Opened before the first change, because Linux reports only later write errors to it. */
   private @Nullable AsynchronousFileChannel syncChannel;
 
+  /** Whether the file has changed since the start of its last sync. */
   private boolean dirty;
+
+  /** A sync on another thread, until its outcome has been taken. */
+  private @Nullable Future<Boolean> background;
 
   OpenFile(Path path) throws IOException {
     this.path = path;
@@ -41,7 +46,7 @@ final class OpenFile {
   }
 
   boolean isDirty() {
-    return dirty;
+    return dirty || background != null;
   }
 
   Bytes read(long position, int length) throws IOException {
@@ -77,15 +82,15 @@ final class OpenFile {
     }
   }
 
-  /** Waits for a transfer, and keeps an interrupt for the caller. */
-  private static int await(Future<Integer> transfer) throws IOException {
+  /** Waits for an operation, and keeps an interrupt for the caller. */
+  private static <T> T await(Future<T> operation) throws IOException {
     try {
-      return transfer.get();
+      return operation.get();
     } catch (ExecutionException e) {
       throw e.getCause() instanceof IOException cause ? cause : new IOException(e);
     } catch (InterruptedException e) {
       try {
-        return await(transfer);
+        return await(operation);
       } finally {
         Thread.currentThread().interrupt();
       }
@@ -99,10 +104,40 @@ final class OpenFile {
   }
 
   void sync() throws IOException {
-    beginChange().force(false);
+    awaitSync();
+    force(openForChanges());
+    dirty = false;
+  }
+
+  /** Starts a sync on another thread, after the previous one has ended. */
+  void startSync(ExecutorService threads) throws IOException {
+    awaitSync();
+    AsynchronousFileChannel channel = openForChanges();
+    background =
+        threads.submit(
+            () -> {
+              force(channel);
+              return true;
+            });
+    dirty = false;
+  }
+
+  boolean isSyncing() {
+    return background != null && !background.isDone();
+  }
+
+  /** Waits for a sync that was started, and throws its failure, which Linux reports only once. */
+  void awaitSync() throws IOException {
+    if (background != null) {
+      var unused = await(background);
+      background = null;
+    }
+  }
+
+  private void force(AsynchronousFileChannel channel) throws IOException {
+    channel.force(false);
     // Writing and syncing succeed on a file that has been deleted.
     checkExists();
-    dirty = false;
   }
 
   void close() {

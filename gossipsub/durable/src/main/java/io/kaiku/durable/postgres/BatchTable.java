@@ -63,8 +63,12 @@ final class BatchTable {
             (long) batch.body().size() + StreamTable.ROW_BYTES));
   }
 
+  boolean hasWrites() {
+    return !unwritten.isEmpty();
+  }
+
   /** Writes the appended batches in the current transaction. */
-  void write() throws SQLException {
+  void write() {
     List<List<Object>> rows = new ArrayList<>();
     for (StoredBatch batch : unwritten) {
       Bytes stream = Columns.encode(batch.stream());
@@ -79,7 +83,7 @@ final class BatchTable {
               batch.body()));
     }
     // A row can exist without being held, if the summary of its stream was lost.
-    session.updateEach(
+    session.defer(
         """
         INSERT INTO kaiku_batches VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT (topic, stream, first)
         DO UPDATE SET count = excluded.count, time_ms = excluded.time_ms, crc = excluded.crc,

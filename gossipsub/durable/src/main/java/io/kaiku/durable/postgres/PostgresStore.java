@@ -9,6 +9,7 @@ import io.kaiku.kernel.crypto.Sha256;
 import java.security.SecureRandom;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -22,8 +23,6 @@ import java.util.TreeMap;
  * error arrives when buffered writes are sent, too late to refuse them.
  */
 public final class PostgresStore implements EventStore {
-  static final int VERSION = 1;
-
   // Names and keys are indexed by their digest, because they can exceed the limit of a B-tree.
   private static final String SCHEMA =
       """
@@ -44,9 +43,11 @@ public final class PostgresStore implements EventStore {
       """;
 
   private final Session session;
+  private final WriteBuffer buffer;
   private final Map<String, Integer> topicIds = new TreeMap<>();
   private final Map<String, PostgresTopic> opened = new TreeMap<>();
   private Bytes id = Bytes.EMPTY;
+  private int version;
 
   /** Opens a connection to the database. */
   @FunctionalInterface
@@ -56,6 +57,7 @@ public final class PostgresStore implements EventStore {
 
   private PostgresStore(Session session) {
     this.session = session;
+    this.buffer = new WriteBuffer(session);
   }
 
   /**
@@ -102,15 +104,18 @@ public final class PostgresStore implements EventStore {
       byte[] fresh = new byte[ID_BYTES];
       new SecureRandom().nextBytes(fresh);
       session.update(SCHEMA);
-      session.update("INSERT INTO kaiku_store VALUES (?, ?)", VERSION, Bytes.wrap(fresh));
+      session.update("INSERT INTO kaiku_store VALUES (?, ?)", FIRST_VERSION, Bytes.wrap(fresh));
     }
     List<Integer> versions = session.query("SELECT version FROM kaiku_store", row -> row.getInt(1));
-    if (!versions.equals(List.of(VERSION))) {
+    version = versions.size() == 1 ? versions.getFirst() : 0;
+    if (version < FIRST_VERSION || version > LATEST_VERSION) {
       throw session.stop(
           "has schema version "
               + versions
-              + ", but this release reads only version "
-              + VERSION
+              + ", but this release reads only versions "
+              + FIRST_VERSION
+              + " to "
+              + LATEST_VERSION
               + "; use the release that wrote it",
           null);
     }
@@ -155,7 +160,7 @@ public final class PostgresStore implements EventStore {
       topic = session.query(insert, row -> row.getInt(1), Sha256.of(encoded), encoded).getFirst();
       topicIds.put(name, topic);
     }
-    opened.put(name, new PostgresTopic(session, name, topic));
+    opened.put(name, new PostgresTopic(session, buffer, name, topic));
   }
 
   @Override
@@ -165,10 +170,50 @@ public final class PostgresStore implements EventStore {
   }
 
   @Override
+  public void delete(String name) {
+    session.check();
+    Integer topic = topicIds.remove(name);
+    if (topic != null) {
+      session.run(() -> session.transaction(() -> deleteRows(topic)));
+    }
+    PostgresTopic open = opened.remove(name);
+    if (open != null) {
+      open.markDeleted();
+    }
+  }
+
+  private void deleteRows(int topic) throws SQLException {
+    session.update("DELETE FROM kaiku_topics WHERE id = ?", topic);
+    session.update("DELETE FROM kaiku_state WHERE topic = ?", topic);
+    session.update("DELETE FROM kaiku_streams WHERE topic = ?", topic);
+    session.update("DELETE FROM kaiku_batches WHERE topic = ?", topic);
+  }
+
+  @Override
+  public void sync(Collection<String> topics) {
+    buffer.commit(topics.stream().map(opened::get).filter(Objects::nonNull).toList());
+  }
+
+  @Override
+  public int version() {
+    session.check();
+    return version;
+  }
+
+  @Override
+  public void upgrade() {
+    if (version() < LATEST_VERSION) {
+      String raise = "UPDATE kaiku_store SET version = ?";
+      session.run(() -> session.transaction(() -> session.update(raise, LATEST_VERSION)));
+      version = LATEST_VERSION;
+    }
+  }
+
+  @Override
   public void close() {
     try {
       if (!session.isStopped()) {
-        opened.values().forEach(PostgresTopic::sync);
+        buffer.commit(opened.values());
       }
     } finally {
       session.close();

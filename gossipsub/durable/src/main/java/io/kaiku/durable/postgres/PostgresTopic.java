@@ -18,26 +18,23 @@ import org.jspecify.annotations.Nullable;
  * committed together. No transaction stays open between calls.
  */
 final class PostgresTopic implements TopicStore {
-  private static final int MAX_BUFFERED_BYTES = 4 << 20;
-
-  /** What each write counts at least, which limits the buffer to 1,024 of them. */
-  private static final int MIN_WRITE_BYTES = MAX_BUFFERED_BYTES / 1_024;
-
   private final Session session;
+  private final WriteBuffer buffer;
   private final String name;
   private final StreamTable streams;
   private final BatchTable batches;
   private final StateTable state;
   private final TreeSet<StreamId> damaged = new TreeSet<>();
-  private int bufferedBytes;
+  private boolean deleted;
 
   // The scrubber goes from the last event of a stream to its first, so appends cannot prolong it.
   private @Nullable StreamId scrubbing;
   private long scrubUpTo;
 
   /** Loads the topic in the current transaction. */
-  PostgresTopic(Session session, String name, int topic) throws SQLException {
+  PostgresTopic(Session session, WriteBuffer buffer, String name, int topic) throws SQLException {
     this.session = session;
+    this.buffer = buffer;
     this.name = name;
     this.streams = new StreamTable(session, name, topic);
     this.batches = new BatchTable(session, name, topic, streams);
@@ -48,56 +45,64 @@ final class PostgresTopic implements TopicStore {
   public void append(StoredBatch batch) {
     StoreLimits.checkBatch(batch, name, held(batch.stream()));
     batches.append(batch);
-    buffered(batch.body().size());
+    buffer.add(this, batch.body().size());
   }
 
   @Override
   public void put(Bytes key, @Nullable Bytes value) {
-    session.check();
+    check();
     StoreLimits.checkState(key, value);
     state.values().checkRoom(key, value, name);
     state.put(key, value);
-    buffered(key.size() + (value == null ? 0 : value.size()));
-  }
-
-  private void buffered(int bytes) {
-    bufferedBytes += Math.max(bytes, MIN_WRITE_BYTES);
-    if (bufferedBytes >= MAX_BUFFERED_BYTES) {
-      sync();
-    }
+    buffer.add(this, key.size() + (value == null ? 0 : value.size()));
   }
 
   @Override
   public void sync() {
-    session.check();
-    if (bufferedBytes > 0) {
-      commit(() -> {});
+    check();
+    buffer.commit(List.of(this));
+  }
+
+  @Override
+  public void syncState() {
+    check();
+    if (state.hasWrites()) {
+      session.run(() -> session.transaction(state::write));
     }
+  }
+
+  boolean hasWrites() {
+    return batches.hasWrites() || state.hasWrites();
+  }
+
+  /** Adds the buffered writes to the current transaction. */
+  void write() {
+    batches.write();
+    state.write();
+    streams.write();
   }
 
   /** Commits the buffered writes, and then a change that sees them. */
   private void commit(Session.Action change) {
+    sync();
     session.run(
         () ->
             session.transaction(
                 () -> {
-                  batches.write();
-                  state.write();
                   change.run();
                   streams.write();
                 }));
-    bufferedBytes = 0;
   }
 
   @Override
   public List<StreamId> streams() {
-    session.check();
+    check();
     return List.copyOf(streams.ids());
   }
 
   @Override
   public Ranges held(StreamId stream) {
-    session.check();
+    check();
     return streams.get(stream).held();
   }
 
@@ -137,13 +142,13 @@ final class PostgresTopic implements TopicStore {
 
   @Override
   public long newestTimeOf(StreamId stream) {
-    session.check();
+    check();
     return streams.get(stream).newestMs();
   }
 
   @Override
   public boolean scrub(long bytes) {
-    session.check();
+    check();
     long verified = 0;
     while (true) {
       StreamId stream = scrubbing;
@@ -167,7 +172,7 @@ final class PostgresTopic implements TopicStore {
 
   @Override
   public List<StreamId> takeDamaged() {
-    session.check();
+    check();
     List<StreamId> taken = List.copyOf(damaged);
     damaged.clear();
     return taken;
@@ -192,25 +197,37 @@ final class PostgresTopic implements TopicStore {
 
   @Override
   public long bytes() {
-    session.check();
+    check();
     return streams.bytes();
   }
 
   @Override
   public Optional<String> damagedState() {
-    session.check();
+    check();
     return state.wasDamaged() ? Optional.of("kaiku_state") : Optional.empty();
   }
 
   @Override
   public long stateBytes() {
-    session.check();
+    check();
     return state.values().bytes();
   }
 
   @Override
   public SortedMap<Bytes, Bytes> state() {
-    session.check();
+    check();
     return state.values().snapshot();
+  }
+
+  void markDeleted() {
+    deleted = true;
+    buffer.release(this);
+  }
+
+  private void check() {
+    if (deleted) {
+      throw new IllegalStateException("topic " + name + " has been deleted");
+    }
+    session.check();
   }
 }

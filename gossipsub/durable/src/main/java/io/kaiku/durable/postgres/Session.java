@@ -7,6 +7,7 @@ import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -69,6 +70,7 @@ final class Session {
   }
 
   private final Connection connection;
+  private final Map<String, List<List<Object>>> deferred = new LinkedHashMap<>();
   private String location = "PostgreSQL";
   private int backend;
   private @Nullable Integer lockedSchema;
@@ -187,6 +189,10 @@ final class Session {
     connection.setAutoCommit(false);
     requireDurability();
     statements.run();
+    for (var statement : deferred.entrySet()) {
+      updateEach(statement.getKey(), statement.getValue());
+    }
+    deferred.clear();
     connection.commit();
     connection.setAutoCommit(true);
   }
@@ -235,11 +241,18 @@ final class Session {
     }
   }
 
-  /** Runs a statement once for each list of arguments, as one JDBC batch. */
-  void updateEach(String sql, List<List<Object>> rows) throws SQLException {
-    if (rows.isEmpty()) {
-      return;
+  /**
+   * Runs a statement once for each list of arguments, at the end of the current transaction and in
+   * any order. All uses of a statement form one JDBC batch, so more topics cost no more round
+   * trips.
+   */
+  void defer(String sql, List<List<Object>> rows) {
+    if (!rows.isEmpty()) {
+      deferred.computeIfAbsent(sql, first -> new ArrayList<>()).addAll(rows);
     }
+  }
+
+  private void updateEach(String sql, List<List<Object>> rows) throws SQLException {
     try (PreparedStatement statement = connection.prepareStatement(sql)) {
       for (List<Object> row : rows) {
         bind(statement, row);

@@ -42,7 +42,7 @@ final class StateTable {
         damaged.add(List.of(topic, stored.digest));
       }
     }
-    session.updateEach(DELETE, damaged);
+    session.defer(DELETE, damaged);
     wasDamaged = !damaged.isEmpty();
   }
 
@@ -59,8 +59,12 @@ final class StateTable {
     changed.put(key, Optional.ofNullable(value));
   }
 
+  boolean hasWrites() {
+    return !changed.isEmpty();
+  }
+
   /** Writes the changes in the current transaction. */
-  void write() throws SQLException {
+  void write() {
     List<List<Object>> updated = new ArrayList<>();
     List<List<Object>> deleted = new ArrayList<>();
     changed.forEach(
@@ -70,8 +74,8 @@ final class StateTable {
                     updated.add(
                         List.of(topic, Sha256.of(key), key, value, Columns.crc(key, value))),
                 () -> deleted.add(List.of(topic, Sha256.of(key)))));
-    session.updateEach(DELETE, deleted);
-    session.updateEach(
+    session.defer(DELETE, deleted);
+    session.defer(
         """
         INSERT INTO kaiku_state VALUES (?, ?, ?, ?, ?) ON CONFLICT (topic, digest)
         DO UPDATE SET key = excluded.key, value = excluded.value, crc = excluded.crc\

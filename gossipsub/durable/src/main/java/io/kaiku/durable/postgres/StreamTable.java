@@ -113,7 +113,7 @@ final class StreamTable {
   }
 
   /** Writes the changed summaries in the current transaction. */
-  void write() throws SQLException {
+  void write() {
     List<List<Object>> updated = new ArrayList<>();
     List<List<Object>> deleted = new ArrayList<>();
     for (StreamId stream : changed) {
@@ -126,8 +126,8 @@ final class StreamTable {
             List.of(topic, key, Columns.encode(now.held), now.newestMs, now.bytes, now.crc()));
       }
     }
-    session.updateEach("DELETE FROM kaiku_streams WHERE topic = ? AND stream = ?", deleted);
-    session.updateEach(
+    session.defer("DELETE FROM kaiku_streams WHERE topic = ? AND stream = ?", deleted);
+    session.defer(
         """
         INSERT INTO kaiku_streams VALUES (?, ?, ?::int8multirange, ?, ?, ?)
         ON CONFLICT (topic, stream) DO UPDATE SET held = excluded.held,

@@ -225,10 +225,10 @@ class PostgresStoreTest extends EventStoreContract {
   @Test
   void refusesAnotherVersionAndAMissingSchema() throws Exception {
     store.close();
-    execute("UPDATE kaiku_store SET version = 2");
+    execute("UPDATE kaiku_store SET version = 3");
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreException.Failed.class)
-        .hasMessageContainingAll("schema version [2]", "only version 1");
+        .hasMessageContainingAll("schema version [3]", "only versions 1 to 2");
     assertThatThrownBy(() -> PostgresStore.open(server.dataSource("absent")::getConnection))
         .isInstanceOf(StoreException.Failed.class)
         .hasMessageContaining("no existing schema");

@@ -97,11 +97,22 @@ final class BatchLog {
     return segment;
   }
 
-  void sync() throws IOException {
+  void takeUnsynced(List<String> files) {
     Segment last = segments.get(lastNumber);
     if (last != null) {
-      last.sync();
+      last.takeUnsynced(files);
     }
+  }
+
+  void flush() throws IOException {
+    Segment last = segments.get(lastNumber);
+    if (last != null) {
+      last.flush();
+    }
+  }
+
+  void evictIndexes() {
+    segments.values().forEach(Segment::evictIndex);
   }
 
   void seal() throws IOException {

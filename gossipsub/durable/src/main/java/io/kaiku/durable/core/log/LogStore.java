@@ -10,8 +10,13 @@ import io.kaiku.kernel.disk.Disk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.random.RandomGenerator;
@@ -22,11 +27,12 @@ import java.util.regex.Pattern;
  * "Event stores" describes the format.
  */
 public final class LogStore implements EventStore {
-  static final int VERSION = 1;
-
   private static final String FORMAT = "kaiku-store";
   private static final String NAME = "/name";
   private static final Pattern TOPIC_DIRECTORY = Pattern.compile("[a-z0-9_]{0,32}-[0-9a-f]{40}");
+
+  /** The name that a topic's directory has while its files are being deleted. */
+  private static final String DELETED = "deleted-topic";
 
   /** What a directory may contain before it is formatted. */
   private static final List<String> UNFORMATTED =
@@ -56,8 +62,10 @@ public final class LogStore implements EventStore {
   private final Volume volume;
   private final Disk disk;
   private final Bytes id;
+  private final TreeSet<String> directories = new TreeSet<>();
   private final TreeSet<String> names = new TreeSet<>();
   private final TreeMap<String, TopicLog> opened = new TreeMap<>();
+  private int version;
 
   /**
    * Opens the store on a disk, or creates one if the disk is empty. The store closes the disk, also
@@ -81,9 +89,15 @@ public final class LogStore implements EventStore {
     this.volume = volume;
     this.disk = volume.disk;
     List<String> listing = disk.list("");
-    this.id = format(volume, listing);
+    Bytes format = format(volume, listing);
+    this.version = format.beInt(0);
+    this.id = format.slice(4).compact();
+    if (listing.contains(DELETED)) {
+      finishDeletion();
+    }
     for (String directory : listing) {
       if (TOPIC_DIRECTORY.matcher(directory).matches()) {
+        directories.add(directory);
         new Marker(disk, directory + NAME)
             .read().stream()
                 .filter(name -> directoryOf(name).equals(directory))
@@ -104,24 +118,26 @@ public final class LogStore implements EventStore {
     List<Bytes> copies = marker.read();
     for (Bytes copy : copies) {
       int version = copy.size() < 4 ? 0 : copy.beInt(0);
-      if (version != VERSION || copy.size() != 4 + ID_BYTES) {
+      if (version < FIRST_VERSION || version > LATEST_VERSION || copy.size() != 4 + ID_BYTES) {
         throw volume.stop(
             String.format(
                 Locale.ROOT,
-                "has format version %d, but this release reads only version %d; use the release"
-                    + " that wrote it",
+                "has format version %d, but this release reads only versions %d to %d; use the"
+                    + " release that wrote it",
                 version,
-                VERSION),
+                FIRST_VERSION,
+                LATEST_VERSION),
             null);
       }
     }
     Bytes value;
     if (!copies.isEmpty()) {
-      value = copies.getFirst();
+      // The copies differ if an upgrade was interrupted.
+      value = Collections.max(copies, Comparator.comparingInt(copy -> copy.beInt(0)));
     } else if (UNFORMATTED.containsAll(listing)) {
       byte[] fresh = new byte[4 + ID_BYTES];
       volume.random.nextBytes(fresh);
-      value = Bytes.wrap(ByteBuffer.wrap(fresh).putInt(VERSION).array());
+      value = Bytes.wrap(ByteBuffer.wrap(fresh).putInt(FIRST_VERSION).array());
     } else {
       throw volume.stop(
           String.format(
@@ -135,7 +151,7 @@ public final class LogStore implements EventStore {
     marker.write(value, volume.reserve);
     // Any other file without a durable marker would make the directory look foreign.
     volume.disk.syncDirectory("");
-    return value.slice(4).compact();
+    return value;
   }
 
   @Override
@@ -159,8 +175,9 @@ public final class LogStore implements EventStore {
 
   private TopicLog openTopic(String name, Bytes encoded) throws IOException {
     String directory = directoryOf(encoded);
-    if (!disk.list("").contains(directory)) {
+    if (!directories.contains(directory)) {
       volume.reserve.use(() -> disk.createDirectory(directory));
+      directories.add(directory);
       disk.syncDirectory("");
     }
     try {
@@ -187,6 +204,59 @@ public final class LogStore implements EventStore {
   public List<String> topics() {
     volume.check();
     return List.copyOf(names);
+  }
+
+  @Override
+  public void delete(String name) {
+    String directory = directoryOf(StoreLimits.encodeTopic(name));
+    volume.run(
+        () -> {
+          if (directories.contains(directory)) {
+            volume.reserve.use(() -> disk.rename(directory, DELETED));
+            disk.syncDirectory("");
+            finishDeletion();
+          }
+        });
+    directories.remove(directory);
+    names.remove(name);
+    TopicLog topic = opened.remove(name);
+    if (topic != null) {
+      topic.markDeleted();
+    }
+  }
+
+  /** Removes the directory of a deleted topic, whose new name is durable. */
+  private void finishDeletion() throws IOException {
+    for (String file : disk.list(DELETED)) {
+      disk.delete(DELETED + "/" + file);
+    }
+    disk.delete(DELETED);
+    disk.syncDirectory("");
+  }
+
+  @Override
+  public void sync(Collection<String> topics) {
+    List<String> files = new ArrayList<>();
+    topics.stream()
+        .map(opened::get)
+        .filter(Objects::nonNull)
+        .forEach(topic -> topic.takeUnsynced(files));
+    volume.sync(files);
+  }
+
+  @Override
+  public int version() {
+    volume.check();
+    return version;
+  }
+
+  @Override
+  public void upgrade() {
+    if (version() < LATEST_VERSION) {
+      Bytes latest = Bytes.wrap(ByteBuffer.allocate(4).putInt(LATEST_VERSION).array()).concat(id);
+      volume.run(() -> new Marker(disk, FORMAT).replace(latest, volume.reserve));
+      version = LATEST_VERSION;
+    }
   }
 
   @Override

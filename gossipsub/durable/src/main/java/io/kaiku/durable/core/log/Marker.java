@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A small value that never changes, kept in two files so that damage to one does not lose it. */
+/** A small value of a fixed size, kept in two files so that damage to one does not lose it. */
 final class Marker {
   private final List<RecordFile> copies;
 
@@ -40,6 +40,17 @@ final class Marker {
           throw full;
         }
       }
+    }
+  }
+
+  /**
+   * Changes a marker in the root whose intact copies are durable. One copy stays intact at all
+   * times, because a damaged one is written first.
+   */
+  void replace(Bytes value, Reserve reserve) throws IOException {
+    for (RecordFile copy : copies.getLast().read(0) == null ? copies.reversed() : copies) {
+      reserve.use(() -> write(copy, value));
+      copy.disk().syncDirectory("");
     }
   }
 

@@ -75,7 +75,20 @@ final class Segment {
     newestMs = Math.max(newestMs, batch.timeMs());
   }
 
-  void sync() throws IOException {
+  void takeUnsynced(List<String> files) {
+    if (dirty) {
+      files.add(log.path());
+      dirty = false;
+    }
+  }
+
+  void flush() throws IOException {
+    if (dirty) {
+      volume.disk.flush(log.path());
+    }
+  }
+
+  private void sync() throws IOException {
     if (dirty) {
       volume.disk.sync(log.path());
       dirty = false;
@@ -162,8 +175,12 @@ final class Segment {
     return log.read(position, size) != null;
   }
 
-  void deleteIndex() throws IOException {
+  void evictIndex() {
     volume.indexes.remove(log.path());
+  }
+
+  void deleteIndex() throws IOException {
+    evictIndex();
     volume.disk.delete(indexFile.path());
   }
 

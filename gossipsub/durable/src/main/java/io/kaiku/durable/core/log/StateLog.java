@@ -96,9 +96,9 @@ final class StateLog {
     values.put(key, value);
   }
 
-  void sync() throws IOException {
+  void takeUnsynced(List<String> files) {
     if (dirty && file != null) {
-      disk.sync(file.path());
+      files.add(file.path());
       dirty = false;
     }
   }

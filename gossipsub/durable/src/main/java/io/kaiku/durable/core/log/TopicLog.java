@@ -7,6 +7,7 @@ import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -18,6 +19,7 @@ final class TopicLog implements TopicStore {
   private final String name;
   private final BatchLog batches;
   private final StateLog state;
+  private boolean deleted;
 
   TopicLog(Volume volume, String name, String directory) throws IOException {
     this.volume = volume;
@@ -32,65 +34,78 @@ final class TopicLog implements TopicStore {
   @Override
   public void append(StoredBatch batch) {
     StoreLimits.checkBatch(batch, name, held(batch.stream()));
-    volume.run(() -> batches.append(batch));
+    volume().run(() -> batches.append(batch));
   }
 
   @Override
   public void sync() {
-    volume.run(batches::sync);
-    volume.run(state::sync);
+    List<String> files = new ArrayList<>();
+    takeUnsynced(files);
+    volume().sync(files);
+  }
+
+  @Override
+  public void syncState() {
+    List<String> files = new ArrayList<>();
+    state.takeUnsynced(files);
+    volume().sync(files);
+  }
+
+  @Override
+  public void flush() {
+    volume().run(batches::flush);
   }
 
   @Override
   public List<StreamId> streams() {
-    return volume.call(() -> batches.catalog().streams());
+    return volume().call(() -> batches.catalog().streams());
   }
 
   @Override
   public Ranges held(StreamId stream) {
-    volume.check();
+    volume().check();
     return batches.catalog().held(stream);
   }
 
   @Override
   public @Nullable StoredBatch read(StreamId stream, long number) {
-    return volume.call(() -> Optional.ofNullable(batches.read(stream, number))).orElse(null);
+    return volume().call(() -> Optional.ofNullable(batches.read(stream, number))).orElse(null);
   }
 
   @Override
   public long timeOf(StreamId stream, long number) {
-    return volume.call(() -> batches.timeOf(stream, number));
+    return volume().call(() -> batches.timeOf(stream, number));
   }
 
   @Override
   public long newestTimeOf(StreamId stream) {
-    volume.check();
+    volume().check();
     return batches.catalog().newestMs(stream);
   }
 
   @Override
   public boolean scrub(long bytes) {
-    return volume.call(() -> batches.scrub(bytes));
+    return volume().call(() -> batches.scrub(bytes));
   }
 
   @Override
   public List<StreamId> takeDamaged() {
-    return volume.call(batches::takeDamaged);
+    return volume().call(batches::takeDamaged);
   }
 
   @Override
   public SortedMap<StreamId, Long> expiring(long horizonMs) {
-    return volume.call(() -> batches.expiring(horizonMs));
+    return volume().call(() -> batches.expiring(horizonMs));
   }
 
   @Override
   public void dropBefore(long horizonMs) {
-    volume.run(() -> batches.dropBefore(horizonMs));
+    volume().run(() -> batches.dropBefore(horizonMs));
   }
 
   @Override
   public long horizonToFree(long bytes) {
-    return volume.call(() -> batches.horizonToFree(bytes));
+    return volume().call(() -> batches.horizonToFree(bytes));
   }
 
   @Override
@@ -100,37 +115,56 @@ final class TopicLog implements TopicStore {
 
   @Override
   public long bytes() {
-    return volume.call(batches::bytes);
+    return volume().call(batches::bytes);
   }
 
   @Override
   public Optional<String> damagedState() {
-    volume.check();
+    volume().check();
     return state.damagedFile();
   }
 
   @Override
   public long stateBytes() {
-    volume.check();
+    volume().check();
     return state.values().bytes();
   }
 
   @Override
   public SortedMap<Bytes, Bytes> state() {
-    return volume.call(() -> state.values().snapshot());
+    return volume().call(() -> state.values().snapshot());
   }
 
   @Override
   public void put(Bytes key, @Nullable Bytes value) {
-    volume.check();
+    volume().check();
     StoreLimits.checkState(key, value);
     state.values().checkRoom(key, value, name);
-    volume.run(() -> state.put(key, value));
+    volume().run(() -> state.put(key, value));
   }
 
   /** Syncs the topic and seals its last segment, so that the next opening need not recover it. */
   void close() {
     sync();
-    volume.run(batches::seal);
+    volume().run(batches::seal);
+  }
+
+  /** Adds the files with unsynced writes to a list. The caller syncs them or stops the store. */
+  void takeUnsynced(List<String> files) {
+    batches.takeUnsynced(files);
+    state.takeUnsynced(files);
+  }
+
+  void markDeleted() {
+    deleted = true;
+    batches.evictIndexes();
+  }
+
+  /** A deleted topic must not reach the disk, where a new topic may have its directory. */
+  private Volume volume() {
+    if (deleted) {
+      throw new IllegalStateException("topic " + name + " has been deleted");
+    }
+    return volume;
   }
 }

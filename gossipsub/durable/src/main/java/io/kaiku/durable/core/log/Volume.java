@@ -3,6 +3,7 @@ package io.kaiku.durable.core.log;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.kernel.disk.Disk;
 import java.io.IOException;
+import java.util.List;
 import java.util.Locale;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -71,6 +72,14 @@ final class Volume {
           operation.run();
           return true;
         });
+  }
+
+  /** Syncs files together. It does no I/O if there are none. */
+  void sync(List<String> files) {
+    check();
+    if (!files.isEmpty()) {
+      run(() -> disk.syncAll(files));
+    }
   }
 
   /** Makes all later operations fail, and returns their exception. */

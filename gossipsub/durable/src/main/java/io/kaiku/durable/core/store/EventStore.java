@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.store;
 
 import io.kaiku.kernel.bytes.Bytes;
+import java.util.Collection;
 import java.util.List;
 
 /**
@@ -11,6 +12,12 @@ public interface EventStore extends AutoCloseable {
 
   /** The size of an {@link #id}. */
   int ID_BYTES = 16;
+
+  /** The format version of a new store, which every release reads. */
+  int FIRST_VERSION = 1;
+
+  /** The format version after an {@link #upgrade}. */
+  int LATEST_VERSION = 2;
 
   /**
    * Returns the random id that the store received when it was created. Keepers with the same id
@@ -28,6 +35,32 @@ public interface EventStore extends AutoCloseable {
 
   /** Returns the names of the topics that have been created, in their natural order. */
   List<String> topics();
+
+  /**
+   * Durably removes a topic with its batches and state, if it exists. After a crash, the topic is
+   * either whole or gone. It works when there is no space left for batches. The topic's {@link
+   * TopicStore} throws {@link IllegalStateException} afterwards, and {@link #topic} creates an
+   * empty one.
+   */
+  void delete(String name);
+
+  /**
+   * Has the effect of {@link TopicStore#sync} on several topics, at a lower cost. It ignores names
+   * that are not those of open topics.
+   */
+  void sync(Collection<String> topics);
+
+  /** Returns the format version, without I/O. */
+  int version();
+
+  /**
+   * Durably raises the format version to {@link #LATEST_VERSION}, so that release 1.0 refuses the
+   * store. Call it before writing what that release would misread. It does no I/O if the store has
+   * that version.
+   *
+   * @throws StoreException.Full if there is no space even for state
+   */
+  void upgrade();
 
   /** Syncs and closes all topics, and releases the store. Idempotent. */
   @Override

@@ -37,6 +37,16 @@ public interface TopicStore {
   /** Makes all earlier writes durable. It does no I/O if there are none. */
   void sync();
 
+  /** Makes the earlier changes of the state durable, without waiting for the batches. */
+  void syncState();
+
+  /**
+   * Starts to write the unsynced batches out without waiting, so that a later sync is short. It
+   * makes nothing durable, and the next sync reports a failure. A store whose unsynced writes are
+   * bounded ignores it.
+   */
+  default void flush() {}
+
   /** Returns the streams of which a batch is held, in their natural order. */
   List<StreamId> streams();
 

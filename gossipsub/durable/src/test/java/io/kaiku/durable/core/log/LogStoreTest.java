@@ -336,7 +336,7 @@ class LogStoreTest extends EventStoreContract {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {0, LogStore.VERSION + 1})
+  @ValueSource(ints = {0, EventStore.LATEST_VERSION + 1})
   void anotherVersionIsRefusedUntouched(int version) throws IOException {
     Bytes value = Bytes.fromHex(String.format(Locale.ROOT, "%08x", version)).concat(store.id());
     // An upgrade that was interrupted has replaced only one copy.
@@ -344,7 +344,7 @@ class LogStoreTest extends EventStoreContract {
     long operations = disk.operations();
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreException.Failed.class)
-        .hasMessageContainingAll("format version " + version, "only version 1");
+        .hasMessageContainingAll("format version " + version, "only versions 1 to 2");
     assertThat(disk.operations()).isEqualTo(operations);
   }
 
