@@ -45,6 +45,9 @@ final class BatchTable {
   /** It grows by what was appended since the last step, so that expiry keeps up with publishers. */
   private long stepCost = MIN_STEP_COST;
 
+  /** No batch is older than this. It is null until it is needed, and again after a deletion. */
+  private @Nullable Long oldestMs;
+
   BatchTable(Session session, String name, int topic, StreamTable streams) {
     this.session = session;
     this.name = name;
@@ -54,6 +57,9 @@ final class BatchTable {
 
   void append(StoredBatch batch) {
     unwritten.add(batch);
+    if (oldestMs != null) {
+      oldestMs = Math.min(oldestMs, batch.timeMs());
+    }
     stepCost = Math.min(MAX_STEP_COST, stepCost + ROW_COST + batch.body().size());
     streams.add(
         new StreamTable.Summary(
@@ -142,6 +148,23 @@ final class BatchTable {
     streams.remove(new StreamTable.Summary(stream, lost, -1, bytes));
   }
 
+  /** Returns a time before which there is no batch, mostly without a query. */
+  long oldestMs() throws SQLException {
+    if (oldestMs == null) {
+      oldestMs =
+          unwritten.stream()
+              .mapToLong(StoredBatch::timeMs)
+              .reduce(oldestRowMs(session, topic), Math::min);
+    }
+    return oldestMs;
+  }
+
+  private static long oldestRowMs(Session session, int topic) throws SQLException {
+    String oldest = "SELECT time_ms FROM kaiku_batches WHERE topic = ? ORDER BY time_ms LIMIT 1";
+    List<Long> times = session.query(oldest, row -> row.getLong(1), topic);
+    return times.isEmpty() ? Long.MAX_VALUE : times.getFirst();
+  }
+
   SortedMap<StreamId, Long> expiring(long horizonMs) throws SQLException {
     SortedMap<StreamId, Long> highest = new TreeMap<>();
     queryStep(
@@ -164,7 +187,23 @@ final class BatchTable {
             streams::summary,
             horizonMs)
         .forEach(streams::remove);
+    oldestMs = null;
+  }
+
+  void resetStep() {
     stepCost = MIN_STEP_COST;
+  }
+
+  /** Deletes one step of any batches of a topic, and returns whether none is left. */
+  static boolean deleteStep(Session session, int topic) throws SQLException {
+    session.update(
+        WITH_STEP + "DELETE FROM kaiku_batches WHERE ctid = ANY (ARRAY(SELECT address FROM step))",
+        ROW_COST,
+        topic,
+        Long.MAX_VALUE,
+        MIN_STEP_COST / ROW_COST,
+        MIN_STEP_COST);
+    return oldestRowMs(session, topic) == Long.MAX_VALUE;
   }
 
   private <T> List<T> queryStep(String sql, Session.Mapper<T> mapper, long horizonMs)

@@ -44,6 +44,7 @@ public final class PostgresStore implements EventStore {
 
   private final Session session;
   private final WriteBuffer buffer;
+  private final Upkeep upkeep;
   private final Map<String, Integer> topicIds = new TreeMap<>();
   private final Map<String, PostgresTopic> opened = new TreeMap<>();
   private Bytes id = Bytes.EMPTY;
@@ -58,6 +59,7 @@ public final class PostgresStore implements EventStore {
   private PostgresStore(Session session) {
     this.session = session;
     this.buffer = new WriteBuffer(session);
+    this.upkeep = new Upkeep(session);
   }
 
   /**
@@ -130,6 +132,7 @@ public final class PostgresStore implements EventStore {
             "SELECT name, id FROM kaiku_topics",
             row -> Map.entry(Bytes.wrap(row.getBytes(1)).utf8(), row.getInt(2)))
         .forEach(topic -> topicIds.put(topic.getKey(), topic.getValue()));
+    upkeep.load();
   }
 
   /** Returns whether another store is open on the same server. */
@@ -160,7 +163,7 @@ public final class PostgresStore implements EventStore {
       topic = session.query(insert, row -> row.getInt(1), Sha256.of(encoded), encoded).getFirst();
       topicIds.put(name, topic);
     }
-    opened.put(name, new PostgresTopic(session, buffer, name, topic));
+    opened.put(name, new PostgresTopic(session, buffer, upkeep, name, topic));
   }
 
   @Override
@@ -185,13 +188,13 @@ public final class PostgresStore implements EventStore {
   private void deleteRows(int topic) throws SQLException {
     session.update("DELETE FROM kaiku_topics WHERE id = ?", topic);
     session.update("DELETE FROM kaiku_state WHERE topic = ?", topic);
-    session.update("DELETE FROM kaiku_streams WHERE topic = ?", topic);
-    session.update("DELETE FROM kaiku_batches WHERE topic = ?", topic);
+    upkeep.removeBatches(topic);
   }
 
   @Override
   public void sync(Collection<String> topics) {
     buffer.commit(topics.stream().map(opened::get).filter(Objects::nonNull).toList());
+    upkeep.runIfDue();
   }
 
   @Override

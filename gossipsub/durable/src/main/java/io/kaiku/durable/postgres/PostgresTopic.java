@@ -7,6 +7,7 @@ import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.sql.SQLException;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -20,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 final class PostgresTopic implements TopicStore {
   private final Session session;
   private final WriteBuffer buffer;
+  private final Upkeep upkeep;
   private final String name;
   private final StreamTable streams;
   private final BatchTable batches;
@@ -32,9 +34,11 @@ final class PostgresTopic implements TopicStore {
   private long scrubUpTo;
 
   /** Loads the topic in the current transaction. */
-  PostgresTopic(Session session, WriteBuffer buffer, String name, int topic) throws SQLException {
+  PostgresTopic(Session session, WriteBuffer buffer, Upkeep upkeep, String name, int topic)
+      throws SQLException {
     this.session = session;
     this.buffer = buffer;
+    this.upkeep = upkeep;
     this.name = name;
     this.streams = new StreamTable(session, name, topic);
     this.batches = new BatchTable(session, name, topic, streams);
@@ -180,13 +184,25 @@ final class PostgresTopic implements TopicStore {
 
   @Override
   public SortedMap<StreamId, Long> expiring(long horizonMs) {
+    if (!mayExpire(horizonMs)) {
+      return Collections.emptySortedMap();
+    }
     sync();
     return session.call(() -> batches.expiring(horizonMs));
   }
 
   @Override
   public void dropBefore(long horizonMs) {
-    commit(() -> batches.dropBefore(horizonMs));
+    if (mayExpire(horizonMs)) {
+      commit(() -> batches.dropBefore(horizonMs));
+    }
+    batches.resetStep();
+    upkeep.runIfDue();
+  }
+
+  private boolean mayExpire(long horizonMs) {
+    check();
+    return session.call(batches::oldestMs) < horizonMs;
   }
 
   @Override

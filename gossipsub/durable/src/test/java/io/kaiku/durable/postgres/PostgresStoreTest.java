@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.entry;
 
+import io.kaiku.durable.core.store.Batches;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.EventStoreContract;
 import io.kaiku.durable.core.store.Ranges;
@@ -164,7 +165,8 @@ class PostgresStoreTest extends EventStoreContract {
     Connection connection = server.dataSource(schema).getConnection();
     store = PostgresStore.open(() -> connection);
     for (int round = 0; round < 12; round++) {
-      store.topic(TOPIC).dropBefore(0);
+      store.topic(TOPIC).append(batch(B, round + 1, 1, 0, 1));
+      store.topic(TOPIC).dropBefore(1);
     }
 
     var session = new Session(connection);
@@ -245,6 +247,47 @@ class PostgresStoreTest extends EventStoreContract {
   }
 
   @Test
+  void anIdleTopicDoesNotQueryItsBatches() throws Exception {
+    topic.append(event(A, 1));
+    topic.sync();
+    topic.dropBefore(1);
+    execute("ALTER TABLE kaiku_batches RENAME TO hidden");
+    topic.dropBefore(10);
+    assertThat(topic.expiring(10)).isEmpty();
+  }
+
+  @Test
+  void anIdleStoreUsesItsSession() throws Exception {
+    crash();
+    assertThatThrownBy(() -> store.sync(List.of())).isInstanceOf(StoreException.Failed.class);
+  }
+
+  @Test
+  void allTopicsShareOneBufferAndOneCommit() throws Exception {
+    for (String name : List.of("a", "b")) {
+      appendEvents(store.topic(name), Batches.stream(name, 1), 1, 600);
+    }
+    assertThat(count("* FROM kaiku_batches")).isEqualTo(1_024);
+    topic.append(event(A, 1));
+    store.sync(store.topics());
+    assertThat(count("DISTINCT xmin::text FROM kaiku_batches")).isEqualTo(2);
+  }
+
+  @Test
+  void theRowsOfALargeDeletedTopicGoInStepsAlsoAfterACrash() throws Exception {
+    appendEvents(topic, A, 1, 9_000);
+    topic.sync();
+    store.delete(TOPIC);
+    assertThat(count("* FROM kaiku_batches")).isBetween(1, 1_000);
+    crashAndReopen();
+    topic.append(event(A, 9_000));
+    store.sync(store.topics());
+    assertThat(readAll(topic)).containsExactly(event(A, 9_000));
+    assertThat(count("* FROM kaiku_batches")).isOne();
+    assertThat(count("* FROM kaiku_streams")).isOne();
+  }
+
+  @Test
   void buffersALimitedNumberOfWrites() throws Exception {
     appendEvents(topic, A, 1, 1_100);
     crashAndReopen();
@@ -309,6 +352,12 @@ class PostgresStoreTest extends EventStoreContract {
     return type.cast(
         Proxy.newProxyInstance(
             PostgresStoreTest.class.getClassLoader(), new Class<?>[] {type}, handler));
+  }
+
+  private int count(String selection) throws SQLException {
+    try (Connection connection = server.dataSource(schema).getConnection()) {
+      return new Session(connection).query("SELECT " + selection, row -> true).size();
+    }
   }
 
   private void execute(String sql) throws SQLException {

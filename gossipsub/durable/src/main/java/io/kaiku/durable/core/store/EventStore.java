@@ -47,6 +47,9 @@ public interface EventStore extends AutoCloseable {
   /**
    * Has the effect of {@link TopicStore#sync} on several topics, at a lower cost. It ignores names
    * that are not those of open topics.
+   *
+   * <p>Call it about once a second even without topics. A database then keeps its session, and
+   * frees the space of deleted topics.
    */
   void sync(Collection<String> topics);
 
