@@ -7,6 +7,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.ZoneId;
 import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Opens files although the process has run out of file descriptors, for example in a flood of
@@ -19,6 +21,8 @@ final class DescriptorShortage {
 
   private static final Duration RETRY = Duration.ofMillis(50);
   private static final Path PROBE = Path.of("/dev/null");
+  private static final Path LIMITS = Path.of("/proc/self/limits");
+  private static final Pattern OPEN_FILES = Pattern.compile("Max open files +(\\d{1,18})");
 
   static {
     // A logger's first timestamp opens the time zone database. If that fails, it stays unusable.
@@ -48,6 +52,16 @@ final class DescriptorShortage {
     this.root = root;
     this.timeout = timeout;
     this.release = release;
+  }
+
+  /** Returns how many descriptors this process may have on Linux, or 0 if that is unknown. */
+  static long processLimit() {
+    try {
+      Matcher limit = OPEN_FILES.matcher(Files.readString(LIMITS));
+      return limit.find() ? Long.parseLong(limit.group(1)) : 0;
+    } catch (IOException e) {
+      return 0;
+    }
   }
 
   /** Runs an opening until it succeeds, fails for another reason, or the timeout has passed. */

@@ -20,18 +20,24 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A locked directory. It keeps at most {@value #MAX_OPEN_FILES} files open, with up to two
- * descriptors each. Interrupting a thread does not affect it. If the process has no descriptor
- * left, a method waits for one.
+ * A locked directory. It keeps {@value #CACHED_FILES} files open, with up to two descriptors each.
+ * Files with unsynced writes may exceed that number, up to a quarter of the descriptors of the
+ * process, because closing one costs a sync. Interrupting a thread does not affect it. If the
+ * process has no descriptor left, a method waits for one.
  */
 public final class FileDisk implements Disk {
-  static final int MAX_OPEN_FILES = 128;
+  static final int CACHED_FILES = 256;
+
+  // The range of the limit on open files, which depends on that of the process.
+  private static final int LOWEST_FILE_LIMIT = 128;
+  private static final int HIGHEST_FILE_LIMIT = 4_096;
 
   private static final int SYNC_THREADS = 16;
   private static final Duration DESCRIPTOR_TIMEOUT = Duration.ofMinutes(1);
 
   private final Path root;
   private final DirectoryLock lock;
+  private final int maxOpenFiles;
   private final LinkedHashMap<String, OpenFile> files = new LinkedHashMap<>(16, 0.75f, true);
   private final DescriptorShortage shortage;
 
@@ -47,9 +53,10 @@ public final class FileDisk implements Disk {
 
   private boolean closed;
 
-  private FileDisk(Path root, DirectoryLock lock) {
+  private FileDisk(Path root, DirectoryLock lock, int maxOpenFiles) {
     this.root = root;
     this.lock = lock;
+    this.maxOpenFiles = maxOpenFiles;
     this.shortage = new DescriptorShortage(root, DESCRIPTOR_TIMEOUT, this::evictAll);
     syncThreads.allowCoreThreadTimeOut(true);
   }
@@ -60,11 +67,17 @@ public final class FileDisk implements Disk {
    * @throws StoreException.Failed if it is in use, or cannot be created or locked
    */
   public static FileDisk open(Path directory) {
+    return open(
+        directory,
+        Math.clamp(DescriptorShortage.processLimit() / 8, LOWEST_FILE_LIMIT, HIGHEST_FILE_LIMIT));
+  }
+
+  static FileDisk open(Path directory, int maxOpenFiles) {
     NoSpace.initialize();
     try {
       createDurably(directory.toAbsolutePath());
       Path root = directory.toRealPath();
-      return new FileDisk(root, DirectoryLock.acquire(root));
+      return new FileDisk(root, DirectoryLock.acquire(root), maxOpenFiles);
     } catch (IOException e) {
       throw new StoreException.Failed(
           "the store in "
@@ -262,8 +275,8 @@ public final class FileDisk implements Disk {
   /** Returns a file with all the descriptors that reading, or also changing it, needs. */
   private OpenFile file(String name, boolean changes) throws IOException {
     // Not within the retry, because a failed sync must not be repeated.
-    if (files.size() == MAX_OPEN_FILES && !files.containsKey(name)) {
-      evict(files.firstEntry().getKey());
+    if (!files.containsKey(name)) {
+      makeRoom();
     }
     return shortage.retry(
         () -> {
@@ -277,6 +290,21 @@ public final class FileDisk implements Disk {
           }
           return file;
         });
+  }
+
+  /** Closes the least recently used files that are synced, and syncs all if that is not enough. */
+  private void makeRoom() throws IOException {
+    if (files.size() >= maxOpenFiles && files.values().stream().allMatch(OpenFile::isDirty)) {
+      syncAll(List.copyOf(files.keySet()));
+    }
+    var oldestFirst = files.values().iterator();
+    while (files.size() >= Math.min(CACHED_FILES, maxOpenFiles) && oldestFirst.hasNext()) {
+      OpenFile file = oldestFirst.next();
+      if (!file.isDirty()) {
+        file.close();
+        oldestFirst.remove();
+      }
+    }
   }
 
   private void evictAll() throws IOException {

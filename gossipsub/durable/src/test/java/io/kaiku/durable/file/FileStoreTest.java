@@ -93,13 +93,46 @@ class FileStoreTest extends EventStoreContract {
 
   @Test
   void keepsALimitedNumberOfFilesOpen() throws IOException {
-    try (FileDisk other = FileDisk.open(parent.resolve("other"))) {
-      for (int i = 0; i < FileDisk.MAX_OPEN_FILES + 3; i++) {
+    try (FileDisk other = FileDisk.open(parent.resolve("other"), 8)) {
+      for (int i = 0; i < 11; i++) {
         other.create("file" + i);
         other.write("file" + i, 0, KEY);
       }
       assertThat(other.read("file0", 1, 10)).isEqualTo(KEY.slice(1));
-      assertThat(other.openFiles()).isEqualTo(FileDisk.MAX_OPEN_FILES);
+      assertThat(other.openFiles()).isEqualTo(8);
+    }
+  }
+
+  @Test
+  void onlyUnsyncedFilesStayOpenBeyondTheCache() throws IOException {
+    try (FileDisk other = FileDisk.open(parent.resolve("other"), 1_000)) {
+      for (int i = 0; i < FileDisk.CACHED_FILES + 3; i++) {
+        other.create("file" + i);
+        other.write("file" + i, 0, KEY);
+      }
+      assertThat(other.openFiles()).isEqualTo(FileDisk.CACHED_FILES + 3);
+      other.syncAll(other.list("").subList(0, 10));
+      other.create("next");
+      other.write("next", 0, KEY);
+      assertThat(other.openFiles()).isEqualTo(FileDisk.CACHED_FILES);
+    }
+  }
+
+  @Test
+  void theFailureOfASyncOnAnotherThreadIsReported() throws IOException {
+    try (FileDisk other = FileDisk.open(parent.resolve("other"))) {
+      for (String name : List.of("intact", "lost")) {
+        other.create(name);
+        other.write(name, 0, KEY);
+      }
+      Files.delete(parent.resolve("other/lost"));
+      other.flush("lost");
+      assertThatThrownBy(() -> other.syncAll(List.of("intact", "lost")))
+          .hasMessageEndingWith("lost");
+
+      // A new sync would succeed now, as it does on Linux after an error has been reported.
+      Files.createFile(parent.resolve("other/lost"));
+      assertThatThrownBy(() -> other.sync("lost")).hasMessageEndingWith("lost");
     }
   }
 

@@ -4,7 +4,9 @@ import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import java.io.IOException;
+import java.util.ArrayDeque;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -29,11 +31,13 @@ final class BatchLog {
   /** The timestamp of the oldest batch that was appended to the last segment. */
   private long oldestActiveMs = Long.MAX_VALUE;
 
+  /** No segment expires at a horizon up to this one, which saves an idle topic the search. */
+  private long nextExpiryMs = -1;
+
   // A pass of the scrubber goes from the newest segment to the oldest, so appends cannot prolong
   // it.
   private long scrubbing = Long.MAX_VALUE;
-  private long[] scrubLocations = new long[0];
-  private int scrubbed;
+  private Deque<Index.Extent> unscrubbed = new ArrayDeque<>(0);
 
   /** Recovers the batches from a directory whose listing is durable. */
   BatchLog(Volume volume, String topic, String directory, List<String> listing) throws IOException {
@@ -75,12 +79,14 @@ final class BatchLog {
 
   void append(StoredBatch batch) throws IOException {
     volume.reserve.restore();
+    volume.activeIndexes.makeRoom();
     Segment segment = segments.get(lastNumber);
     if (segment == null || !segment.accepts(batch.body().size(), maxSegmentBytes)) {
       segment = roll();
     }
     long before = segment.bytes();
     segment.append(batch);
+    volume.activeIndexes.update(this, segment.activeIndexBytes());
     bytes += segment.bytes() - before;
     oldestActiveMs = Math.min(oldestActiveMs, batch.timeMs());
     catalog.add(
@@ -94,6 +100,7 @@ final class BatchLog {
     segment.create();
     volume.disk.syncDirectory(directory);
     segments.put(++lastNumber, segment);
+    nextExpiryMs = -1;
     return segment;
   }
 
@@ -111,7 +118,9 @@ final class BatchLog {
     }
   }
 
-  void evictIndexes() {
+  /** Releases what a deleted topic holds in the volume. */
+  void release() {
+    volume.activeIndexes.update(this, 0);
     segments.values().forEach(Segment::evictIndex);
   }
 
@@ -121,6 +130,7 @@ final class BatchLog {
       catalog.coalesce(lastNumber, last.seal());
     }
     oldestActiveMs = Long.MAX_VALUE;
+    volume.activeIndexes.update(this, 0);
   }
 
   @Nullable StoredBatch read(StreamId stream, long number) throws IOException {
@@ -176,6 +186,7 @@ final class BatchLog {
                         && batch.first() <= suspect
                         && suspect <= batch.last()));
     bytes += segment.bytes();
+    nextExpiryMs = -1;
     catalog.remove(other -> other == number);
     runs.forEach(run -> catalog.add(number, run));
     before.forEach(
@@ -190,19 +201,21 @@ final class BatchLog {
     long verified = 0;
     while (true) {
       Segment segment = segments.get(scrubbing);
-      if (segment == null || scrubbed == scrubLocations.length) {
+      if (segment == null || unscrubbed.isEmpty()) {
         if (!scrubNextSegment()) {
           return true;
         }
       } else if (verified > 0 && verified >= budget) {
         return false;
       } else {
-        long location = scrubLocations[scrubbed++];
-        verified += (int) location;
-        if (!segment.isIntact((int) (location >> 32), (int) location)) {
+        Index.Extent extent = unscrubbed.removeFirst();
+        int size = segment.verify(extent.start());
+        verified += size < 0 ? segment.bytes() : size;
+        if (size < 0) {
           rebuild(scrubbing, null, 0);
-          verified += segment.bytes();
-          scrubbed = scrubLocations.length;
+          unscrubbed.clear();
+        } else if (extent.start() + size < extent.end()) {
+          unscrubbed.addFirst(new Index.Extent(extent.start() + size, extent.end()));
         }
       }
     }
@@ -211,15 +224,14 @@ final class BatchLog {
   private boolean scrubNextSegment() throws IOException {
     Map.Entry<Long, Segment> next = segments.lowerEntry(scrubbing);
     scrubbing = next == null ? Long.MAX_VALUE : next.getKey();
-    scrubLocations = new long[0];
-    scrubbed = 0;
+    unscrubbed.clear();
     if (next == null) {
       return false;
     }
     if (next.getValue().index() == null) {
       rebuild(scrubbing, null, 0);
     }
-    scrubLocations = Objects.requireNonNull(next.getValue().index()).locations();
+    unscrubbed = Objects.requireNonNull(next.getValue().index()).extents();
     return true;
   }
 
@@ -279,8 +291,13 @@ final class BatchLog {
 
   private Map<Long, Segment> expired(long horizonMs) {
     Map<Long, Segment> expired = new TreeMap<>();
+    if (horizonMs <= nextExpiryMs) {
+      return expired;
+    }
+    nextExpiryMs = Long.MAX_VALUE;
     segments.forEach(
         (number, segment) -> {
+          nextExpiryMs = Math.min(nextExpiryMs, segment.newestMs());
           if (segment.newestMs() < horizonMs) {
             expired.put(number, segment);
           }

@@ -6,8 +6,10 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Deque;
 import java.util.List;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +35,9 @@ final class Index {
       return first + count - 1;
     }
   }
+
+  /** Adjacent records, from the position of the first to the end of the last. */
+  record Extent(int start, int end) {}
 
   private final TreeMap<StreamId, Slots> streams = new TreeMap<>();
   private int batches;
@@ -74,8 +79,8 @@ final class Index {
     return heapBytes;
   }
 
-  /** Returns each record's position in the upper and its size in the lower half, in file order. */
-  long[] locations() {
+  /** Returns the parts of the file that hold the batches, in order. Only damage separates them. */
+  Deque<Extent> extents() {
     long[] locations = new long[batches];
     int next = 0;
     for (Slots slots : streams.values()) {
@@ -84,7 +89,14 @@ final class Index {
       }
     }
     Arrays.sort(locations);
-    return locations;
+    Deque<Extent> extents = new ArrayDeque<>(1);
+    for (long location : locations) {
+      int start = (int) (location >> 32);
+      boolean adjacent = !extents.isEmpty() && extents.getLast().end == start;
+      extents.add(
+          new Extent(adjacent ? extents.removeLast().start : start, start + (int) location));
+    }
+    return extents;
   }
 
   List<Summary.Run> runs() {
@@ -161,6 +173,7 @@ final class Index {
           fields[at], (int) fields[at + 1], fields[at + 2], (int) (location >> 32), (int) location);
     }
 
+    /** Returns the position of a record in the upper half, and its size in the lower. */
     long location(int index) {
       return fields[index * WIDTH + 3];
     }

@@ -44,7 +44,9 @@ public final class LogStore implements EventStore {
    * @param segmentBytes the size at which a segment is sealed, at most 1 GiB
    * @param reserveBytes the space that is held back for state and recovery. The state can change
    *     indefinitely on a full disk if this is four times its size.
-   * @param indexCacheBytes the heap for the indexes of sealed segments, for all topics together
+   * @param indexCacheBytes the heap for the indexes of sealed segments, for all topics together.
+   *     The indexes of the active segments may take as much again, or half the size of a segment if
+   *     that is more.
    */
   public record Options(int segmentBytes, long reserveBytes, long indexCacheBytes) {
 
@@ -178,14 +180,17 @@ public final class LogStore implements EventStore {
     if (!directories.contains(directory)) {
       volume.reserve.use(() -> disk.createDirectory(directory));
       directories.add(directory);
-      disk.syncDirectory("");
     }
-    try {
-      new Marker(disk, directory + NAME).write(encoded, volume.reserve);
-    } catch (Disk.Full full) {
-      // A topic with data opens even if there is no space to repair its name.
-      if (disk.list(directory).stream().allMatch(file -> file.startsWith("name."))) {
-        throw full;
+    var marker = new Marker(disk, directory + NAME);
+    if (disk.list(directory).stream().allMatch(file -> file.startsWith("name."))) {
+      marker.write(encoded, volume.reserve);
+      disk.syncDirectory("");
+    } else {
+      try {
+        // The name was durable before any other file was created.
+        marker.repair(encoded, volume.reserve);
+      } catch (Disk.Full full) {
+        // A topic with data opens even if there is no space to repair its name.
       }
     }
     return new TopicLog(volume, name, directory);
@@ -263,7 +268,9 @@ public final class LogStore implements EventStore {
   public void close() {
     try {
       if (!volume.isStopped()) {
-        opened.values().forEach(TopicLog::close);
+        sync(opened.keySet());
+        opened.values().forEach(TopicLog::seal);
+        volume.syncIndexes();
       }
     } finally {
       volume.stop("is closed", null);

@@ -44,6 +44,23 @@ final class Marker {
   }
 
   /**
+   * Replaces the copies that do not hold a value. Each gets its name only after its sync, so a copy
+   * that looks intact later is durable. The caller syncs the directory.
+   */
+  void repair(Bytes value, Reserve reserve) throws IOException {
+    for (RecordFile copy : copies) {
+      RecordFile.Entry entry = copy.read(0);
+      if (entry == null || !entry.body().equals(value)) {
+        Disk disk = copy.disk();
+        var temporary = new RecordFile(disk, copy.path() + ".tmp", 0);
+        disk.delete(copy.path());
+        reserve.use(() -> write(temporary, value));
+        reserve.use(() -> disk.rename(temporary.path(), copy.path()));
+      }
+    }
+  }
+
+  /**
    * Changes a marker in the root whose intact copies are durable. One copy stays intact at all
    * times, because a damaged one is written first.
    */

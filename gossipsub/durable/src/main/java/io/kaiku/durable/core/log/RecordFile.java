@@ -103,6 +103,12 @@ record RecordFile(Disk disk, String path, long salt) {
     return size < 0 || size > available ? null : read(position, size);
   }
 
+  /** Returns the size of the record at a position, or -1 if it is damaged. */
+  int verify(long position) throws IOException {
+    int size = sizeAt(disk.read(path, position, MAX_HEADER_BYTES), 0, position);
+    return size < 0 || read(position, size) == null ? -1 : size;
+  }
+
   /**
    * Visits all intact records, skipping damage, and returns the end of the last.
    *

@@ -26,8 +26,11 @@ final class Segment {
 
   private final Volume volume;
   private final String topic;
-  private final RecordFile log;
-  private final RecordFile indexFile;
+  private final String directory;
+  private final FileName name;
+
+  /** Kept only while the segment is active, because a path is larger than a sealed segment. */
+  private @Nullable RecordFile activeLog;
 
   /** The index while the segment is active. Afterwards it is in the cache or on disk. */
   private @Nullable Index active;
@@ -39,8 +42,8 @@ final class Segment {
   Segment(Volume volume, String topic, String directory, FileName name) {
     this.volume = volume;
     this.topic = topic;
-    this.log = name.file(volume.disk, directory, SUFFIX);
-    this.indexFile = name.file(volume.disk, directory, INDEX_SUFFIX);
+    this.directory = directory;
+    this.name = name;
   }
 
   long bytes() {
@@ -52,10 +55,15 @@ final class Segment {
     return newestMs;
   }
 
+  long activeIndexBytes() {
+    return active == null ? 0 : active.heapBytes();
+  }
+
   /** Creates the file of an active segment. The caller syncs the directory. */
   void create() throws IOException {
-    volume.disk.create(log.path());
+    volume.disk.create(log().path());
     active = new Index();
+    activeLog = log();
   }
 
   /** Returns whether the segment is active and has room for a body. */
@@ -68,7 +76,7 @@ final class Segment {
   void append(StoredBatch batch) throws IOException {
     Index index = Objects.requireNonNull(active);
     var header = new BatchHeader(batch.stream(), batch.first(), batch.count(), batch.timeMs());
-    int size = log.append(bytes, header.encode(), batch.body());
+    int size = log().append(bytes, header.encode(), batch.body());
     dirty = true;
     index.add(batch.stream(), slot(header, bytes, size));
     bytes += size;
@@ -77,20 +85,20 @@ final class Segment {
 
   void takeUnsynced(List<String> files) {
     if (dirty) {
-      files.add(log.path());
+      files.add(log().path());
       dirty = false;
     }
   }
 
   void flush() throws IOException {
     if (dirty) {
-      volume.disk.flush(log.path());
+      volume.disk.flush(log().path());
     }
   }
 
   private void sync() throws IOException {
     if (dirty) {
-      volume.disk.sync(log.path());
+      volume.disk.sync(log().path());
       dirty = false;
     }
   }
@@ -100,34 +108,36 @@ final class Segment {
     Index index = active;
     sync();
     active = null;
+    activeLog = null;
     return index == null ? List.of() : save(index);
   }
 
   /** Returns the summary in the index file, or null if that is missing or damaged. */
   @Nullable Summary readSummary() throws IOException {
-    RecordFile.Entry entry = indexFile.read(0);
+    RecordFile.Entry entry = indexFile().read(0);
     return entry == null ? null : Summary.decode(topic, entry.body());
   }
 
   /** Returns what an existing segment holds, and recovers it unless its summary fits it. */
   List<Summary.Run> open(Consumer<StreamId> damaged) throws IOException {
     Summary summary = readSummary();
-    bytes = volume.disk.size(log.path());
+    bytes = volume.disk.size(log().path());
     if (summary != null && summary.segmentBytes() == bytes) {
       newestMs = newestOf(summary.runs());
       return summary.runs();
     }
     var index = new Index();
     bytes =
-        log.recover(
-            volume.reserve,
-            collector(index, header -> true),
-            metadata -> {
-              BatchHeader header = BatchHeader.decode(topic, metadata);
-              if (header != null) {
-                damaged.accept(header.stream());
-              }
-            });
+        log()
+            .recover(
+                volume.reserve,
+                collector(index, header -> true),
+                metadata -> {
+                  BatchHeader header = BatchHeader.decode(topic, metadata);
+                  if (header != null) {
+                    damaged.accept(header.stream());
+                  }
+                });
     List<Summary.Run> runs = save(index);
     if (summary != null) {
       var intact = new LinkedHashSet<>(runs);
@@ -140,13 +150,13 @@ final class Segment {
 
   /** Returns the index, or null if it must be rebuilt. */
   @Nullable Index index() throws IOException {
-    Index index = active != null ? active : volume.indexes.get(log.path());
+    Index index = active != null ? active : volume.indexes.get(log().path());
     if (index == null) {
-      RecordFile.Entry summary = indexFile.read(0);
-      RecordFile.Entry entry = summary == null ? null : indexFile.read(summary.end());
+      RecordFile.Entry summary = indexFile().read(0);
+      RecordFile.Entry entry = summary == null ? null : indexFile().read(summary.end());
       index = entry == null ? null : Index.decode(topic, entry.body());
       if (index != null) {
-        volume.indexes.put(log.path(), index);
+        volume.indexes.put(log().path(), index);
       }
     }
     return index;
@@ -156,36 +166,47 @@ final class Segment {
   List<Summary.Run> rebuild(Predicate<BatchHeader> filter) throws IOException {
     sync();
     active = null;
+    activeLog = null;
     var index = new Index();
-    log.scan(collector(index, filter), metadata -> {});
-    bytes = Math.max(0, volume.disk.size(log.path()));
+    log().scan(collector(index, filter), metadata -> {});
+    bytes = Math.max(0, volume.disk.size(log().path()));
     return save(index);
   }
 
   /** Returns a batch, or null if its record is damaged. */
   @Nullable StoredBatch read(StreamId stream, Index.Slot slot) throws IOException {
-    RecordFile.Entry entry = log.read(slot.position(), slot.size());
+    RecordFile.Entry entry = log().read(slot.position(), slot.size());
     Bytes expected = new BatchHeader(stream, slot.first(), slot.count(), slot.timeMs()).encode();
     return entry == null || !entry.metadata().equals(expected)
         ? null
         : new StoredBatch(stream, slot.first(), slot.count(), slot.timeMs(), entry.body());
   }
 
-  boolean isIntact(int position, int size) throws IOException {
-    return log.read(position, size) != null;
+  /** Returns the size of the record at a position, or -1 if it is damaged. */
+  int verify(int position) throws IOException {
+    return log().verify(position);
   }
 
   void evictIndex() {
-    volume.indexes.remove(log.path());
+    volume.indexes.remove(log().path());
+    volume.unsyncedIndexes.remove(indexFile().path());
   }
 
   void deleteIndex() throws IOException {
     evictIndex();
-    volume.disk.delete(indexFile.path());
+    volume.disk.delete(indexFile().path());
   }
 
   void deleteLog() throws IOException {
-    volume.disk.delete(log.path());
+    volume.disk.delete(log().path());
+  }
+
+  private RecordFile log() {
+    return activeLog != null ? activeLog : name.file(volume.disk, directory, SUFFIX);
+  }
+
+  private RecordFile indexFile() {
+    return name.file(volume.disk, directory, INDEX_SUFFIX);
   }
 
   private RecordFile.Visitor collector(Index index, Predicate<BatchHeader> filter) {
@@ -202,14 +223,14 @@ final class Segment {
     List<Summary.Run> runs = index.runs();
     newestMs = newestOf(runs);
     deleteIndex();
-    volume.indexes.put(log.path(), index);
+    volume.indexes.put(log().path(), index);
     try {
-      volume.disk.create(indexFile.path());
-      int end = indexFile.append(0, Bytes.EMPTY, new Summary(bytes, runs).encode());
-      indexFile.append(end, Bytes.EMPTY, index.encode());
-      volume.disk.sync(indexFile.path());
+      volume.disk.create(indexFile().path());
+      int end = indexFile().append(0, Bytes.EMPTY, new Summary(bytes, runs).encode());
+      indexFile().append(end, Bytes.EMPTY, index.encode());
+      volume.unsyncedIndexes.add(indexFile().path());
     } catch (Disk.Full full) {
-      volume.disk.delete(indexFile.path());
+      volume.disk.delete(indexFile().path());
     }
     return runs;
   }

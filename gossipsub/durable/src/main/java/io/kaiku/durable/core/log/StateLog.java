@@ -20,12 +20,17 @@ final class StateLog {
   private static final String SUFFIX = ".state";
   private static final String TEMPORARY = "/state.tmp";
 
+  /** About how much garbage the logs of all topics hold together, beyond their least slack. */
+  private static final long SHARED_SLACK = 32 << 20;
+
+  private static final long LEAST_SLACK = 4 << 10;
+
   private final Volume volume;
   private final Disk disk;
   private final String directory;
   private final StateMap values = new StateMap();
 
-  /** The garbage that is tolerated in any case. It must fit the reserve several times. */
+  /** The garbage that a busy log may hold. It must fit the reserve several times. */
   private final long slack;
 
   /** Null until the first change, so that opening needs no space. */
@@ -34,6 +39,10 @@ final class StateLog {
   private long number;
   private long end;
   private long retryCompactionAt;
+
+  /** The value of {@link Volume#stateBytesLogged} at the last compaction. */
+  private long compactedAt;
+
   private boolean dirty;
   private @Nullable String damagedFile;
 
@@ -71,6 +80,7 @@ final class StateLog {
               replay(entry);
             },
             metadata -> {});
+    volume.stateBytesLogged += end;
     if (intactBytes[0] < size) {
       damagedFile = found.path();
     }
@@ -88,10 +98,15 @@ final class StateLog {
   }
 
   void put(Bytes key, @Nullable Bytes value) throws IOException {
-    if (file != null && end > Math.max(retryCompactionAt, 2 * values.bytes() + slack)) {
+    if (file != null && end > Math.max(retryCompactionAt, 2 * values.bytes() + slackOf(file))) {
       compactIfItFits();
     }
-    volume.reserve.use(() -> end += append(file == null ? compact() : file, end, key, value));
+    volume.reserve.use(
+        () -> {
+          int size = append(file == null ? compact() : file, end, key, value);
+          end += size;
+          volume.stateBytesLogged += size;
+        });
     dirty = true;
     values.put(key, value);
   }
@@ -101,6 +116,17 @@ final class StateLog {
       files.add(file.path());
       dirty = false;
     }
+  }
+
+  /**
+   * Returns the garbage that is tolerated now. A log loses its slack once the store has logged
+   * about {@link #SHARED_SLACK} since its compaction, so thousands of quiet topics stay small while
+   * a busy one is rarely compacted. The salt keeps equal topics from being compacted at the same
+   * time.
+   */
+  private long slackOf(RecordFile current) {
+    long lifetime = SHARED_SLACK / 2 + Math.floorMod(current.salt(), SHARED_SLACK);
+    return volume.stateBytesLogged - compactedAt < lifetime ? slack : Math.min(slack, LEAST_SLACK);
   }
 
   private void compactIfItFits() throws IOException {
@@ -122,7 +148,9 @@ final class StateLog {
       for (var entry : values.snapshot().entrySet()) {
         size += append(temporary, size, entry.getKey(), entry.getValue());
       }
-      disk.sync(temporary.path());
+      if (size > 0) {
+        disk.sync(temporary.path());
+      }
       disk.rename(temporary.path(), next.path());
     } catch (Disk.Full full) {
       disk.delete(temporary.path());
@@ -134,6 +162,7 @@ final class StateLog {
     number++;
     end = size;
     retryCompactionAt = 0;
+    compactedAt = volume.stateBytesLogged;
     dirty = false;
     if (old != null) {
       disk.delete(old.path());

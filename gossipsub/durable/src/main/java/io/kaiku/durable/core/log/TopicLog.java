@@ -143,9 +143,8 @@ final class TopicLog implements TopicStore {
     volume().run(() -> state.put(key, value));
   }
 
-  /** Syncs the topic and seals its last segment, so that the next opening need not recover it. */
-  void close() {
-    sync();
+  /** Seals the last segment, so that the next opening need not recover it. */
+  void seal() {
     volume().run(batches::seal);
   }
 
@@ -157,7 +156,7 @@ final class TopicLog implements TopicStore {
 
   void markDeleted() {
     deleted = true;
-    batches.evictIndexes();
+    batches.release();
   }
 
   /** A deleted topic must not reach the disk, where a new topic may have its directory. */

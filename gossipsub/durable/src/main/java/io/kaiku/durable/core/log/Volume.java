@@ -3,12 +3,15 @@ package io.kaiku.durable.core.log;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.kernel.disk.Disk;
 import java.io.IOException;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** What the topics of a store share: the disk, its reserve, the index cache, and a failure. */
+/** What the topics of a store share: the disk, its reserve, the indexes, and a failure. */
 final class Volume {
 
   /** An operation of the store that returns a result. */
@@ -21,6 +24,14 @@ final class Volume {
   final LogStore.Options options;
   final Reserve reserve;
   final IndexCache indexes;
+  final ActiveIndexes activeIndexes;
+
+  /** The index files that join the next sync. Nothing depends on them, so sealing does not wait. */
+  final Set<String> unsyncedIndexes = new LinkedHashSet<>();
+
+  /** The bytes that all state logs have recovered or appended, which measures the age of each. */
+  long stateBytesLogged;
+
   private StoreException.@Nullable Failed failure;
 
   Volume(Disk disk, RandomGenerator random, LogStore.Options options) {
@@ -29,6 +40,8 @@ final class Volume {
     this.options = options;
     this.reserve = new Reserve(disk, options.reserveBytes());
     this.indexes = new IndexCache(options.indexCacheBytes());
+    this.activeIndexes =
+        new ActiveIndexes(Math.max(options.indexCacheBytes(), options.segmentBytes() / 2));
   }
 
   /** Throws if the store has stopped. */
@@ -78,8 +91,17 @@ final class Volume {
   void sync(List<String> files) {
     check();
     if (!files.isEmpty()) {
-      run(() -> disk.syncAll(files));
+      syncWithIndexes(files);
     }
+  }
+
+  void syncIndexes() {
+    syncWithIndexes(List.of());
+  }
+
+  private void syncWithIndexes(List<String> files) {
+    run(() -> disk.syncAll(Stream.concat(files.stream(), unsyncedIndexes.stream()).toList()));
+    unsyncedIndexes.clear();
   }
 
   /** Makes all later operations fail, and returns their exception. */

@@ -3,13 +3,18 @@ package io.kaiku.durable.core.log;
 import static io.kaiku.durable.core.log.Disks.SMALL;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.store.Batches;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.core.store.TopicStore;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.simkit.SeedRunner;
 import io.kaiku.simkit.SimDisk;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -25,7 +30,24 @@ class CrashPointTest {
     /** The page cache survives. */
     KILL,
     /** The page cache survives, but a part of it will never be written. */
-    FAILED_SYNC
+    FAILED_SYNC;
+
+    /** Runs work with this fault at one of its operations, and returns whether it got that far. */
+    boolean strike(SimDisk disk, int point, Runnable work) {
+      LongConsumer schedule = this == FAILED_SYNC ? disk::failSyncAfter : disk::crashAfter;
+      schedule.accept(point);
+      try {
+        work.run();
+        return false;
+      } catch (StoreException.Failed failed) {
+        assertThat(failed).hasMessageContaining("Input/output error");
+        if (this == POWER_CUT) {
+          disk.crash();
+        }
+        disk.mode(SimDisk.Mode.HEALTHY);
+        return true;
+      }
+    }
   }
 
   @Test
@@ -37,6 +59,63 @@ class CrashPointTest {
   @Tag("long")
   void syncedWritesSurviveAFaultAtEveryOperationOfEveryRecovery() {
     assertThat(enumerate(1, 100, true)).isGreaterThan(5_000);
+  }
+
+  @Test
+  void aDeletedTopicIsWholeOrGone() {
+    interrupt(
+        store -> store.delete(TOPIC),
+        store -> store.topics().isEmpty(),
+        (store, disk) -> {
+          if (store.topics().isEmpty()) {
+            assertThat(disk.files()).containsExactly("kaiku-store.1", "kaiku-store.2", "reserve");
+          } else {
+            assertThat(Batches.readAll(store.topic(TOPIC))).hasSize(15);
+            assertThat(store.topic(TOPIC).state()).hasSize(1);
+          }
+        });
+  }
+
+  @Test
+  void anUpgradeLeavesEitherVersion() {
+    interrupt(
+        LogStore::upgrade,
+        store -> store.version() == 2,
+        (store, disk) -> assertThat(Batches.readAll(store.topic(TOPIC))).hasSize(15));
+  }
+
+  /** Stops a change of a full disk at each operation. An outcome that was seen must be durable. */
+  private static void interrupt(
+      Consumer<LogStore> change, Predicate<LogStore> isDone, BiConsumer<LogStore, SimDisk> check) {
+    SeedRunner.each(
+        5,
+        seed -> {
+          var random = new SplittableRandom(seed);
+          SimDisk original = diskWithOneTopic(random);
+          for (Fault fault : Fault.values()) {
+            boolean struck = true;
+            for (int point = 0; struck; point++) {
+              SimDisk disk = original.copy();
+              disk.capacity(disk.used());
+              LogStore store = LogStore.open(disk, random, SMALL);
+              struck = fault.strike(disk, point, () -> change.accept(store));
+              boolean done = !struck || isDone.test(LogStore.open(disk, random, SMALL));
+              disk.crash();
+              LogStore recovered = LogStore.open(disk, random, SMALL);
+              assertThat(isDone.test(recovered)).isEqualTo(done);
+              check.accept(recovered, disk);
+            }
+          }
+        });
+  }
+
+  private static SimDisk diskWithOneTopic(SplittableRandom random) {
+    var disk = new SimDisk(random);
+    try (LogStore store = LogStore.open(disk, random, SMALL)) {
+      store.topic(TOPIC).put(Bytes.EMPTY, Bytes.EMPTY);
+      Batches.appendEvents(store.topic(TOPIC), Batches.stream(TOPIC, 1), 1, 15);
+    }
+    return disk;
   }
 
   /** Returns the number of runs in which a fault struck. */
@@ -78,22 +157,17 @@ class CrashPointTest {
 
     /** Returns whether the fault struck before the end of the workload. */
     boolean work(Fault fault, int steps) {
-      LongConsumer schedule = fault == Fault.FAILED_SYNC ? disk::failSyncAfter : disk::crashAfter;
-      schedule.accept(point);
-      try (LogStore store = LogStore.open(disk, random, SMALL)) {
-        TopicStore topic = store.topic(TOPIC);
-        for (int step = 0; step < steps; step++) {
-          model.step(topic);
-        }
-      } catch (StoreException.Failed failed) {
-        assertThat(failed).hasMessageContaining("Input/output error");
-        if (fault == Fault.POWER_CUT) {
-          disk.crash();
-        }
-        disk.mode(SimDisk.Mode.HEALTHY);
-        return true;
-      }
-      return false;
+      return fault.strike(
+          disk,
+          point,
+          () -> {
+            try (LogStore store = LogStore.open(disk, random, SMALL)) {
+              TopicStore topic = store.topic(TOPIC);
+              for (int step = 0; step < steps; step++) {
+                model.step(topic);
+              }
+            }
+          });
     }
 
     /** Recovers with a power cut after some operations. Returns whether that cut it short. */

@@ -73,6 +73,10 @@ class LogStorePropertyTest {
           disk.capacity(
               random.nextBoolean() ? Long.MAX_VALUE : disk.used() + random.nextInt(-500, 2_000));
         }
+        if (random.nextInt(20) == 0) {
+          store.sync(store.topics());
+          models.forEach(StoreModel::allSynced);
+        }
         StoreModel model = models.get(random.nextInt(models.size()));
         model.step(store.topic(model.name));
       }

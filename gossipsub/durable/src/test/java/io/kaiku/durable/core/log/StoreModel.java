@@ -65,6 +65,10 @@ final class StoreModel {
       append(topic);
     } else if (kind < 75) {
       put(topic);
+    } else if (kind < 79) {
+      topic.flush();
+      topic.syncState();
+      stateSynced();
     } else if (kind < 90) {
       topic.sync();
       allSynced();
@@ -127,6 +131,10 @@ final class StoreModel {
   /** Records that all writes so far have become durable. */
   void allSynced() {
     synced.addAll(held);
+    stateSynced();
+  }
+
+  private void stateSynced() {
     for (int key = 0; key < KEYS; key++) {
       syncedValue[key] = history.get(key).size() - 1;
     }

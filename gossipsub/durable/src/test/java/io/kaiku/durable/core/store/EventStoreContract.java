@@ -9,6 +9,7 @@ import static io.kaiku.durable.core.store.Batches.scrubAll;
 import static io.kaiku.durable.core.store.Batches.stream;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.entry;
 
@@ -72,6 +73,90 @@ public abstract class EventStoreContract {
     assertThat(topic.state()).isEmpty();
     assertThat(topic.scrub(1)).isTrue();
     assertThat(topic.takeDamaged()).isEmpty();
+  }
+
+  @Test
+  void aDeletedTopicLeavesNothingToItsSuccessor() throws Exception {
+    store.topic("other").put(KEY, KEY);
+    appendEvents(topic, A, 1, 30);
+    topic.put(KEY, KEY);
+    store.sync(store.topics());
+    appendEvents(topic, A, 31, 45);
+    topic.flush();
+
+    store.delete(TOPIC);
+
+    assertThat(store.topics()).containsExactly("other");
+    store.topic(TOPIC).append(event(B, 1));
+    assertThatIllegalStateException().isThrownBy(() -> topic.put(KEY, KEY));
+    assertThatIllegalStateException().isThrownBy(() -> topic.dropBefore(1_000));
+    store.sync(store.topics());
+    crashAndReopen();
+    assertThat(readAll(topic)).containsExactly(event(B, 1));
+    assertThat(topic.state()).isEmpty();
+    assertThat(store.topic("other").state()).containsOnlyKeys(KEY);
+  }
+
+  @Test
+  void deletesATopicThatIsNotOpenAndIgnoresAnAbsentOne() throws Exception {
+    store.topic("other").put(KEY, KEY);
+    reopen();
+    store.delete("other");
+    store.delete("other");
+    crashAndReopen();
+    assertThat(store.topics()).containsExactly(TOPIC);
+  }
+
+  @Test
+  void onlyAnUpgradeChangesTheVersion() throws Exception {
+    Bytes id = store.id();
+    reopen();
+    assertThat(store.version()).isEqualTo(1);
+    store.upgrade();
+    store.upgrade();
+    crashAndReopen();
+    assertThat(store.version()).isEqualTo(2);
+    assertThat(store.id()).isEqualTo(id);
+  }
+
+  @Test
+  void syncsTheStateAlone() throws Exception {
+    topic.append(event(A, 1));
+    topic.put(KEY, KEY);
+    topic.syncState();
+    crashAndReopen();
+    assertThat(topic.state()).containsOnlyKeys(KEY);
+  }
+
+  @Test
+  void syncsSeveralTopicsAtOnce() throws Exception {
+    List<String> names = List.of("a", "b", "c");
+    for (String name : names) {
+      store.topic(name).append(event(stream(name, 1), 1));
+      store.topic(name).flush();
+      store.topic(name).append(event(stream(name, 1), 2));
+      store.topic(name).put(KEY, Bytes.utf8(name));
+    }
+    store.topic("b").syncState();
+    store.sync(List.of("a", "b", "c", "a", "absent"));
+    crashAndReopen();
+    assertThat(store.topics()).doesNotContain("absent");
+    for (String name : names) {
+      assertThat(readAll(store.topic(name))).hasSize(2);
+      assertThat(store.topic(name).state()).containsExactly(entry(KEY, Bytes.utf8(name)));
+    }
+  }
+
+  @Test
+  void anOldBatchExpiresAlthoughNothingWasDueBeforeIt() throws Exception {
+    topic.append(event(A, 100));
+    reopen();
+    assertThat(topic.expiring(500)).isEmpty();
+    topic.append(event(B, 1));
+    assertThat(topic.expiring(500)).containsExactly(entry(B, 1L));
+    topic.dropBefore(500);
+    assertThat(topic.streams()).containsExactly(A);
+    assertThat(topic.expiring(1_001)).containsExactly(entry(A, 100L));
   }
 
   @Test
