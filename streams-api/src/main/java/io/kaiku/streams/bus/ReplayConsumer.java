@@ -38,7 +38,7 @@ final class ReplayConsumer<T> {
       super(
           "replay",
           0,
-          content instanceof Replay.Events events ? events.batch().message().encodedSize() : 0);
+          content instanceof Replay.Events events ? events.batch().encoded().size() : 0);
       this.content = content;
     }
   }

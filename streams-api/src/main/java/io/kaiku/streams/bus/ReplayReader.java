@@ -3,7 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.durable.actor.TopicReplay;
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.StoredEvent;
-import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.node.metrics.LogThrottle;
@@ -25,7 +25,7 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
   private final Consumer<Delivery.Unreadable<T>> onUnreadable;
   private final StoredEventDecoder<T> decoder;
   private final LogThrottle missedLog = new LogThrottle();
-  private @Nullable Batch batch;
+  private @Nullable KeptBatch batch;
   private int index;
 
   ReplayReader(
@@ -64,7 +64,7 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
    */
   boolean begin(Replay.Event part) {
     switch (part) {
-      case Replay.Events(Batch next, int fromIndex) -> {
+      case Replay.Events(KeptBatch next, int fromIndex) -> {
         batch = next;
         index = fromIndex;
       }

@@ -67,7 +67,8 @@ final class DeadLetterWriter {
             event.origin().stream(),
             event.number(),
             event.origin().timeMs(),
-            event.entry());
+            event.entry(),
+            event.ref());
     // A key that is not UTF-8 grows when it is decoded.
     String key = Bytes.utf8(job.key()).size() <= EventAttributes.MAX_KEY_BYTES ? job.key() : "";
     return new Batch.Entry(

@@ -356,6 +356,9 @@ final class KeeperActor
                         + " version");
       }
       case KeeperEvent.Warning(String text) -> LOG.warn("the keeper of topic {}: {}", topic, text);
+      case KeeperEvent.Loss(String text) -> LOG.error("the keeper of topic {}: {}", topic, text);
+      case KeeperEvent.Notice(String text) -> LOG.info("the keeper of topic {}: {}", topic, text);
+      case KeeperEvent.Changed() -> {}
       case KeeperEvent.Retired(long version) ->
           LOG.info("version {} of the manifest of topic {} retires this keeper", version, topic);
     }

@@ -4,6 +4,7 @@ import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.DurablePublisher;
 import io.kaiku.durable.core.client.OpenStream;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishException;
 import io.kaiku.gossipsub.actor.PublishWindow;
@@ -171,7 +172,8 @@ public final class TopicPublisher
   @Override
   void onEvent(DurablePublisher.Event result) {
     switch (result) {
-      case DurablePublisher.Stored(Batch batch, List<Long> tokens) -> onStored(batch, take(tokens));
+      case DurablePublisher.Stored(Batch batch, List<Long> tokens, Receipt receipt) ->
+          onStored(batch, take(tokens));
       case DurablePublisher.NotStored(List<Long> tokens, String cause, boolean isDenied) ->
           fail(take(tokens), new DurableFailure(DurableFailure.Kind.NOT_STORED, cause, isDenied));
       case DurablePublisher.OutcomeUnknown(List<Long> tokens, String cause) ->

@@ -26,7 +26,7 @@ public final class TopicReplay extends Client<Replay.Demand, Replay.Timer, Repla
   /** Waits for the next output. {@link Replay.Completed} and {@link Replay.Failed} are the last. */
   public Replay.Event take() throws InterruptedException {
     Replay.Event event = events.take();
-    takenBytes += event instanceof Replay.Events taken ? taken.batch().message().encodedSize() : 0;
+    takenBytes += event instanceof Replay.Events taken ? taken.batch().encoded().size() : 0;
     if (takenBytes >= READ_AHEAD_BYTES / 8) {
       var demand = new Replay.Demand(takenBytes);
       takenBytes = 0;

@@ -17,6 +17,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -106,7 +107,7 @@ class ClientSimTest {
                   replay.events.stream()
                       .mapToLong(
                           event ->
-                              event instanceof Replay.Events(Batch batch, int from)
+                              event instanceof Replay.Events(KeptBatch batch, int from)
                                   ? batch.count() - from
                                   : 0)
                       .sum())

@@ -10,8 +10,8 @@ import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.InterventionState;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Manifest;
-import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
@@ -213,9 +213,10 @@ final class DurableWorld {
   static List<Event> eventsOf(List<Replay.Event> replay) {
     List<Event> replayed = new ArrayList<>();
     for (Replay.Event event : replay) {
-      if (event instanceof Replay.Events(Batch batch, int from)) {
+      if (event instanceof Replay.Events(KeptBatch batch, int from)) {
         IntStream.range(from, batch.count())
-            .forEach(index -> replayed.add(SimPublisher.eventAt(batch, index)));
+            .filter(index -> !batch.isDuplicate(index))
+            .forEach(index -> replayed.add(SimPublisher.eventAt(batch.signed(), index)));
       }
     }
     return replayed;

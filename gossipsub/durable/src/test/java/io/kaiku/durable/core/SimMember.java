@@ -10,6 +10,7 @@ import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.machine.Machine;
@@ -90,7 +91,7 @@ final class SimMember
   void use(QueuePolicy policy) {
     options =
         new SubscriptionMember.Options(
-            "billing", List.of(), subject -> true, SubscriptionChange.BEGINNING, policy, "");
+            "billing", List.of(), subject -> true, StartPoint.atTime(0), policy, "");
   }
 
   /** Returns the requests to retry all its dead letters. */

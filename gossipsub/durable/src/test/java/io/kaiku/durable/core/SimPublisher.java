@@ -94,7 +94,7 @@ final class SimPublisher
       case DurablePublisher.InTransit(List<Long> tokens) ->
           assertThat(tokens).allMatch(open::contains);
       case DurablePublisher.Idle report -> idle = report.stream();
-      case DurablePublisher.Stored(Batch batch, List<Long> tokens) -> {
+      case DurablePublisher.Stored(Batch batch, List<Long> tokens, var receipt) -> {
         stored += batch.count();
         close(tokens);
         IntStream.range(0, batch.count())

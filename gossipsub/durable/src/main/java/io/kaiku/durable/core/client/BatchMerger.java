@@ -1,6 +1,6 @@
 package io.kaiku.durable.core.client;
 
-import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import java.util.ArrayDeque;
 import java.util.Comparator;
@@ -57,13 +57,13 @@ final class BatchMerger {
 
   private static final class Waiting {
     final Input input;
-    final Batch batch;
+    final KeptBatch batch;
     final long timeMs;
     final long arrival;
     final long receivedMs;
     long announcedRound = NEVER;
 
-    Waiting(Input input, Batch batch, long timeMs, long arrival, long receivedMs) {
+    Waiting(Input input, KeptBatch batch, long timeMs, long arrival, long receivedMs) {
       this.input = input;
       this.batch = batch;
       this.timeMs = timeMs;
@@ -115,15 +115,14 @@ final class BatchMerger {
   }
 
   /** Adds a batch if it contains the next event to fetch, and returns whether it does. */
-  boolean add(Batch batch, long nowMs) {
+  boolean add(KeptBatch batch, long nowMs) {
     if (!contains(batch, next(batch.stream()))) {
       return false;
     }
     Input input = inputOf(batch.stream());
     // A stream keeps its order even if its publisher lets the timestamps fall.
     long timeMs =
-        Math.max(
-            batch.header().timeMs(), input.batches.isEmpty() ? 0 : input.batches.getLast().timeMs);
+        Math.max(batch.timeMs(), input.batches.isEmpty() ? 0 : input.batches.getLast().timeMs);
     var entry = new Waiting(input, batch, timeMs, ++lastArrival, nowMs);
     input.batches.add(entry);
     input.watermarkMs = timeMs;
@@ -133,7 +132,7 @@ final class BatchMerger {
   }
 
   /** Passes the batches that need not wait to the destination, the oldest first. */
-  void release(Set<StreamId> outstanding, Predicate<Batch> isAnnounced) {
+  void release(Set<StreamId> outstanding, Predicate<KeptBatch> isAnnounced) {
     round++;
     outstanding.forEach(this::inputOf);
     inputs.forEach(
@@ -209,12 +208,12 @@ final class BatchMerger {
     return inputs.computeIfAbsent(stream, same -> new Input());
   }
 
-  static boolean contains(Batch batch, long number) {
+  static boolean contains(KeptBatch batch, long number) {
     return batch.first() <= number && number <= batch.last();
   }
 
-  private static long sizeOf(Batch batch) {
-    return batch.message().encodedSize()
+  private static long sizeOf(KeptBatch batch) {
+    return batch.encoded().size()
         + BATCH_OVERHEAD_BYTES
         + (long) EVENT_OVERHEAD_BYTES * batch.count();
   }

@@ -3,7 +3,7 @@ package io.kaiku.durable.core.client;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailedEvent;
-import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.ProgressTracker;
@@ -196,7 +196,7 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
     return window.bytes() < 2 * ReadWindow.MAX_BYTES ? window.active() : 0;
   }
 
-  void onRetryBatch(Batch batch) {
+  void onRetryBatch(KeptBatch batch) {
     retries.onBatch(batch, retrying(), filter, this::add);
   }
 
@@ -216,7 +216,7 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
   }
 
   @Override
-  public void onBatch(Batch batch) {
+  public void onBatch(KeptBatch batch) {
     window.onBatch();
     position.onBatch(batch, window.reading(), filter, this::add);
   }

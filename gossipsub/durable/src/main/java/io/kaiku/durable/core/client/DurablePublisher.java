@@ -5,6 +5,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -104,7 +105,7 @@ public final class DurablePublisher
    *
    * @param tokens its events, or none if their outcome has been reported as unknown
    */
-  public record Stored(Batch batch, List<Long> tokens) implements Event {}
+  public record Stored(Batch batch, List<Long> tokens, Receipt receipt) implements Event {}
 
   /** The events fill a long path, so the caller may admit as many more. Their result follows. */
   public record InTransit(List<Long> tokens) implements Event {}
@@ -196,6 +197,12 @@ public final class DurablePublisher
     }
     out.after(TICK_MS, Timer.TICK);
     view.tick(nowMs, out);
+    if (view.isOrdered()
+        && ((sender != null && sender.batches() > 0)
+            ? sender.isWaiting(nowMs)
+            : !queue.isEmpty())) {
+      view.refresh(nowMs, out); // The leader may have changed.
+    }
     if (sender != null) {
       sender.tick(nowMs, out);
     }
@@ -251,6 +258,7 @@ public final class DurablePublisher
 
   private boolean mayAddBatch() {
     return !queue.isEmpty()
+        && (sender == null || sender.hasRoom())
         && (sender == null
             || sender.batches() < MAX_PARTIAL_BATCHES
             || (sender.waitingBytes() < MAX_UNACKNOWLEDGED_BYTES
@@ -289,7 +297,7 @@ public final class DurablePublisher
       return;
     }
     view.keepers().stream()
-        .filter(keeper -> !view.isReachable(keeper, nowMs))
+        .filter(keeper -> !manifest.isOrdered() && !view.isReachable(keeper, nowMs))
         .forEach(excluded::add);
     if (!canStore || !manifest.canBeMetWithout(excluded)) {
       return;

@@ -4,6 +4,7 @@ import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Enforcement;
+import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -58,7 +59,14 @@ final class KeeperView {
       Bytes store,
       @Nullable Manifest manifest,
       @Nullable Refusal refusal,
-      @Nullable Enforcement enforcement) {}
+      @Nullable Enforcement enforcement,
+      @Nullable Leadership leader) {}
+
+  /**
+   * The keeper to which the batches of an ordered topic go: the leader, or one that forwards them
+   * to it.
+   */
+  record Route(PeerId keeper, Leadership leader) {}
 
   KeeperView(ClientConfig config) {
     this.config = config;
@@ -68,6 +76,37 @@ final class KeeperView {
   /** Returns the latest manifest, or null until a keeper has responded. */
   @Nullable Manifest manifest() {
     return manifest;
+  }
+
+  boolean isOrdered() {
+    return manifest != null && manifest.isOrdered();
+  }
+
+  /** Returns whether the topic is ordered by a keeper that has no group. */
+  boolean isLoneKeeper() {
+    return keepers().size() == 1
+        && contacts.values().stream()
+            .anyMatch(contact -> contact.leader != null && contact.leader.term() == 0);
+  }
+
+  /** Returns the way to the latest leader that a reachable keeper knows, or null. */
+  @Nullable Route route(long nowMs) {
+    Route best = null;
+    for (PeerId keeper : keepers()) {
+      Leadership leader = isReachable(keeper, nowMs) ? contactOf(keeper).leader : null;
+      if (leader != null
+          && (best == null
+              || leader.term() > best.leader.term()
+              || (leader.equals(best.leader) && keeper.equals(leader.peer())))) {
+        best = new Route(keeper, leader);
+      }
+    }
+    return best;
+  }
+
+  /** Asks the keepers that respond for their state without waiting for the next probe. */
+  void refresh(long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    reachable(nowMs).forEach(keeper -> describe(keeper, nowMs, out));
   }
 
   Collection<PeerId> keepers() {
@@ -135,7 +174,10 @@ final class KeeperView {
   }
 
   private void describe(PeerId keeper, long nowMs, Outbox<DurableMessage, ?, ?> out) {
-    long version = manifest != null && manifest.isKeeper(keeper) ? manifest.version() : 0;
+    long version =
+        manifest != null && !manifest.isOrdered() && manifest.isKeeper(keeper)
+            ? manifest.version()
+            : 0;
     out.send(keeper, new Describe(client, nowMs, version));
   }
 
@@ -160,9 +202,11 @@ final class KeeperView {
             response.store(),
             response.manifest(),
             response.refusal(),
-            response.enforcement()));
+            response.enforcement(),
+            response.leader()));
     Manifest offered = response.manifest();
-    if (offered != null && (manifest == null || offered.version() > manifest.version())) {
+    if (offered != null
+        && (manifest == null || offered.version() > manifest.version() || isReplacedBy(offered))) {
       manifest = offered;
       keepers().stream()
           .filter(keeper -> !contacts.containsKey(keeper))
@@ -173,6 +217,20 @@ final class KeeperView {
         && config.trust().objectionTo(keepers()) == null) {
       config.trust().onEnforcement(from, response.enforcement());
     }
+  }
+
+  /** A topic that was made anew on empty stores starts again with low versions. */
+  private boolean isReplacedBy(Manifest offered) {
+    return manifest != null
+        && offered.topicId() != manifest.topicId()
+        && keepers().stream()
+            .map(contacts::get)
+            .allMatch(
+                contact ->
+                    contact != null
+                        && (contact.manifest == null
+                            ? contact.refusal == Refusal.NOT_KEPT
+                            : contact.manifest.topicId() == offered.topicId()));
   }
 
   boolean isReachable(PeerId keeper, long nowMs) {
@@ -234,6 +292,20 @@ final class KeeperView {
     if (objection(nowMs) != null) {
       return List.copyOf(keepers());
     }
+    Route route = route(nowMs);
+    if (route != null) {
+      // Only the leader admits batches. One whose disk is full hands over if another has space.
+      Refusal refusal = refusalOf(route.leader.peer(), nowMs);
+      if (refusal != null
+          && refusal != Refusal.DISK_FULL
+          && refusal != Refusal.STORE_FAILED
+          && refusal != Refusal.RETIRED) {
+        return List.copyOf(keepers());
+      }
+      if (refusal == null && route.keeper.equals(route.leader.peer())) {
+        return List.of();
+      }
+    }
     return keepers().stream().filter(keeper -> refusalOf(keeper, nowMs) != null).toList();
   }
 
@@ -241,6 +313,10 @@ final class KeeperView {
    * Returns whether the keepers that take this peer's batches can meet the acknowledgement rule.
    */
   boolean canStore(long nowMs) {
+    if (isOrdered()) {
+      Route route = route(nowMs);
+      return route != null && refusalOf(route.leader.peer(), nowMs) == null;
+    }
     Map<PeerId, Bytes> stores = new HashMap<>();
     long clockMs = clockMs(nowMs);
     reachable(nowMs).stream()
@@ -331,6 +407,9 @@ final class KeeperView {
     Refusal refusal = contactOf(keeper).refusal;
     if (refusal != null) {
       return " refuses, because " + refusal.text();
+    }
+    if (isOrdered() && contactOf(keeper).leader == null) {
+      return " is reachable, but " + Refusal.NO_LEADER.text();
     }
     return hasCommonTime(keeper, clockMs(nowMs), nowMs)
         ? " is reachable"

@@ -3,7 +3,7 @@ package io.kaiku.durable.core.client;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailureState.Retry;
-import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -66,7 +66,7 @@ final class LetterRetries {
    * Makes jobs of the wanted events in a verified batch. A retry whose event is not for this
    * subscription ends at once.
    */
-  void onBatch(Batch batch, long buckets, Predicate<String> filter, Consumer<MemberJob> jobs) {
+  void onBatch(KeptBatch batch, long buckets, Predicate<String> filter, Consumer<MemberJob> jobs) {
     for (Retry retry : offered) {
       EventRef place = retry.event();
       if (place.stream().equals(batch.stream())
@@ -78,6 +78,7 @@ final class LetterRetries {
                 StoredEvent.Origin.of(batch), batch, (int) (place.number() - batch.first()));
         EventAttributes attributes = EventAttributes.decode(event.entry().attributes());
         if (BucketOffsets.bucketOf(attributes.key(), place.number()) == retry.bucket()
+            && !batch.isDuplicate(event.index())
             && filter.test(attributes.subject())) {
           queued.put(place, retry);
           jobs.accept(new MemberJob(event, attributes.key(), retry.bucket(), retry.letter()));

@@ -30,8 +30,8 @@ public final class MemberJob extends Job<MemberJob> {
 
   MemberJob(StoredEvent event, String key, int bucket, @Nullable EventRef letter) {
     super(key, bucket, event.entry().size() + key.length());
-    this.stream = event.origin().stream();
-    this.first = event.number();
+    this.stream = event.ref().stream();
+    this.first = event.ref().number();
     this.last = first;
     this.event = event;
     this.letter = letter;
@@ -83,7 +83,9 @@ public final class MemberJob extends Job<MemberJob> {
   @Override
   public String toString() {
     return isNotice()
-        ? missed() + " events from " + stream.author()
+        ? missed()
+            + " events from "
+            + (ref().offset() == 0 ? stream.author() : "offset " + ref().offset())
         : "the event " + ref() + (key().isEmpty() ? "" : " with the key " + key());
   }
 }

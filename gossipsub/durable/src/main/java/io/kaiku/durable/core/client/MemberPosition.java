@@ -5,6 +5,7 @@ import static io.kaiku.durable.core.rpc.BucketOffsets.BUCKETS;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.BucketOffsets.Ahead;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
@@ -166,7 +167,7 @@ final class MemberPosition {
    * Makes a job of each unfinished event in the buckets that are reading, and only counts those of
    * the other tracked buckets.
    */
-  void onBatch(Batch batch, long reading, Predicate<String> filter, Consumer<MemberJob> jobs) {
+  void onBatch(KeptBatch batch, long reading, Predicate<String> filter, Consumer<MemberJob> jobs) {
     BucketOffsets known = finishedIn(batch.stream());
     Cursor cursor = cursorOf(batch.stream());
     long counting =
@@ -179,6 +180,7 @@ final class MemberPosition {
       EventAttributes attributes = EventAttributes.decode(batch.entry(index).attributes());
       int bucket = BucketOffsets.bucketOf(attributes.key(), number);
       if (BucketOffsets.contains(counting, bucket)
+          && !batch.isDuplicate(index)
           && number > cursor.read[bucket]
           && !known.isFinished(bucket, number)
           && filter.test(attributes.subject())) {

@@ -7,15 +7,19 @@ import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
-import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -44,7 +48,7 @@ public final class Replay
 
   private final KeeperView view;
   private final StreamReader reader;
-  private final long startMs;
+  private final StartPoint start;
   private final boolean follows;
   private final Map<StreamId, Long> position = new HashMap<>();
 
@@ -60,6 +64,7 @@ public final class Replay
   private long endKnownMs = Long.MAX_VALUE;
   private boolean started;
   private boolean located;
+  private boolean startsBeyondEnd;
   private boolean ended;
 
   /** Whether this step has come closer to the end. */
@@ -79,8 +84,11 @@ public final class Replay
   /** An output, in the order of its stream. */
   public sealed interface Event {}
 
-  /** The events of a batch, from an index on. */
-  public record Events(Batch batch, int fromIndex) implements Event {}
+  /**
+   * The events of a batch, from an index on. The caller skips its {@linkplain KeptBatch#isDuplicate
+   * duplicates}.
+   */
+  public record Events(KeptBatch batch, int fromIndex) implements Event {}
 
   /**
    * Events that have expired, were given up, or exist only in the claim of their publisher. Those
@@ -106,9 +114,14 @@ public final class Replay
    * @param follows whether it goes on with new events instead of completing
    */
   public Replay(ClientConfig config, long startMs, boolean follows) {
+    this(config, StartPoint.atTime(startMs), follows);
+  }
+
+  /** Creates a replay that can also start at an offset. */
+  public Replay(ClientConfig config, StartPoint start, boolean follows) {
     this.view = new KeeperView(config);
     this.reader = new StreamReader(config, view, new Output(), null);
-    this.startMs = Math.clamp(startMs, SubscriptionChange.BEGINNING, SubscriptionChange.NOW);
+    this.start = start;
     this.follows = follows;
   }
 
@@ -133,6 +146,9 @@ public final class Replay
               && response.refusal() == Refusal.DENIED
               && view.keepers().contains(from) ->
           denying.add(from);
+      case In.Received(PeerId from, Refused response)
+          when response.client() == view.client && view.keepers().contains(from) ->
+          startsBeyondEnd |= response.refusal() == Refusal.BEYOND_END;
       case In.PeerDown(PeerId peer) -> reader.onDisconnected(peer);
       default -> {}
     }
@@ -197,7 +213,7 @@ public final class Replay
   }
 
   private void advance(StreamId stream, long last) {
-    progressed |= end.containsKey(stream);
+    progressed |= end.containsKey(stream) || (view.isOrdered() && reportedEnd.isEmpty());
     position.put(stream, last);
   }
 
@@ -205,7 +221,7 @@ public final class Replay
   private void locate(PeerId keeper, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
     if (view.keepers().contains(keeper)) {
       if (!located) {
-        out.send(keeper, new Locate(view.client, START_REQUEST, "", startMs));
+        out.send(keeper, new Locate(view.client, START_REQUEST, "", start));
       }
       if (!follows && nowMs < endKnownMs && !reportedEnd.contains(keeper)) {
         out.send(keeper, new Locate(view.client, END_REQUEST, "", SubscriptionChange.NOW));
@@ -220,7 +236,9 @@ public final class Replay
     } else if (response.request() == END_REQUEST && nowMs < endKnownMs && reportedEnd.add(from)) {
       response.position().forEach((stream, last) -> end.merge(stream, last, Math::max));
       Manifest manifest = view.manifest();
-      if (manifest != null && !manifest.canBeMetWithout(reportedEnd)) {
+      if (manifest != null && manifest.isOrdered() && response.version() >= manifest.version()) {
+        endKnownMs = nowMs; // The keeper has waited for a barrier.
+      } else if (manifest != null && !manifest.canBeMetWithout(reportedEnd)) {
         endKnownMs =
             view.isMajority(reportedEnd) ? nowMs : Math.min(endKnownMs, nowMs + END_WAIT_MS);
       }
@@ -231,6 +249,13 @@ public final class Replay
   private @Nullable Event conclusion(long nowMs) {
     if (!denying.isEmpty() && view.blocksMajority(denying)) {
       return new Failed("the keepers refuse, because " + Refusal.DENIED.text(), true);
+    }
+    String conflict = reader.conflict();
+    if (conflict != null) {
+      return new Failed(conflict);
+    }
+    if (startsBeyondEnd || (start.offset() > 0 && view.manifest() != null && !view.isOrdered())) {
+      return new Failed((startsBeyondEnd ? Refusal.BEYOND_END : Refusal.NO_OFFSETS).text());
     }
     long silenceMs = started ? nowMs - progressMs : 0;
     if (!located && silenceMs > KeeperView.PATIENCE_MS) {
@@ -243,14 +268,17 @@ public final class Replay
     }
     end.entrySet().removeIf(last -> nextOf(last.getKey()) > last.getValue());
     if (!end.isEmpty()) {
-      return silenceMs > MAX_OUTAGE_MS ? unavailable(end.keySet().iterator().next(), nowMs) : null;
+      return silenceMs > MAX_OUTAGE_MS
+          ? unavailable(
+              Collections.min(end.keySet(), Comparator.comparingInt(LogStream::termOf)), nowMs)
+          : null;
     }
     if (nowMs >= endKnownMs) {
       return new Completed();
     }
     boolean hasWaited =
         reportedEnd.isEmpty()
-            ? silenceMs > MAX_OUTAGE_MS
+            ? silenceMs > (view.isOrdered() ? KeeperView.PATIENCE_MS : MAX_OUTAGE_MS)
             : nowMs - startedMs > KeeperView.PATIENCE_MS;
     return endKnownMs == Long.MAX_VALUE && hasWaited
         ? new Failed(
@@ -262,10 +290,10 @@ public final class Replay
 
   private Failed unavailable(StreamId stream, long nowMs) {
     return new Failed(
-        "its next events are unavailable, beginning with event "
-            + nextOf(stream)
-            + " of publisher "
-            + stream.author()
+        "its next events are unavailable, beginning with "
+            + (LogStream.termOf(stream) > 0
+                ? "offset " + LogStream.offsetOf(stream, nextOf(stream))
+                : "event " + nextOf(stream) + " of publisher " + stream.author())
             + " (if no copy is left, kaiku store give-up skips them): "
             + view.explain(nowMs));
   }
@@ -282,9 +310,9 @@ public final class Replay
     }
 
     @Override
-    public void onBatch(Batch batch) {
+    public void onBatch(KeptBatch batch) {
       events.add(new Events(batch, (int) (next(batch.stream()) - batch.first())));
-      demand -= batch.message().encodedSize();
+      demand -= batch.encoded().size();
       advance(batch.stream(), batch.last());
     }
 

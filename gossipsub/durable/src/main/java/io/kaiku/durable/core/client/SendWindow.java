@@ -88,12 +88,22 @@ final class SendWindow {
       pathBytes = 0; // The rate is outdated.
     }
     if (!inFlight.isEmpty() && nowMs - waitingSinceMs > timeoutMs + 2 * roundTripMs) {
-      inFlight.clear();
-      bytes = 0;
-      sentUpTo = 0;
-      stableSent = 0;
-      maxBytes = MIN_BYTES;
+      rewind();
       timeoutMs = TIMEOUTS.nextMs(timeoutMs);
     }
+  }
+
+  /** Starts again at the first batch that the keeper has not acknowledged. */
+  void rewind() {
+    inFlight.clear();
+    bytes = 0;
+    sentUpTo = 0;
+    stableSent = 0;
+    maxBytes = MIN_BYTES;
+  }
+
+  /** Returns whether the oldest batch has not been acknowledged promptly. */
+  boolean isLate(long nowMs) {
+    return !inFlight.isEmpty() && nowMs - waitingSinceMs > PROMPT_MS;
   }
 }

@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 
@@ -12,14 +13,25 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
  */
 public record StoredEvent(Origin origin, int index, Batch.Entry entry) {
 
-  /** The stream, the first event's number and sequence number, and the timestamp of a batch. */
-  public record Origin(StreamId stream, long first, long firstSeqno, long timeMs) {
-    public static Origin of(Batch batch) {
-      return new Origin(batch.stream(), batch.first(), batch.seqnoOf(0), batch.header().timeMs());
+  /**
+   * The publisher's stream, the first event's number and sequence number there, and the timestamp
+   * of a batch.
+   *
+   * @param place where the topic keeps the first event
+   */
+  public record Origin(StreamId stream, long first, long firstSeqno, long timeMs, EventRef place) {
+    public static Origin of(KeptBatch kept) {
+      Batch batch = kept.signed();
+      return new Origin(
+          batch.stream(),
+          batch.first(),
+          batch.seqnoOf(0),
+          kept.timeMs(),
+          new EventRef(kept.stream(), kept.first()));
     }
   }
 
-  public static StoredEvent of(Origin origin, Batch batch, int index) {
+  public static StoredEvent of(Origin origin, KeptBatch batch, int index) {
     Batch.Entry entry = batch.entry(index);
     boolean isSmall = 2L * entry.size() < entry.payload().array().length;
     return new StoredEvent(
@@ -28,11 +40,13 @@ public record StoredEvent(Origin origin, int index, Batch.Entry entry) {
         isSmall ? new Batch.Entry(entry.attributes().compact(), entry.payload().compact()) : entry);
   }
 
+  /** Returns its number in the stream of its publisher. */
   public long number() {
     return origin.first + index;
   }
 
+  /** Returns where the topic keeps it. */
   public EventRef ref() {
-    return new EventRef(origin.stream, number());
+    return new EventRef(origin.place.stream(), origin.place.number() + index);
   }
 }

@@ -8,6 +8,8 @@ import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.PageMeter;
 import io.kaiku.durable.core.rpc.SignedBatches;
@@ -76,6 +78,7 @@ final class StreamReader {
   private final Destination destination;
   private final @Nullable UnaryOperator<Read> pacer;
   private final BatchMerger merger;
+  private final RecordChain chain = new RecordChain();
   private final Map<PeerId, Source> sources = new LinkedHashMap<>();
   private final SequencedSet<StreamId> active = new LinkedHashSet<>();
 
@@ -90,7 +93,7 @@ final class StreamReader {
   private @Nullable Prepared prepared;
 
   /** The result of {@link #prepare}. */
-  private record Prepared(List<Bytes> encoded, @Nullable List<Batch> batches) {}
+  private record Prepared(List<Bytes> encoded, @Nullable List<KeptBatch> batches) {}
 
   /** Takes the events. Each call moves its position in the stream beyond them. */
   interface Destination {
@@ -106,7 +109,7 @@ final class StreamReader {
     }
 
     /** Takes a batch that contains the next event. */
-    void onBatch(Batch batch);
+    void onBatch(KeptBatch batch);
 
     /** Takes note that the events from the next one up to a number will never arrive. */
     void onMissed(StreamId stream, long last);
@@ -163,7 +166,7 @@ final class StreamReader {
       return state != null && state.held().contains(number);
     }
 
-    boolean hasAnnounced(Batch batch) {
+    boolean hasAnnounced(KeptBatch batch) {
       StreamState state = states.get(batch.stream());
       return state != null && state.stable() >= batch.first();
     }
@@ -307,6 +310,7 @@ final class StreamReader {
   boolean isUnsubstantiated(StreamId stream, long stable) {
     Manifest manifest = view.manifest();
     return manifest != null
+        && !manifest.isOrdered()
         && manifest.retired().isEmpty()
         && view.keepers().stream()
             .map(sources::get)
@@ -362,7 +366,13 @@ final class StreamReader {
     }
     // A pacer divides its budget among the streams, so those without news would slow the others.
     if (waits && source.complete && streams.size() <= (pacer == null ? MAX_ACTIVE_STREAMS : 0)) {
-      streams.addAll(active);
+      int term = currentTerm(source);
+      active.stream()
+          .filter(
+              id ->
+                  LogStream.termOf(id) <= term
+                      && (LogStream.termOf(id) == 0 || source.states.containsKey(id)))
+          .forEach(streams::add);
     }
     List<Want> wants =
         streams.stream().map(id -> new Want(id, merger.next(id), Batch.MAX_NUMBER)).toList();
@@ -380,7 +390,7 @@ final class StreamReader {
             wants,
             waits ? WAIT_MS : 0,
             source.extraBytes,
-            false);
+            true);
     Read read = pacer == null ? full : pacer.apply(full);
     hasRead |= source.complete;
     source.request = read.request();
@@ -416,7 +426,9 @@ final class StreamReader {
       StreamId id = ids.next();
       StreamState state = source.states.get(id);
       long next = destination.next(id);
-      if (state == null || isForgotten(state) || next > highestOf(state)) {
+      if (state == null
+          || isForgotten(state)
+          || next > Math.max(state.stable(), highestOf(state))) {
         ids.remove();
         continue;
       }
@@ -427,7 +439,32 @@ final class StreamReader {
         outstanding.add(state);
       }
     }
+    int term = currentTerm(source);
+    outstanding.removeIf(state -> LogStream.termOf(state.stream()) > term);
     return outstanding;
+  }
+
+  /**
+   * Returns the lowest term with unread events. A keeper announces the end of a closed stream no
+   * later than the next stream.
+   */
+  private int currentTerm(Source source) {
+    int term = Integer.MAX_VALUE;
+    for (StreamId id : source.ahead) {
+      StreamState state = source.states.get(id);
+      if (LogStream.termOf(id) < term
+          && state != null
+          && !isForgotten(state)
+          && destination.next(id) <= state.stable()) {
+        term = LogStream.termOf(id);
+      }
+    }
+    return term;
+  }
+
+  /** Returns why it cannot continue, or null. */
+  @Nullable String conflict() {
+    return chain.conflict();
   }
 
   private static long highestOf(StreamState state) {
@@ -464,7 +501,7 @@ final class StreamReader {
   }
 
   /** Decodes batches. Returns null if one is invalid. */
-  @Nullable List<Batch> verify(List<Bytes> encoded) {
+  @Nullable List<KeptBatch> verify(List<Bytes> encoded) {
     Prepared known = prepared;
     prepared = null;
     // Keepers apply the publisher list when they accept a batch. It may have changed since.
@@ -512,7 +549,7 @@ final class StreamReader {
     source.dueMs = continues || !source.complete ? nowMs : nowMs + POLL_MS;
   }
 
-  private static void onChanges(Source source, Changes changes) {
+  private void onChanges(Source source, Changes changes) {
     if (changes.cursor().incarnation() != source.cursor.incarnation()) {
       source.states.clear();
     }
@@ -521,7 +558,10 @@ final class StreamReader {
     for (StreamState state : changes.streams()) {
       if (source.states.size() < 2 * DurableMessage.MAX_STREAMS
           || source.states.containsKey(state.stream())) {
-        source.states.put(state.stream(), state);
+        StreamState before = source.states.put(state.stream(), state);
+        if (before != null && before.stable() < state.stable() && view.isLoneKeeper()) {
+          chain.onGrown(state.stream(), state.stable());
+        }
         source.ahead.add(state.stream());
       }
     }
@@ -529,16 +569,19 @@ final class StreamReader {
 
   /** Passes batches to the merger, and returns whether the keeper has sent any that was wanted. */
   private boolean receive(Source source, List<Bytes> encoded, long nowMs) {
-    List<Batch> batches = verify(encoded);
+    List<KeptBatch> batches = verify(encoded);
     if (batches == null || batches.isEmpty()) {
       return false;
     }
     boolean progressed = false;
-    for (Batch batch : batches) {
+    for (KeptBatch batch : batches) {
       Want want = source.wants.get(batch.stream());
-      if (want != null && merger.add(batch, nowMs)) {
+      if (want != null
+          && BatchMerger.contains(batch, merger.next(batch.stream()))
+          && chain.extend(batch)
+          && merger.add(batch, nowMs)) {
         progressed = true;
-        source.meter.add(batch.message().encodedSize(), batch.count());
+        source.meter.add(batch.encoded().size(), batch.count());
         active.addLast(batch.stream());
         if (active.size() > MAX_ACTIVE_STREAMS) {
           active.removeFirst();
@@ -551,7 +594,7 @@ final class StreamReader {
     for (Want want : source.wants.values()) {
       long next = merger.next(want.stream());
       if (next <= want.last() && source.holds(want.stream(), next)) {
-        merger.raiseWatermark(want.stream(), batches.getLast().header().timeMs());
+        merger.raiseWatermark(want.stream(), batches.getLast().timeMs());
       }
     }
     return progressed;

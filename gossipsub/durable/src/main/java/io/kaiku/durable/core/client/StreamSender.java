@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.bytes.Bytes;
@@ -16,18 +17,23 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the batches of one stream to all keepers, each at its own pace, and counts their
  * acknowledgements. A slow keeper skips what is already stored, and fetches that from the others.
+ *
+ * <p>In an ordered topic it sends them to the leader only, whose receipt stands for a majority.
  */
 final class StreamSender {
 
@@ -42,6 +48,12 @@ final class StreamSender {
 
   private long stable;
   private boolean abandoned;
+  private KeeperView.@Nullable Route route;
+
+  /** Why the leader has last put a batch off, until it stores one. */
+  private @Nullable Refusal delay;
+
+  private boolean resends;
 
   private static final class Pending {
     final Batch batch;
@@ -53,6 +65,7 @@ final class StreamSender {
     List<Long> tokens;
 
     int borrowedBytes;
+    @Nullable Receipt receipt;
 
     Pending(Batch batch, List<Long> tokens, long deadlineMs) {
       this.batch = batch;
@@ -70,6 +83,39 @@ final class StreamSender {
 
   int batches() {
     return pending.size();
+  }
+
+  /**
+   * Returns whether a batch may be added. In an ordered topic, none follows an overdue one, because
+   * it would be abandoned with it.
+   */
+  boolean hasRoom() {
+    return pending.size() < Receipt.MAX_OPEN
+        && !(view.isOrdered() && !pending.isEmpty() && pending.getFirst().tokens.isEmpty());
+  }
+
+  /** Returns whether the leader of an ordered topic is unknown or slow. */
+  boolean isWaiting(long nowMs) {
+    return route == null
+        || delay == Refusal.NO_LEADER
+        || windows.values().stream().anyMatch(window -> window.isLate(nowMs));
+  }
+
+  /** Returns the keepers that get the batches. A new leader gets all that have no receipt. */
+  private Collection<PeerId> receivers(long nowMs) {
+    KeeperView.Route current = view.isOrdered() ? view.route(nowMs) : null;
+    if (!Objects.equals(current, route)) {
+      route = current;
+      windows.clear();
+      for (Pending next : pending) {
+        next.stores.clear();
+        next.refusals.clear();
+      }
+    }
+    if (current != null) {
+      return List.of(current.keeper());
+    }
+    return view.isOrdered() ? List.of() : view.keepers();
   }
 
   /** Returns whether any batch of the stream has met the acknowledgement rule. */
@@ -113,7 +159,7 @@ final class StreamSender {
 
   void send(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
     long last = pending.isEmpty() ? 0 : pending.getLast().batch.last();
-    for (PeerId keeper : view.keepers()) {
+    for (PeerId keeper : receivers(nowMs)) {
       SendWindow window = windows.computeIfAbsent(keeper, same -> new SendWindow());
       if ((window.sentUpTo < last || window.stableSent < stable)
           && view.isReachable(keeper, nowMs)) {
@@ -129,7 +175,9 @@ final class StreamSender {
       if (!window.hasRoom() || batches.size() == DurableMessage.MAX_BATCHES) {
         break;
       }
-      if (next.batch.last() > window.sentUpTo && !next.stores.containsKey(keeper)) {
+      if (next.batch.last() > window.sentUpTo
+          && next.receipt == null
+          && !next.stores.containsKey(keeper)) {
         batches.add(next.batch.message().encoded());
         window.onSent(next.batch.last(), batches.getLast().size(), nowMs);
       }
@@ -137,7 +185,9 @@ final class StreamSender {
     }
     // A lone keeper knows what is stable, unless it has lost its store.
     if (!batches.isEmpty()
-        || (window.stableSent < stable && (view.keepers().size() > 1 || window.stableSent == 0))) {
+        || (route == null
+            && window.stableSent < stable
+            && (view.keepers().size() > 1 || window.stableSent == 0))) {
       window.stableSent = stable;
       out.send(keeper, new Append(epoch, stable, batches));
     }
@@ -145,12 +195,20 @@ final class StreamSender {
 
   void onAck(PeerId from, Ack ack, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
     Manifest manifest = view.manifest();
-    if (manifest == null || !ack.epoch().equals(epoch) || !view.counts(from, ack.version())) {
+    if (manifest == null || !ack.epoch().equals(epoch) || !counts(from, ack, manifest)) {
       return;
     }
     Refusal refusal = ack.refusal();
+    if (refusal != null && isDelay(refusal, manifest)) {
+      delay = refusal;
+      resends = true;
+      return;
+    }
+    Map<Long, Receipt> receipts = new HashMap<>();
+    ack.receipts().forEach(receipt -> receipts.put(receipt.first(), receipt));
     for (Pending next : pending) {
       if (refusal == null && ack.events().contains(next.batch.last())) {
+        next.receipt = receipts.getOrDefault(next.batch.first(), next.receipt);
         next.stores.put(from, ack.store());
         next.refusals.remove(from);
       } else if (refusal != null
@@ -168,18 +226,53 @@ final class StreamSender {
     advance(manifest, out);
   }
 
+  /** A receipt is final whoever leads now, but only the present leader can refuse. */
+  private boolean counts(PeerId from, Ack ack, Manifest manifest) {
+    if (!ack.receipts().isEmpty()) {
+      return manifest.isKeeper(from);
+    }
+    return manifest.isOrdered()
+        ? ack.refusal() != null && route != null && from.equals(route.keeper())
+        : view.counts(from, ack.version());
+  }
+
+  /** In a group, another keeper takes over from a leader that cannot store. */
+  private static boolean isDelay(Refusal refusal, Manifest manifest) {
+    return refusal.isTransient()
+        || (manifest.isOrdered()
+            && manifest.keepers().size() > 1
+            && (refusal == Refusal.DISK_FULL
+                || refusal == Refusal.STORE_FAILED
+                || refusal == Refusal.RETIRED));
+  }
+
+  private static boolean isStored(Pending next, Manifest manifest) {
+    return next.receipt != null || (!manifest.isOrdered() && manifest.isMetBy(next.stores));
+  }
+
+  private boolean isBlockedBy(Collection<PeerId> refusing, Manifest manifest) {
+    return manifest.isOrdered()
+        ? route != null && refusing.contains(route.keeper())
+        : !manifest.canBeMetWithout(refusing);
+  }
+
   private void advance(Manifest manifest, Outbox<DurableMessage, Timer, Event> out) {
-    while (!pending.isEmpty() && manifest.isMetBy(pending.getFirst().stores)) {
+    while (!pending.isEmpty() && isStored(pending.getFirst(), manifest)) {
       Pending done = pending.remove();
       stable = done.batch.last();
       bytes -= done.batch.message().encodedSize();
       borrowedBytes -= done.borrowedBytes;
       view.config.memory().resize(borrowedBytes);
-      out.emit(new Stored(done.batch, done.tokens));
+      delay = null;
+      out.emit(
+          new Stored(
+              done.batch,
+              done.tokens,
+              done.receipt == null ? Receipt.unordered(done.batch) : done.receipt));
     }
     Map<PeerId, Refusal> refusals =
         pending.isEmpty() ? Collections.emptyMap() : pending.getFirst().refusals;
-    if (!refusals.isEmpty() && !manifest.canBeMetWithout(refusals.keySet())) {
+    if (!refusals.isEmpty() && isBlockedBy(refusals.keySet(), manifest)) {
       String cause =
           refusals.entrySet().stream()
               .map(
@@ -188,23 +281,34 @@ final class StreamSender {
               .collect(Collectors.joining("; "));
       reportUnknown(Long.MAX_VALUE, () -> cause, out);
       abandoned =
-          !manifest.canBeMetWithout(
+          isBlockedBy(
               refusals.entrySet().stream()
                   .filter(entry -> entry.getValue().isFinal())
                   .map(Map.Entry::getKey)
-                  .toList());
+                  .toList(),
+              manifest);
     }
   }
 
   void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
     windows.keySet().retainAll(view.keepers());
+    if (resends) {
+      resends = false;
+      windows.values().forEach(SendWindow::rewind);
+    }
     windows.forEach((keeper, window) -> window.rewindIfOverdue(view.roundTripMs(keeper), nowMs));
     Manifest manifest = view.manifest();
     if (manifest != null) {
       advance(manifest, out);
     }
     reportUnknown(
-        nowMs, () -> "too few keepers have acknowledged in time: " + view.explain(nowMs), out);
+        nowMs,
+        () ->
+            (delay == null
+                    ? "too few keepers have acknowledged in time: "
+                    : "the keeper has not taken it in time, because " + delay.text() + ": ")
+                + view.explain(nowMs),
+        out);
   }
 
   private void reportUnknown(

@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
@@ -75,12 +76,8 @@ public final class SubscriptionChange
     DELETE
   }
 
-  /**
-   * The only command, which must be given once.
-   *
-   * @param startMs a time of day, {@link #BEGINNING} or {@link #NOW}
-   */
-  public record Request(Kind kind, String name, List<String> subjects, long startMs) {
+  /** The only command, which must be given once. */
+  public record Request(Kind kind, String name, List<String> subjects, StartPoint start) {
     /** Checks the limits of the messages. */
     public Request {
       if (name.isEmpty()
@@ -94,7 +91,13 @@ public final class SubscriptionChange
                 + DurableMessage.MAX_TEXT_BYTES
                 + " bytes");
       }
-      startMs = Math.clamp(startMs, BEGINNING, NOW);
+    }
+
+    /**
+     * Creates a request that starts at a time of day, at the {@link #BEGINNING} or {@link #NOW}.
+     */
+    public Request(Kind kind, String name, List<String> subjects, long startMs) {
+      this(kind, name, subjects, StartPoint.atTime(startMs));
     }
   }
 
@@ -227,7 +230,9 @@ public final class SubscriptionChange
       return null;
     }
     Result result = null;
-    if (view.blocksMajority(refusals.keySet())) {
+    if (request.start.offset() > 0 && !view.isOrdered()) {
+      result = new Rejected(Refusal.NO_OFFSETS.text(), false);
+    } else if (view.blocksMajority(refusals.keySet())) {
       Refusal refusal = refusals.values().iterator().next();
       result =
           new Rejected("the keepers refuse, because " + refusal.text(), refusal == Refusal.DENIED);
@@ -255,7 +260,7 @@ public final class SubscriptionChange
                   view.client,
                   phase.request,
                   request.name,
-                  phase == Phase.LOCATE ? request.startMs : BEGINNING);
+                  phase == Phase.LOCATE ? request.start : StartPoint.atTime(BEGINNING));
       view.keepers().stream()
           .filter(keeper -> !responded.contains(keeper))
           .forEach(keeper -> out.send(keeper, message));

@@ -12,10 +12,11 @@ import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
-import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -111,7 +112,7 @@ public final class SubscriptionMember
    * @param subjects the patterns of the filter, in their natural order; all members must have the
    *     same
    * @param filter returns whether an event with a subject is handled
-   * @param startMs where the subscription starts if this member creates it; see {@link
+   * @param start where the subscription starts if this member creates it; see {@link
    *     SubscriptionChange.Request}
    * @param role see {@link Heartbeat}; a long one is cut
    */
@@ -119,7 +120,7 @@ public final class SubscriptionMember
       String name,
       List<String> subjects,
       Predicate<String> filter,
-      long startMs,
+      StartPoint start,
       QueuePolicy policy,
       String role) {
     public Options {
@@ -139,7 +140,7 @@ public final class SubscriptionMember
           name,
           subjects,
           filter,
-          startMs,
+          StartPoint.atTime(startMs),
           new QueuePolicy(concurrency, maxAttempts, backoffMs),
           "");
     }
@@ -227,7 +228,7 @@ public final class SubscriptionMember
       case In.Do(Start start) ->
           opening.begin(
               new SubscriptionChange.Request(
-                  SubscriptionChange.Kind.OPEN, options.name, options.subjects, options.startMs));
+                  SubscriptionChange.Kind.OPEN, options.name, options.subjects, options.start));
 
       case In.Do(Abandon abandon) -> dispatcher.attempts.abandon(dispatcher.queue.busy());
       case In.Do(Stop stop) -> stopping = true;
@@ -249,6 +250,10 @@ public final class SubscriptionMember
       updateStuck(nowMs, out);
       updateShare(nowMs);
       reportWaiting(nowMs, out);
+    }
+    String conflict = reader.conflict();
+    if (conflict != null) {
+      end(new MemberEvent.Failed(conflict), out);
     }
     if (definition == null) {
       open(nowMs, out);
@@ -363,7 +368,7 @@ public final class SubscriptionMember
   }
 
   private void onRetryBatches(PeerId from, PagePart part) {
-    List<Batch> batches =
+    List<KeptBatch> batches =
         part.client() == view.client && view.keepers().contains(from)
             ? reader.verify(part.batches())
             : null;

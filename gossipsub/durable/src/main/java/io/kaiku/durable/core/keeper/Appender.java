@@ -3,6 +3,7 @@ package io.kaiku.durable.core.keeper;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -46,26 +47,27 @@ final class Appender {
   private final StreamIndex streams;
   private final Limit quotaLimit;
 
-  /** The most events of one peer, or 0 for no limit. */
-  private final long quota;
-
+  private final long maxDeadLetters;
   private final Map<StreamId, Ranges> unacknowledged = new LinkedHashMap<>();
   private long fullUntilMs = Long.MIN_VALUE;
 
   Appender(KeeperContext context, StreamIndex streams, long maxDeadLetters) {
     this.context = context;
     this.streams = streams;
+    this.maxDeadLetters = maxDeadLetters;
+    this.quotaLimit =
+        DeadLetterRecord.isDeadLetters(context.topic) ? Limit.DEAD_LETTERS : Limit.PUBLISHER_EVENTS;
+  }
+
+  /** Returns the most events of one peer, or 0 for no limit. */
+  private long quota() {
     long perPublisher = context.manifest.retention().maxEventsPerPublisher();
-    if (DeadLetterRecord.isDeadLetters(context.topic)) {
-      quotaLimit = Limit.DEAD_LETTERS;
-      quota =
-          maxDeadLetters > 0 || perPublisher == 0
-              ? maxDeadLetters
-              : Math.max(MIN_DEAD_LETTER_QUOTA, DEAD_LETTERS_PER_QUOTA * perPublisher);
-    } else {
-      quotaLimit = Limit.PUBLISHER_EVENTS;
-      quota = perPublisher;
+    if (quotaLimit == Limit.PUBLISHER_EVENTS) {
+      return perPublisher;
     }
+    return maxDeadLetters > 0 || perPublisher == 0
+        ? maxDeadLetters
+        : Math.max(MIN_DEAD_LETTER_QUOTA, DEAD_LETTERS_PER_QUOTA * perPublisher);
   }
 
   /** Returns the usage of the limits at which batches are refused. */
@@ -75,8 +77,8 @@ final class Appender {
     if (!retention.discardsOldest() && retention.maxBytes() < Long.MAX_VALUE) {
       usage.add(new Limit.Usage(Limit.SIZE, context.store.bytes(), retention.maxBytes()));
     }
-    if (quota > 0) {
-      usage.add(streams.highestUsage(quotaLimit, streams::eventsOf, quota));
+    if (quota() > 0) {
+      usage.add(streams.highestUsage(quotaLimit, streams::eventsOf, quota()));
     }
     return usage;
   }
@@ -90,15 +92,47 @@ final class Appender {
     if (common != null) {
       return common;
     }
-    if (isOverQuota(publisher)) {
+    if (isOverQuota(publisher, 0)) {
       return quotaLimit.refusal();
     }
     // A publisher of release 1.0 does not read the separate refusal of new streams.
     return streams.streamsOf(publisher).isEmpty() ? streams.refusalOfNewStream(publisher) : null;
   }
 
-  private boolean isOverQuota(PeerId publisher) {
-    return quota > 0 && streams.eventsOf(publisher) >= quota;
+  private boolean isOverQuota(PeerId publisher, long admitted) {
+    return quota() > 0 && streams.eventsOf(publisher) + admitted >= quota();
+  }
+
+  /**
+   * Returns why the leader of an ordered topic refuses a new batch, after some events of its stream
+   * that are not stored yet.
+   */
+  @Nullable Refusal refusalAfter(long admitted, StreamId stream) {
+    Refusal refusal = refusalFor(stream.author());
+    return refusal == null && isOverQuota(stream.author(), admitted)
+        ? quotaLimit.refusal()
+        : refusal;
+  }
+
+  boolean isDenied(StreamId id) {
+    return !context.access.mayPublish(id.author())
+        || (DeadLetterRecord.isDeadLetters(context.topic)
+            && !context.visibleTo(id.author()).test(id));
+  }
+
+  /** Returns the batches of a request, or null unless all are valid batches of a stream. */
+  @Nullable List<Batch> verify(StreamId id, Append request) {
+    List<KeptBatch> batches =
+        SignedBatches.verify(
+            context.topic, request.batches(), id.author()::equals, context.isSigned);
+    return batches != null
+            && batches.stream()
+                .allMatch(
+                    batch ->
+                        batch.stream().equals(id)
+                            && batch.signed().largestEventBytes() <= maxEventBytes())
+        ? batches.stream().map(KeptBatch::signed).toList()
+        : null;
   }
 
   /** Returns why the new batches of every peer would be refused now, or null. */
@@ -122,29 +156,27 @@ final class Appender {
 
   void onAppend(PeerId from, Append request) {
     var id = new StreamId(context.topic, from, request.epoch());
-    if (DeadLetterRecord.isDeadLetters(context.topic) && !context.visibleTo(from).test(id)) {
+    if (isDenied(id)) {
       refuse(id, Ranges.EMPTY, Refusal.DENIED);
       return;
     }
+    if (context.isSealed) {
+      return; // The publisher sends its batches again when the topic is ordered.
+    }
     StreamIndex.KeptStream known = streams.get(id);
-    if (known != null && context.access.mayPublish(from)) {
+    if (known != null) {
       onStable(known, request.stable());
     }
     if (request.batches().isEmpty()) {
       return;
     }
     Refusal refusal = refusalFor(from);
-    if (refusal == Refusal.DENIED || refusal == Refusal.RETIRED) {
+    if (refusal == Refusal.RETIRED) {
       refuse(id, Ranges.EMPTY, refusal);
       return;
     }
-    List<Batch> batches =
-        SignedBatches.verify(context.topic, request.batches(), from::equals, context.isSigned);
-    if (batches == null
-        || !batches.stream()
-            .allMatch(
-                batch ->
-                    batch.stream().equals(id) && batch.largestEventBytes() <= maxEventBytes())) {
+    List<Batch> batches = verify(id, request);
+    if (batches == null) {
       refuse(id, Ranges.of(1, Batch.MAX_NUMBER), Refusal.INVALID);
       return;
     }
@@ -215,34 +247,32 @@ final class Appender {
     if (isOverSizeLimit()) {
       return Refusal.SIZE_LIMIT;
     }
-    if (isOverQuota(id.author())) {
+    if (isOverQuota(id.author(), 0)) {
       return quotaLimit.refusal();
     }
-    return write(batch) ? null : Refusal.DISK_FULL;
+    return write(KeptBatch.of(batch)) ? null : Refusal.DISK_FULL;
   }
 
   /**
    * Adds a verified batch that overlaps nothing in the store. Returns false if there is no space.
    */
-  boolean write(Batch batch) {
+  boolean write(KeptBatch batch) {
     try {
-      context.store.append(
-          new StoredBatch(
-              batch.stream(),
-              batch.first(),
-              batch.count(),
-              batch.header().timeMs(),
-              batch.message().encoded()));
+      context.store.append(batch.toStored());
     } catch (StoreException.Full e) {
-      if (context.nowMs >= fullUntilMs) {
-        context.out.emit(new KeeperEvent.Full(String.valueOf(e.getMessage())));
-      }
-      fullUntilMs = context.nowMs + FULL_MS;
+      onFull(e);
       return false;
     }
     fullUntilMs = Long.MIN_VALUE;
     streams.onStoreChanged(batch.stream());
     return true;
+  }
+
+  void onFull(StoreException.Full cause) {
+    if (context.nowMs >= fullUntilMs) {
+      context.out.emit(new KeeperEvent.Full(String.valueOf(cause.getMessage())));
+    }
+    fullUntilMs = context.nowMs + FULL_MS;
   }
 
   void onSynced() {

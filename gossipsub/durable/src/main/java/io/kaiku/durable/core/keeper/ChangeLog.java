@@ -29,6 +29,10 @@ final class ChangeLog<K> {
     }
   }
 
+  long latest() {
+    return latest;
+  }
+
   boolean hasChangesAfter(long change) {
     return keys.higherKey(change) != null;
   }

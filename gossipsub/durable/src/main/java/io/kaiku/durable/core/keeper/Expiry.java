@@ -55,11 +55,15 @@ final class Expiry {
   }
 
   long proposalMs() {
+    return proposalAt(context.clockMs);
+  }
+
+  private long proposalAt(long clockMs) {
     Manifest.Retention retention = context.manifest.retention();
-    long byAge = Math.max(0, Math.min(context.clockMs, clock.timeMs()) - retention.maxAgeMs());
+    long byAge = Math.max(0, Math.min(clockMs, clock.timeMs()) - retention.maxAgeMs());
     long excess = context.store.bytes() - retention.maxBytes();
     return retention.discardsOldest() && excess > 0
-        ? Math.max(byAge, Math.min(context.store.horizonToFree(excess), context.clockMs))
+        ? Math.max(byAge, Math.min(context.store.horizonToFree(excess), clockMs))
         : byAge;
   }
 
@@ -77,6 +81,23 @@ final class Expiry {
     Manifest.Retention retention = context.manifest.retention();
     context.store.limitDeletionUnit(
         retention.discardsOldest() ? retention.maxBytes() / DISCARD_UNITS : Long.MAX_VALUE);
+    long beforeMs = context.group == null ? agreeByProposals() : agreeByClocks(context.group);
+    Map<StreamId, Long> expiring = context.store.expiring(beforeMs);
+    if (!expiring.isEmpty()) {
+      // The numbers must be durable before their batches are deleted, or readers could not count
+      // what they have missed.
+      expiring.forEach(this::markGone);
+      streams.save();
+      SavedState.putHorizon(context.store, context.horizonMs);
+      context.store.sync();
+    }
+    context.store.dropBefore(beforeMs);
+    expiring.keySet().forEach(streams::onStoreChanged);
+    clock.saveIfDue();
+  }
+
+  /** Moves the horizon, and returns the time before which batches are deleted. */
+  private long agreeByProposals() {
     proposals.put(context.self, new Proposal(proposalMs(), context.nowMs));
     context.manifest.keepers().keySet().stream()
         .map(proposals::get)
@@ -86,18 +107,25 @@ final class Expiry {
         .skip(context.manifest.majority() - 1L)
         .findFirst()
         .ifPresent(this::moveHorizon);
-    Map<StreamId, Long> expiring = context.store.expiring(context.horizonMs);
-    if (!expiring.isEmpty()) {
-      // The numbers must be durable before their batches are deleted, or readers could not count
-      // what they have missed.
-      expiring.forEach((id, last) -> streams.markGone(streams.getOrAdd(id), Ranges.of(1, last)));
-      streams.save();
-      SavedState.putHorizon(context.store, context.horizonMs);
-      context.store.sync();
+    return context.horizonMs;
+  }
+
+  /**
+   * The keepers of an ordered topic hold the same events, so they need to agree only on the time.
+   */
+  private long agreeByClocks(GroupView group) {
+    long agreedMs = group.agreedClockMs();
+    if (agreedMs > 0) {
+      moveHorizon(proposalAt(Math.min(agreedMs, context.clockMs)));
     }
-    context.store.dropBefore(context.horizonMs);
-    expiring.keySet().forEach(streams::onStoreChanged);
-    clock.saveIfDue();
+    streams.expireAbsent();
+    return group.deletableBeforeMs(context.horizonMs);
+  }
+
+  private void markGone(StreamId id, long last) {
+    StreamIndex.KeptStream stream = streams.getOrAdd(id);
+    streams.markGone(
+        stream, Ranges.of(1, context.group == null ? last : Math.min(last, stream.stable)));
   }
 
   private void advanceClock() {

@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
@@ -45,8 +46,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stores and replicates one durable topic, and serves its readers. There is no leader: each stream
- * has one writer, so keepers cannot disagree on it and merge by union.
+ * Stores and replicates one durable topic, and serves its readers. If the topic is ordered, {@link
+ * OrderedTopics} gives it the records of a log. Otherwise there is no leader: each stream has one
+ * writer, so keepers cannot disagree on it and merge by union.
  *
  * <p>It calls its store directly, so it must run on a thread that may block. Requests only write.
  * One sync follows for all that have arrived, and only then is anything acknowledged or announced.
@@ -67,13 +69,21 @@ public final class Keeper
 
   private static final long MIN_SCRUB_BYTES = 4 << 10;
 
-  private final KeeperContext context;
+  /** The most rounds that the scrub makes up for, because an idle topic has few ticks. */
+  private static final long MAX_SCRUB_ROUNDS = 60;
+
+  final KeeperContext context;
+  final StreamIndex streams;
+  final Appender appender;
+  final RecordWriter records;
+  final Replicator replicator;
+  final EarlierClients earlierClients = new EarlierClients();
   private final LongUnaryOperator clock;
-  private final ManifestGuard manifests;
-  private final StreamIndex streams;
+
+  /** Null if the topic is ordered, because its manifest then comes from the catalogue. */
+  private final @Nullable ManifestGuard manifests;
+
   private final KeeperAccess lists;
-  private final Appender appender;
-  private final Replicator replicator;
   private final SubscriptionTable subscriptions;
   private final RetentionClock retentionClock;
   private final Expiry expiry;
@@ -85,7 +95,13 @@ public final class Keeper
   private @Nullable KeeperStatus recentStatus;
   private long recentStatusMs;
   private boolean syncScheduled;
-  private boolean failed;
+
+  /** Whether the next sync of an ordered topic must make its state durable. */
+  private boolean hasChangedState;
+
+  /** Why it refuses all requests, or null. */
+  private @Nullable Refusal halt;
+
   private long expiryDueMs;
   private long forgetDueMs;
 
@@ -146,6 +162,11 @@ public final class Keeper
           topic, self, other, succession, leaseDelayMs, isSigned, clock, maxDeadLetters, declared);
     }
 
+    Config withLeaseDelayMs(long delayMs) {
+      return new Config(
+          topic, self, manifest, succession, delayMs, isSigned, clock, maxDeadLetters, declared);
+    }
+
     /** Returns a copy that also enforces the lists that are set in code. */
     public Config withDeclared(DeclaredAccess lists) {
       return new Config(
@@ -160,7 +181,7 @@ public final class Keeper
    * @throws StoreException if the store fails
    */
   public Keeper(Config config, EventStore store, RandomGenerator random, long nowMs) {
-    this(config, store, new PageSizer<>(), random, nowMs);
+    this(config, store, new PageSizer<>(), null, random, nowMs);
   }
 
   /** Opens one of several topics, which record their recent pages in {@code pages}. */
@@ -168,20 +189,25 @@ public final class Keeper
       Config config,
       EventStore store,
       PageSizer<ReadServer.Client> pages,
+      @Nullable GroupView group,
       RandomGenerator random,
       long nowMs) {
-    context = new KeeperContext(config.topic, config.self, config.manifest, store, config.isSigned);
+    context =
+        new KeeperContext(
+            config.topic, config.self, config.manifest, store, config.isSigned, group);
     clock = config.clock;
     context.nowMs = nowMs;
     context.clockMs = clock.applyAsLong(nowMs);
     context.store.sync(); // A keeper that has crashed in this process may have left writes.
     var saved = new SavedState(config.topic, context.store);
     context.horizonMs = saved.horizonMs;
-    manifests = new ManifestGuard(context, saved, config.succession);
+    context.isSealed = saved.entry != null;
+    manifests = group == null ? new ManifestGuard(context, saved, config.succession) : null;
     streams = new StreamIndex(context, saved.streams);
     lists = new KeeperAccess(context, streams, saved, config.declared);
     appender = new Appender(context, streams, config.maxDeadLetters);
-    replicator = new Replicator(context, streams, appender, random.nextLong(1L << 40));
+    records = new RecordWriter(context, streams, appender);
+    replicator = new Replicator(context, streams, appender, records, random.nextLong(1L << 40));
     subscriptions = new SubscriptionTable(context, streams, saved, config.leaseDelayMs);
     retentionClock = new RetentionClock(context, saved.clock);
     expiry = new Expiry(context, retentionClock, streams, subscriptions);
@@ -198,15 +224,11 @@ public final class Keeper
       In<Start, DurableMessage, Timer> in,
       long nowMs,
       Outbox<DurableMessage, Timer, KeeperEvent> out) {
-    context.nowMs = nowMs;
-    context.clockMs = clock.applyAsLong(nowMs);
-    context.out = out;
-    if (lists.refresh()) {
-      reads.onAccessChanged();
-    }
-    if (failed) {
+    beginStep(nowMs, out);
+    if (halt != null) {
+      syncScheduled = false;
       if (in instanceof In.Received(PeerId from, DurableMessage request)) {
-        refuse(from, request, Refusal.STORE_FAILED);
+        refuse(from, request, halt);
       }
       return;
     }
@@ -215,9 +237,24 @@ public final class Keeper
     } catch (StoreException.Full e) {
       onStateFull(in, e);
     } catch (StoreException.Failed e) {
-      failed = true;
+      halt = Refusal.STORE_FAILED;
       out.emit(new KeeperEvent.Failed(String.valueOf(e.getMessage())));
     }
+  }
+
+  /** Prepares its parts for calls at a time. */
+  void beginStep(long nowMs, Outbox<DurableMessage, Timer, KeeperEvent> out) {
+    context.nowMs = nowMs;
+    context.clockMs = clock.applyAsLong(nowMs);
+    context.out = out;
+    if (lists.refresh()) {
+      reads.onAccessChanged();
+    }
+  }
+
+  /** Refuses all requests for a reason, or with null, serves them again. */
+  void halt(@Nullable Refusal reason) {
+    halt = reason;
   }
 
   /** Refuses a request whose state did not fit. Everything else goes on. */
@@ -249,7 +286,7 @@ public final class Keeper
     scheduleSync();
   }
 
-  private void scheduleSync() {
+  void scheduleSync() {
     if (!syncScheduled) {
       syncScheduled = true;
       context.out.after(0, Timer.SYNC);
@@ -257,6 +294,21 @@ public final class Keeper
   }
 
   private void onMessage(PeerId from, DurableMessage message) {
+    if (message instanceof Describe request
+        && earlierClients.onDescribe(from, request, context.nowMs)
+        && context.group != null) {
+      context.out.emit(
+          new KeeperEvent.Warning(
+              "the peer "
+                  + from
+                  + " is refused, because it runs release 1.0, which cannot use an ordered topic;"
+                  + " upgrade it"));
+    }
+    hasChangedState |=
+        !(message instanceof Describe
+            || message instanceof Read
+            || message instanceof Page
+            || message instanceof PagePart);
     Refusal refusal = refusalOf(from, message);
     if (refusal != null) {
       refuse(from, message, refusal);
@@ -269,6 +321,8 @@ public final class Keeper
       case Read request -> reads.onRead(from, request);
       case Page page -> onPage(from, page);
       case PagePart part -> replicator.onPart(from, part);
+      case Refused response when context.group != null ->
+          replicator.onDeclined(from, response.request());
       case Inspect request -> inspect(from, request);
       case Intervene request -> afterSync.add(Map.entry(from, subscriptions.onIntervene(request)));
       case Locate request -> afterSync.add(Map.entry(from, locate(from, request)));
@@ -293,7 +347,7 @@ public final class Keeper
         request.request(),
         context.manifest.version(),
         found == null || context.isOwner(from, request.name()) ? found : found.withoutStart(),
-        reads.positionAt(request.timeMs(), context.visibleTo(from)));
+        reads.positionAt(request.start(), context.visibleTo(from)));
   }
 
   /** In a postbox, each reader manages its own subscription, which must have a key. */
@@ -341,8 +395,15 @@ public final class Keeper
                       || (!request.givesUp() && (access.mayRead(from) || manifest.isKeeper(from))));
           default -> true;
         };
-    if (!isAllowed) {
+    if (!isAllowed || (context.group != null && EarlierClients.hasSent(message))) {
       return Refusal.DENIED;
+    }
+    if (message instanceof Locate request && request.start().offset() > 0) {
+      TopicTables tables = context.group == null ? null : context.group.tablesOf(context.topic);
+      if (tables == null || context.isPostbox) {
+        return Refusal.NO_OFFSETS;
+      }
+      return request.start().offset() > tables.lastOffset(0) + 1 ? Refusal.BEYOND_END : null;
     }
     if ((message instanceof Heartbeat || message instanceof Define || message instanceof Intervene)
         && !manifest.isKeeper(context.self)) {
@@ -383,7 +444,8 @@ public final class Keeper
             context.storeId,
             refusal,
             streams.refusalOfNewStream(to),
-            lists.enforcementFor(to)));
+            lists.enforcementFor(to),
+            context.group == null || halt != null ? null : context.group.leader()));
   }
 
   private void inspect(PeerId from, Inspect request) {
@@ -408,9 +470,16 @@ public final class Keeper
   private void onPage(PeerId from, Page page) {
     ReplicaChanges changes = page.changes().replica();
     if (changes != null
+        && (changes.manifest() == null ? 0 : changes.manifest().topicId())
+            != context.manifest.topicId()) {
+      replicator.onDeclined(from, page.request());
+    } else if (changes != null
         && replicator.onPage(from, page, changes)
         && context.manifest.isKeeper(from)) {
-      manifests.onManifest(from, changes.manifest());
+      if (manifests != null) {
+        manifests.onManifest(from, changes.manifest());
+      }
+      hasChangedState |= !changes.definitions().isEmpty() || !changes.progress().isEmpty();
       expiry.onReplica(from, changes.proposalMs(), page.changes().horizonMs());
       changes.definitions().forEach(subscriptions::define);
       changes.progress().forEach(subscriptions::merge);
@@ -420,15 +489,18 @@ public final class Keeper
   private void tick() {
     context.out.after(TICK_MS, Timer.TICK);
     warnings.tick();
+    records.writeWaiting();
     replicator.tick();
     completeGiveUp();
     if (context.nowMs >= expiryDueMs) {
+      long rounds = Math.min(1 + (context.nowMs - expiryDueMs) / EXPIRY_MS, MAX_SCRUB_ROUNDS);
       expiryDueMs = context.nowMs + EXPIRY_MS;
       expiry.run();
       streams.save();
       var unused =
           context.store.scrub(
-              Math.max(MIN_SCRUB_BYTES, context.store.bytes() / (SCRUB_PASS_MS / EXPIRY_MS)));
+              Math.max(
+                  MIN_SCRUB_BYTES, rounds * context.store.bytes() / (SCRUB_PASS_MS / EXPIRY_MS)));
     }
     if (context.nowMs >= forgetDueMs) {
       forgetDueMs = context.nowMs + context.manifest.retention().maxAgeMs() / 4;
@@ -448,7 +520,9 @@ public final class Keeper
   private void completeGiveUp() {
     if (context.nowMs - giveUpMs > GIVE_UP_TIMEOUT_MS) {
       givingUp.clear();
-    } else if (replicator.isUpToDateSince(giveUpMs)) {
+    } else if (!givingUp.isEmpty() && !replicator.isUpToDateSince(giveUpMs)) {
+      replicator.onNews(keeper -> true);
+    } else {
       givingUp.forEach(
           (id, events) -> {
             StreamIndex.KeptStream stream = streams.get(id);
@@ -462,8 +536,14 @@ public final class Keeper
 
   private void sync() {
     syncScheduled = false;
+    hasChangedState |= lists.isUnsaved();
     lists.save();
-    context.store.sync();
+    if (context.group == null) {
+      context.store.sync();
+    } else if (hasChangedState) {
+      context.store.syncState();
+    }
+    hasChangedState = false;
     for (StreamId stream : context.store.takeDamaged()) {
       context.out.emit(new KeeperEvent.Damaged(stream));
       streams.onStoreChanged(stream);
@@ -485,8 +565,8 @@ public final class Keeper
 
   /** Returns the state as of the last step. It reads the index of each stream. */
   public KeeperStatus status() {
-    if (failed) {
-      return KeeperStatus.unknown(context.manifest.version(), Refusal.STORE_FAILED);
+    if (halt != null) {
+      return KeeperStatus.unknown(context.manifest.version(), halt);
     }
     KeeperStatus.Health health = health();
     Refusal refusal = appender.refusalForAll();
@@ -511,7 +591,7 @@ public final class Keeper
             .flatMap(List::stream)
             .toList(),
         retentionClock.leadMs(),
-        manifests.ignoredVersion);
+        manifests == null ? 0 : manifests.ignoredVersion);
   }
 
   private long count(Function<StreamIndex.KeptStream, Ranges> events) {

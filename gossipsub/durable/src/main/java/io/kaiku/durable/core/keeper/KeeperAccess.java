@@ -98,7 +98,8 @@ final class KeeperAccess {
                 Stream.ofNullable(state.publishers).flatMap(List::stream), state.former.stream())
             .filter(
                 peer ->
-                    authors.contains(peer) && (publishers == null || !publishers.contains(peer)))
+                    (context.group != null || authors.contains(peer))
+                        && (publishers == null || !publishers.contains(peer)))
             .distinct()
             .limit(Enforcement.MAX_FORMER_PUBLISHERS)
             .toList();
@@ -109,6 +110,10 @@ final class KeeperAccess {
 
   private static List<PeerId> authorsOf(StreamIndex streams) {
     return streams.all().stream().map(stream -> stream.id.author()).distinct().toList();
+  }
+
+  boolean isUnsaved() {
+    return unsaved;
   }
 
   /** Writes the state if it has changed. If the store is full, the next call tries again. */

@@ -29,6 +29,12 @@ final class KeeperContext {
   /** The changes for other keepers. Only what is synced is recorded. */
   final ChangeLog<Change> changes = new ChangeLog<>();
 
+  /** Null unless the topic is ordered. */
+  final @Nullable GroupView group;
+
+  /** Whether the topic is being converted, and so takes no batches from publishers. */
+  boolean isSealed;
+
   Manifest manifest;
 
   /** The lists to enforce, which {@link KeeperAccess} maintains. */
@@ -60,7 +66,9 @@ final class KeeperContext {
       PeerId self,
       Manifest manifest,
       EventStore store,
-      Predicate<GossipMessage> isSigned) {
+      Predicate<GossipMessage> isSigned,
+      @Nullable GroupView group) {
+    this.group = group;
     this.topic = topic;
     this.self = self;
     this.isPostbox = Mailbox.isPostbox(topic);
@@ -101,8 +109,11 @@ final class KeeperContext {
     return manifest.forgetBeforeMs(horizonMs);
   }
 
-  /** Returns the manifest for a peer that has a version, or null if that is later. */
+  /**
+   * Returns the manifest for a peer that has a version, or null if that is later and the topic is
+   * not ordered.
+   */
   @Nullable Manifest manifestFor(long version) {
-    return version <= manifest.version() ? manifest : null;
+    return version <= manifest.version() || manifest.isOrdered() ? manifest : null;
   }
 }

@@ -19,6 +19,15 @@ public sealed interface KeeperEvent {
   /** A condition that the operator should act on. The keeper limits how often it repeats one. */
   record Warning(String text) implements KeeperEvent {}
 
+  /** Acknowledged events are missing, or may be. */
+  record Loss(String text) implements KeeperEvent {}
+
+  /** A change of the catalogue or the group that the operator may want to find later. */
+  record Notice(String text) implements KeeperEvent {}
+
+  /** The ordered topic has been opened, changed or deleted. */
+  record Changed() implements KeeperEvent {}
+
   /** A batch was refused. */
   record Rejected(PeerId from, Refusal refusal) implements KeeperEvent {}
 

@@ -10,10 +10,11 @@ import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.core.rpc.Limit;
+import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.PageMeter;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.StoredBatch;
-import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -301,7 +302,9 @@ final class ReadServer {
                 });
     var extra =
         new ReplicaChanges(
-            context.manifestFor(request.version()),
+            context.group == null
+                ? context.manifestFor(request.version())
+                : context.manifest.withoutAccessLists(),
             context.storeId,
             expiry.proposalMs(),
             definitions,
@@ -316,14 +319,14 @@ final class ReadServer {
         extra);
   }
 
-  /** Returns the last stable event of each stream that is known to be older than a time. */
-  Map<StreamId, Long> positionAt(long timeMs, Predicate<StreamId> visible) {
+  /** Returns the last stable event of each stream that is known to precede a start. */
+  Map<StreamId, Long> positionAt(StartPoint start, Predicate<StreamId> visible) {
     Map<StreamId, Long> position = new LinkedHashMap<>();
     for (StreamIndex.KeptStream stream : streams.all()) {
       if (!visible.test(stream.id)) {
         continue;
       }
-      long last = timeMs > Batch.MAX_NUMBER ? stream.stable : lastBefore(stream, timeMs);
+      long last = lastBefore(stream, start);
       if (last > 0 && position.size() < DurableMessage.MAX_STREAMS) {
         position.put(stream.id, last);
       }
@@ -334,7 +337,14 @@ final class ReadServer {
   /**
    * A binary search. An event that this keeper lacks counts as newer, so that nothing is skipped.
    */
-  private long lastBefore(StreamIndex.KeptStream stream, long timeMs) {
+  private long lastBefore(StreamIndex.KeptStream stream, StartPoint start) {
+    LogStream fields = LogStream.of(stream.id);
+    if (start.needsEnd()) {
+      return start.offset() == 0 || fields == null
+          ? stream.stable
+          : Math.clamp(start.offset() - 1 - fields.base(), 0, stream.stable);
+    }
+    long timeMs = start.timeMs();
     long low = Math.min(stream.gone.runEnd(1), stream.stable);
     long high = timeMs == 0 ? low : stream.stable;
     while (low < high) {

@@ -7,12 +7,12 @@ import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.PageMeter;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SignedBatches;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.Ranges;
-import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -25,6 +25,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -33,6 +34,9 @@ import java.util.stream.Stream;
  *
  * <p>A poll wants what the previous response has announced. A batch that is on its way from the
  * publisher has arrived by then, so it is not transferred twice.
+ *
+ * <p>In an ordered topic it polls a keeper only after that keeper's pulse has named the topic, and
+ * fetches only what the log has skipped.
  */
 final class Replicator {
   private static final long POLL_MS = 500;
@@ -42,6 +46,7 @@ final class Replicator {
   private final KeeperContext context;
   private final StreamIndex streams;
   private final Appender appender;
+  private final RecordWriter records;
   private final Map<PeerId, Replica> replicas = new LinkedHashMap<>();
   private long lastRequest;
 
@@ -61,6 +66,9 @@ final class Replicator {
     long roundTripMs = TIMEOUTS.maxMs();
 
     Cursor cursor = Cursor.START;
+
+    /** Whether it may have changes that no poll has asked for. */
+    boolean hasNews = true;
 
     /** The open request, or 0. */
     long request;
@@ -83,7 +91,13 @@ final class Replicator {
    * Creates a replicator whose requests are numbered from a value that earlier incarnations are
    * unlikely to have used.
    */
-  Replicator(KeeperContext context, StreamIndex streams, Appender appender, long firstRequest) {
+  Replicator(
+      KeeperContext context,
+      StreamIndex streams,
+      Appender appender,
+      RecordWriter records,
+      long firstRequest) {
+    this.records = records;
     this.context = context;
     this.streams = streams;
     this.appender = appender;
@@ -93,8 +107,49 @@ final class Replicator {
   void tick() {
     others()
         .map(keeper -> replicas.computeIfAbsent(keeper, Replica::new))
-        .filter(replica -> context.nowMs >= replica.dueMs)
+        .filter(replica -> context.nowMs >= replica.dueMs && needsPoll(replica))
         .forEach(this::poll);
+  }
+
+  private boolean needsPoll(Replica replica) {
+    return context.group == null
+        || (context.group.hears(replica.id)
+            && (replica.hasNews || replica.request != 0 || isAhead(replica)));
+  }
+
+  private boolean isAhead(Replica replica) {
+    replica.ahead.removeIf(id -> lackingAt(replica, id).isEmpty());
+    return !replica.ahead.isEmpty();
+  }
+
+  /** Returns whether it has something to do in its next ticks. */
+  boolean isBusy() {
+    return others()
+        .map(keeper -> replicas.computeIfAbsent(keeper, Replica::new))
+        .anyMatch(this::needsPoll);
+  }
+
+  /** Returns whether it has yet to copy the state or the events of a keeper that responds. */
+  boolean isLagging() {
+    return others()
+        .map(keeper -> replicas.computeIfAbsent(keeper, Replica::new))
+        .anyMatch(
+            replica ->
+                needsPoll(replica)
+                    && (replica.completeAsOfMs == Long.MIN_VALUE || isAhead(replica)));
+  }
+
+  /** Lets the next ticks poll some keepers. */
+  void onNews(Predicate<PeerId> keepers) {
+    replicas.forEach((keeper, replica) -> replica.hasNews |= keepers.test(keeper));
+  }
+
+  /** Forgets what the other keepers have announced, and polls those of the present manifest. */
+  void restart() {
+    replicas.clear();
+    streams
+        .all()
+        .forEach(stream -> stream.copies.keySet().retainAll(context.manifest.keepers().keySet()));
   }
 
   /**
@@ -103,7 +158,7 @@ final class Replicator {
    */
   void onConnected(PeerId peer) {
     Replica replica = replicas.get(peer);
-    if (replica != null) {
+    if (replica != null && needsPoll(replica)) {
       replica.roundTripMs = TIMEOUTS.maxMs();
       poll(replica);
     }
@@ -119,12 +174,20 @@ final class Replicator {
    * hold.
    */
   boolean isUpToDate() {
-    return isUpToDateSince(context.nowMs - TIMEOUT_MS);
+    GroupView group = context.group;
+    return group == null
+        ? isUpToDateSince(context.nowMs - TIMEOUT_MS)
+        : others().allMatch(group::hears) && isUpToDateSince(Long.MIN_VALUE);
   }
 
   /** Returns whether all of them have completely answered a poll that was sent after a time. */
   boolean isUpToDateSince(long timeMs) {
+    return isUpToDateSince(timeMs, keeper -> true);
+  }
+
+  boolean isUpToDateSince(long timeMs, Predicate<PeerId> keepers) {
     return others()
+        .filter(keepers)
         .map(replicas::get)
         .allMatch(replica -> replica != null && replica.completeAsOfMs > timeMs);
   }
@@ -157,6 +220,7 @@ final class Replicator {
         responds && context.manifest.isKeeper(context.self) ? wantsFrom(replica) : List.of();
     wants.forEach(want -> replica.fetching.add(want.stream()));
     int extraBytes = replica.meter.next(context.nowMs - replica.sentMs, replica.roundTripMs);
+    replica.hasNews = false;
     replica.request = ++lastRequest;
     replica.sentMs = context.nowMs;
     replica.dueMs = context.nowMs + (wants.isEmpty() ? TIMEOUT_MS : replica.timeoutMs);
@@ -182,24 +246,45 @@ final class Replicator {
     for (Iterator<StreamId> ids = replica.ahead.iterator();
         ids.hasNext() && wants.size() < Want.MAX_COUNT; ) {
       StreamId id = ids.next();
-      StreamIndex.KeptStream stream = streams.get(id);
-      Ranges lacking =
-          stream == null
-              ? Ranges.EMPTY
-              : stream
-                  .copies
-                  .getOrDefault(replica.id, Ranges.EMPTY)
-                  .minus(stream.gone)
-                  .minus(context.store.held(id));
+      Ranges lacking = lackingAt(replica, id);
       if (lacking.isEmpty()) {
         ids.remove();
-      } else if (replicas.values().stream().noneMatch(other -> other.fetching.contains(id))) {
+      } else if (replicas.values().stream()
+          .noneMatch(
+              other ->
+                  other.fetching.contains(id)
+                      && (context.group == null || context.group.hears(other.id)))) {
         for (int i = 0; i < lacking.size() && wants.size() < Want.MAX_COUNT; i++) {
           wants.add(new Want(id, lacking.first(i), lacking.last(i)));
         }
       }
     }
     return wants;
+  }
+
+  private Ranges lackingAt(Replica replica, StreamId id) {
+    StreamIndex.KeptStream stream = streams.get(id);
+    if (stream == null) {
+      return Ranges.EMPTY;
+    }
+    Ranges lacking =
+        stream
+            .copies
+            .getOrDefault(replica.id, Ranges.EMPTY)
+            .minus(stream.gone)
+            .minus(context.store.held(id));
+    return context.group == null ? lacking : lacking.intersect(Ranges.of(1, stream.stable));
+  }
+
+  /**
+   * Repeats a poll soon that a keeper could not answer, because it is at another revision of the
+   * catalogue.
+   */
+  void onDeclined(PeerId from, long request) {
+    Replica replica = replicas.get(from);
+    if (replica != null && replica.request == request) {
+      replica.dueMs = Math.min(replica.dueMs, context.nowMs + POLL_MS);
+    }
   }
 
   void onPart(PeerId from, PagePart part) {
@@ -253,24 +338,24 @@ final class Replicator {
   private boolean store(Replica replica, List<Bytes> encoded) {
     // The publisher list is not applied, because it may have changed since the events were
     // acknowledged.
-    List<Batch> batches =
+    List<KeptBatch> batches =
         SignedBatches.verify(context.topic, encoded, author -> true, context.isSigned);
     if (batches == null) {
       context.out.emit(new KeeperEvent.Rejected(replica.id, Refusal.INVALID));
       return false;
     }
     boolean progressed = false;
-    for (Batch batch : batches) {
+    for (KeptBatch batch : batches) {
       StreamIndex.KeptStream stream = streams.get(batch.stream());
       if (stream == null || !replica.fetching.contains(stream.id)) {
         return false;
       }
-      replica.meter.add(batch.message().encodedSize(), batch.count());
+      replica.meter.add(batch.encoded().size(), batch.count());
       Ranges events = Ranges.of(batch.first(), batch.last());
-      if (batch.header().timeMs() < context.horizonMs) {
+      if (batch.timeMs() < context.horizonMs) {
         progressed |= !stream.gone.contains(batch.last());
         streams.markGone(stream, Ranges.of(1, batch.last()));
-      } else if (!context.store.held(stream.id).intersect(events).isEmpty()) {
+      } else if (!batch.isRecord() && !context.store.held(stream.id).intersect(events).isEmpty()) {
         // It has arrived meanwhile, or belongs to a fork and can never be stored.
         stream.copies.computeIfPresent(
             replica.id,
@@ -278,7 +363,9 @@ final class Replicator {
                 context.store.held(stream.id).runEnd(batch.first()) >= batch.last()
                     ? held
                     : held.minus(events));
-      } else if (appender.write(batch)) {
+      } else if (batch.isRecord()
+          ? context.group != null && records.write(batch)
+          : appender.write(batch)) {
         progressed = true;
       } else {
         return false;

@@ -6,6 +6,7 @@ import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.StreamState;
+import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.ValueDecoder;
 import io.kaiku.durable.core.rpc.ValueEncoder;
 import io.kaiku.durable.core.store.StoreException;
@@ -39,6 +40,7 @@ final class SavedState {
   private static final byte CLOCK = 8;
   private static final byte FAILURES = 9;
   private static final byte ACCESS = 16;
+  private static final byte ENTRY = 17;
 
   final List<StreamState> streams = new ArrayList<>();
   final List<Definition> definitions = new ArrayList<>();
@@ -50,6 +52,9 @@ final class SavedState {
   final Map<String, Bytes> leases = new HashMap<>();
   final List<PeerId> confirmed = new ArrayList<>();
   @Nullable Manifest manifest;
+
+  /** Null unless the topic is in a catalogue. An ordered topic's manifest follows from it. */
+  @Nullable TopicEntry entry;
 
   /** The version that the settings had when they gave the manifest, or 0 if it is unknown. */
   long settingsVersion;
@@ -65,8 +70,8 @@ final class SavedState {
   SavedState(String topic, TopicStore store) {
     var decoder = new ValueDecoder(topic);
     try {
-      for (var entry : store.state().entrySet()) {
-        read(entry.getKey(), entry.getValue(), decoder);
+      for (var value : store.state().entrySet()) {
+        read(value.getKey(), value.getValue(), decoder);
       }
     } catch (MalformedException | InvalidProtocolBufferException e) {
       throw new StoreException.Failed(
@@ -85,6 +90,7 @@ final class SavedState {
         confirmed.addAll(ValueDecoder.peers(saved.getConfirmedList()));
       }
       case ACCESS -> access = KeeperAccess.Saved.fromWire(Wire.SavedAccess.parseFrom(encoded));
+      case ENTRY -> entry = TopicEntry.fromWire(Wire.TopicEntry.parseFrom(encoded));
       case HORIZON -> horizonMs = value.beLong(0);
       case CLOCK -> clock = new RetentionClock.Saved(value.beLong(0), value.beLong(Long.BYTES));
       case STREAM -> streams.add(decoder.streamState(Wire.StreamState.parseFrom(encoded)));
@@ -111,6 +117,10 @@ final class SavedState {
                 .setSettingsVersion(settingsVersion)
                 .addAllConfirmed(ValueEncoder.peers(confirmed))
                 .build()));
+  }
+
+  static void putEntry(TopicStore store, TopicEntry entry) {
+    store.put(key(ENTRY), ProtoBytes.encode(entry.toWire()));
   }
 
   static void putAccess(TopicStore store, KeeperAccess.Saved access) {

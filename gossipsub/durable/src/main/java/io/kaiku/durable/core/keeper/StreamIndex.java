@@ -1,5 +1,7 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.order.StreamEnd;
+import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -8,6 +10,7 @@ import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
@@ -29,7 +32,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An event is stable once it and all before it have met the acknowledgement rule. The publisher
  * reports that. If it cannot, the keepers conclude it from what they hold. Readers get only stable
- * events, so none acts on an event that others will never see.
+ * events, so none acts on an event that others will never see. In an ordered topic, only the log
+ * makes events stable.
  */
 final class StreamIndex {
 
@@ -114,7 +118,15 @@ final class StreamIndex {
 
   /** Returns how many events of a publisher the store holds. */
   long eventsOf(PeerId author) {
+    TopicTables tables = tables();
+    if (tables != null) {
+      return tables.eventsOf(author, context.horizonMs);
+    }
     return streamsOf(author).stream().mapToLong(id -> context.store.held(id).count()).sum();
+  }
+
+  private @Nullable TopicTables tables() {
+    return context.group == null ? null : context.group.tablesOf(context.topic);
   }
 
   Collection<KeptStream> all() {
@@ -123,6 +135,9 @@ final class StreamIndex {
 
   /** Returns why a publisher cannot start another stream, or null. */
   @Nullable Refusal refusalOfNewStream(PeerId author) {
+    if (context.group != null) {
+      return null;
+    }
     if (streams.size() >= MAX_STREAMS) {
       return Refusal.STREAM_LIMIT;
     }
@@ -132,6 +147,13 @@ final class StreamIndex {
   }
 
   List<Limit.Usage> usage() {
+    if (context.group != null) {
+      List<Limit.Usage> usage = new ArrayList<>(context.group.usage());
+      if (context.isPostbox) {
+        usage.add(new Limit.Usage(Limit.RECIPIENTS, streams.size(), MAX_STREAMS));
+      }
+      return usage;
+    }
     return List.of(
         new Limit.Usage(Limit.STREAMS, streams.size(), MAX_STREAMS),
         highestUsage(
@@ -140,11 +162,13 @@ final class StreamIndex {
 
   /** Returns the usage of the publisher that is nearest to a limit. */
   Limit.Usage highestUsage(Limit limit, ToLongFunction<PeerId> used, long max) {
-    return byAuthor.keySet().stream()
-        .map(author -> Map.entry(author, used.applyAsLong(author)))
-        .max(Map.Entry.comparingByValue())
-        .map(most -> new Limit.Usage(limit, most.getValue(), max, most.getKey().toString()))
-        .orElse(new Limit.Usage(limit, 0, max));
+    TopicTables tables = tables();
+    return (tables == null ? byAuthor.keySet() : tables.authors())
+        .stream()
+            .map(author -> Map.entry(author, used.applyAsLong(author)))
+            .max(Map.Entry.comparingByValue())
+            .map(most -> new Limit.Usage(limit, most.getValue(), max, most.getKey().toString()))
+            .orElse(new Limit.Usage(limit, 0, max));
   }
 
   /** Records that the store's part of a stream has changed. It is announced after the next sync. */
@@ -161,6 +185,10 @@ final class StreamIndex {
   private void refresh(KeptStream stream) {
     Ranges before = stream.synced;
     stream.synced = context.store.held(stream.id);
+    if (context.group != null) {
+      // A stream can have been closed before its last batches.
+      stream.synced = stream.synced.intersect(Ranges.of(1, stream.stable));
+    }
     stream.lastMs = Math.max(stream.lastMs, context.store.newestTimeOf(stream.id));
     context.changes.touch(new KeeperContext.StreamChange(stream.id));
     Ranges stable = Ranges.of(1, stream.stable);
@@ -183,7 +211,7 @@ final class StreamIndex {
     // A retired keeper is trusted with nothing but signed batches.
     if (context.manifest.isKeeper(keeper)) {
       markGone(stream, state.gone());
-      markStable(stream, state.stable());
+      markStable(stream, context.group == null ? state.stable() : 0);
     }
     concludeStable(stream);
   }
@@ -204,6 +232,64 @@ final class StreamIndex {
     }
   }
 
+  /** Raises the end of a stream in an ordered topic. */
+  void extend(StreamId id, long last, long timeMs) {
+    KeptStream stream = getOrAdd(id);
+    stream.lastMs = Math.max(stream.lastMs, timeMs);
+    markStable(stream, last);
+    unsynced.add(stream);
+  }
+
+  /** Takes over the end of a stream from the tables, and returns whether that has changed it. */
+  boolean setEnd(StreamEnd end) {
+    KeptStream known = streams.get(end.stream());
+    if (known == null
+        ? end.timeMs() < context.forgetBeforeMs()
+        : known.stable == end.last() || (end.isOpen() && known.stable > end.last())) {
+      return false;
+    }
+    KeptStream stream = getOrAdd(end.stream());
+    stream.stable = end.last();
+    onChanged(stream);
+    extend(end.stream(), end.last(), end.timeMs());
+    return true;
+  }
+
+  /** Gives up the streams that have expired before this keeper could copy any of their events. */
+  void expireAbsent() {
+    for (KeptStream stream : streams.values()) {
+      if (stream.lastMs < context.horizonMs && context.store.held(stream.id).isEmpty()) {
+        markGone(stream, Ranges.of(1, stream.stable));
+      }
+    }
+  }
+
+  /**
+   * Returns where each stream ends without a gap, or null until all of some keepers hold all those
+   * events.
+   */
+  @Nullable List<StreamEnd> commonEnds(Collection<PeerId> keepers) {
+    List<StreamEnd> ends = new ArrayList<>();
+    for (KeptStream stream : streams.values()) {
+      List<Ranges> copies =
+          keepers.stream()
+              .map(
+                  keeper ->
+                      keeper.equals(context.self)
+                          ? stream.synced
+                          : stream.copies.getOrDefault(keeper, Ranges.EMPTY))
+              .toList();
+      Ranges known = copies.stream().reduce(stream.gone, Ranges::union);
+      long last = known.runEnd(stream.stable + 1);
+      Ranges needed = known.intersect(Ranges.of(1, last)).minus(stream.gone);
+      if (!copies.stream().allMatch(held -> needed.minus(held).isEmpty())) {
+        return null;
+      }
+      ends.add(new StreamEnd(stream.id, last, stream.lastMs, 0, Bytes.EMPTY));
+    }
+    return ends;
+  }
+
   void markGone(KeptStream stream, Ranges events) {
     Ranges gone = stream.gone.union(events).limit(StreamState.MAX_INTERVALS);
     if (!gone.equals(stream.gone)) {
@@ -220,6 +306,9 @@ final class StreamIndex {
   }
 
   private void concludeStable(KeptStream stream) {
+    if (context.group != null) {
+      return;
+    }
     long stable = stream.stable;
     for (long end = replicatedUpTo(stream, stable + 1);
         end > stable;

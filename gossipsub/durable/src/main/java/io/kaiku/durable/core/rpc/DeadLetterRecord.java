@@ -13,6 +13,7 @@ import io.kaiku.kernel.proto.ProtoBytes;
  *
  * @param number the number of the event in its stream
  * @param timeMs the timestamp of the event
+ * @param place where the topic keeps the event
  */
 public record DeadLetterRecord(
     String subscription,
@@ -21,7 +22,8 @@ public record DeadLetterRecord(
     StreamId stream,
     long number,
     long timeMs,
-    Batch.Entry event) {
+    Batch.Entry event,
+    EventRef place) {
   /** The most by which a dead letter is larger than its event. */
   public static final int OVERHEAD_BYTES = 8 << 10;
 
@@ -31,6 +33,26 @@ public record DeadLetterRecord(
   /** Truncates the reason. */
   public DeadLetterRecord {
     reason = reason.substring(0, Math.min(reason.length(), MAX_REASON_CHARS));
+  }
+
+  /** Creates the dead letter of an event that is kept in the stream of its publisher. */
+  public DeadLetterRecord(
+      String subscription,
+      String reason,
+      int attempts,
+      StreamId stream,
+      long number,
+      long timeMs,
+      Batch.Entry event) {
+    this(
+        subscription,
+        reason,
+        attempts,
+        stream,
+        number,
+        timeMs,
+        event,
+        new EventRef(stream, number));
   }
 
   /** Returns the name of the topic that holds the dead letters of a topic. */
@@ -57,9 +79,15 @@ public record DeadLetterRecord(
   }
 
   public Bytes encode() {
+    var wire = Wire.DeadLetter.newBuilder();
+    if (!place.stream().equals(stream)) {
+      wire.setPlace(
+          Wire.EventRef.newBuilder()
+              .setStream(ValueEncoder.stream(place.stream()))
+              .setNumber(place.number()));
+    }
     return ProtoBytes.encode(
-        Wire.DeadLetter.newBuilder()
-            .setSubscription(subscription)
+        wire.setSubscription(subscription)
             .setReason(reason)
             .setAttempts(attempts)
             .setStream(ValueEncoder.stream(stream))
@@ -82,6 +110,10 @@ public record DeadLetterRecord(
         ValueDecoder.number(wire.getTimeMs()),
         new Batch.Entry(
             ProtoBytes.fromByteString(wire.getAttributes()),
-            ProtoBytes.fromByteString(wire.getPayload())));
+            ProtoBytes.fromByteString(wire.getPayload())),
+        new EventRef(
+            new ValueDecoder(topic)
+                .stream(wire.hasPlace() ? wire.getPlace().getStream() : wire.getStream()),
+            ValueDecoder.number(wire.hasPlace() ? wire.getPlace().getNumber() : wire.getNumber())));
   }
 }

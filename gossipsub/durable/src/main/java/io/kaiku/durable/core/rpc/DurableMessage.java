@@ -3,6 +3,7 @@ package io.kaiku.durable.core.rpc;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -44,7 +45,13 @@ public sealed interface DurableMessage {
    * Requests a {@link Description}. Clients send it every second, which also shows that the keeper
    * is alive.
    */
-  record Describe(long client, long sentMs, long version) implements DurableMessage {}
+  record Describe(long client, long sentMs, long version, boolean extended)
+      implements DurableMessage {
+    /** Creates the request of a client that knows ordered topics. */
+    public Describe(long client, long sentMs, long version) {
+      this(client, sentMs, version, true);
+    }
+  }
 
   /**
    * The response to {@link Describe}.
@@ -55,6 +62,7 @@ public sealed interface DurableMessage {
    * @param streamRefusal why it would refuse a new stream of this client, although it continues the
    *     existing ones
    * @param enforcement null if the keeper runs release 1.0, or does not serve the topic
+   * @param leader null unless the topic is ordered and the keeper knows its leader
    */
   record Description(
       long client,
@@ -64,7 +72,8 @@ public sealed interface DurableMessage {
       Bytes store,
       @Nullable Refusal refusal,
       @Nullable Refusal streamRefusal,
-      @Nullable Enforcement enforcement)
+      @Nullable Enforcement enforcement,
+      @Nullable Leadership leader)
       implements Response {
     /** Creates a response without a report on the access lists. */
     public Description(
@@ -74,7 +83,7 @@ public sealed interface DurableMessage {
         long clockMs,
         Bytes store,
         @Nullable Refusal refusal) {
-      this(client, sentMs, manifest, clockMs, store, refusal, null, null);
+      this(client, sentMs, manifest, clockMs, store, refusal, null, null, null);
     }
   }
 
@@ -89,9 +98,37 @@ public sealed interface DurableMessage {
    * The response to {@link Append}.
    *
    * @param events those that are synced, or else those that were refused
+   * @param receipts in an ordered topic, one for each of those batches. A majority of the keepers
+   *     has synced them.
    */
-  record Ack(Bytes epoch, long version, Bytes store, Ranges events, @Nullable Refusal refusal)
-      implements DurableMessage {}
+  record Ack(
+      Bytes epoch,
+      long version,
+      Bytes store,
+      Ranges events,
+      @Nullable Refusal refusal,
+      List<Receipt> receipts)
+      implements DurableMessage {
+    /** Creates a response without receipts. */
+    public Ack(Bytes epoch, long version, Bytes store, Ranges events, @Nullable Refusal refusal) {
+      this(epoch, version, store, events, refusal, List.of());
+    }
+  }
+
+  /** A client's request that a keeper passes on to its leader, or the leader's response to it. */
+  record Forwarded(PeerId client, DurableMessage message) implements DurableMessage {}
+
+  /** A request to the catalogue. Its topic is {@link Envelope#GROUP}. */
+  record Manage(long client, long request, CatalogueRequest body) implements DurableMessage {}
+
+  /** The response to {@link Manage}. */
+  record Managed(long client, long request, CatalogueReply body) implements Response {}
+
+  /**
+   * A message between the keepers of a group, which has no response. Its topic is {@link
+   * Envelope#GROUP}.
+   */
+  record Announce(Pulse pulse) implements DurableMessage {}
 
   /**
    * A place in the changes of a keeper.
@@ -115,7 +152,7 @@ public sealed interface DurableMessage {
    *     stable
    * @param waitMs how long the keeper may wait until there is something to send
    * @param extraBytes how much larger than usual the page may be; see {@link PageMeter}
-   * @param extended whether a keeper asks that accepts more than {@link Progress#onlyOffsets}
+   * @param extended whether the sender accepts records, and more than {@link Progress#onlyOffsets}
    */
   record Read(
       long client,
@@ -142,7 +179,7 @@ public sealed interface DurableMessage {
         Cursor cursor,
         List<Want> wants,
         long waitMs) {
-      this(client, request, version, replica, cursor, wants, waitMs, 0, false);
+      this(client, request, version, replica, cursor, wants, waitMs, 0, !replica);
     }
   }
 
@@ -223,8 +260,14 @@ public sealed interface DurableMessage {
     }
   }
 
-  /** Requests the position of a time, and the generation of a subscription. */
-  record Locate(long client, long request, String name, long timeMs) implements DurableMessage {}
+  /** Requests the position of a start, and the generation of a subscription. */
+  record Locate(long client, long request, String name, StartPoint start)
+      implements DurableMessage {
+    /** Creates the request for a time. */
+    public Locate(long client, long request, String name, long timeMs) {
+      this(client, request, name, StartPoint.atTime(timeMs));
+    }
+  }
 
   /**
    * The response to {@link Locate}.

@@ -9,6 +9,7 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.WireFormat;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Announce;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Changes;
 import io.kaiku.durable.core.rpc.DurableMessage.Claim;
@@ -17,12 +18,15 @@ import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Defined;
 import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
+import io.kaiku.durable.core.rpc.DurableMessage.Forwarded;
 import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Located;
+import io.kaiku.durable.core.rpc.DurableMessage.Manage;
+import io.kaiku.durable.core.rpc.DurableMessage.Managed;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
@@ -35,6 +39,7 @@ import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -47,6 +52,9 @@ public record Envelope(String topic, DurableMessage message) {
 
   /** The ID of the protocol whose messages are envelopes. */
   public static final String PROTOCOL = "/kaiku/log/1.0.0";
+
+  /** The topic of the messages that concern a keeper's whole catalogue. No topic has this name. */
+  public static final String GROUP = "";
 
   /** The largest encoding. */
   public static final int MAX_BYTES = 8 << 20;
@@ -62,6 +70,12 @@ public record Envelope(String topic, DurableMessage message) {
    * one batch. The receiver can then work on the first while the others are on their way.
    */
   public List<Envelope> split(int maxBytes) {
+    if (message instanceof Forwarded(PeerId client, DurableMessage inner)) {
+      return new Envelope(topic, inner)
+          .split(maxBytes).stream()
+              .map(part -> new Envelope(topic, new Forwarded(client, part.message)))
+              .toList();
+    }
     List<List<Bytes>> groups = group(batches(), maxBytes);
     if (groups.size() <= 1) {
       return List.of(this);
@@ -104,6 +118,7 @@ public record Envelope(String topic, DurableMessage message) {
       case Append append -> append.batches();
       case Page page -> page.batches();
       case PagePart part -> part.batches();
+      case Forwarded forwarded -> new Envelope(topic, forwarded.message()).batches();
       default -> List.of();
     };
   }
@@ -123,8 +138,21 @@ public record Envelope(String topic, DurableMessage message) {
     batches().forEach(batch -> wire.addBatches(toByteString(batch)));
     var filled =
         switch (message) {
+          case Forwarded(PeerId client, DurableMessage inner) ->
+              new Envelope(topic, inner)
+                  .toWire().toBuilder().setForwardedFor(ValueEncoder.peer(client));
+          case Manage request ->
+              wire.setClient(request.client())
+                  .setRequest(request.request())
+                  .setManage(request.body().toWire());
+          case Managed response ->
+              wire.setClient(response.client())
+                  .setRequest(response.request())
+                  .setManaged(response.body().toWire());
+          case Announce(Pulse pulse) -> wire.setPulse(pulse.toWire());
           case Describe request ->
               wire.setClient(request.client())
+                  .setExtended(request.extended())
                   .setVersion(request.version())
                   .setDescribe(Wire.Describe.newBuilder().setSentMs(request.sentMs()));
           case Description response -> encode(response, wire);
@@ -140,6 +168,8 @@ public record Envelope(String topic, DurableMessage message) {
                   .setAck(
                       Wire.Ack.newBuilder()
                           .setEpoch(toByteString(response.epoch()))
+                          .addAllReceipts(
+                              response.receipts().stream().map(Receipt::toWire).toList())
                           .addAllEvents(ValueEncoder.ranges(response.events())));
           case Read request -> encode(request, wire);
           case Page response -> encode(response, wire);
@@ -149,7 +179,10 @@ public record Envelope(String topic, DurableMessage message) {
               wire.setClient(request.client())
                   .setRequest(request.request())
                   .setLocate(
-                      Wire.Locate.newBuilder().setName(request.name()).setTimeMs(request.timeMs()));
+                      Wire.Locate.newBuilder()
+                          .setName(request.name())
+                          .setTimeMs(request.start().timeMs())
+                          .setOffset(request.start().offset()));
           case Located response -> encode(response, wire);
           case Define request ->
               wire.setClient(request.client())
@@ -197,6 +230,9 @@ public record Envelope(String topic, DurableMessage message) {
             .setStreamRefusal(Refusal.codeOf(response.streamRefusal()));
     if (response.manifest() != null) {
       body.setManifest(ValueEncoder.manifest(response.manifest()));
+    }
+    if (response.leader() != null) {
+      body.setLeader(response.leader().toWire());
     }
     if (response.enforcement() != null) {
       body.setEnforcement(response.enforcement().toWire());
@@ -329,7 +365,11 @@ public record Envelope(String topic, DurableMessage message) {
     long version = number(wire.getVersion());
     DurableMessage message =
         switch (wire.getBodyCase()) {
-          case DESCRIBE -> new Describe(client, wire.getDescribe().getSentMs(), version);
+          case DESCRIBE ->
+              new Describe(client, wire.getDescribe().getSentMs(), version, wire.getExtended());
+          case MANAGE -> new Manage(client, request, CatalogueRequest.fromWire(wire.getManage()));
+          case MANAGED -> new Managed(client, request, CatalogueReply.fromWire(wire.getManaged()));
+          case PULSE -> new Announce(Pulse.fromWire(wire.getPulse()));
           case DESCRIPTION -> {
             Wire.Description body = wire.getDescription();
             yield new Description(
@@ -340,7 +380,8 @@ public record Envelope(String topic, DurableMessage message) {
                 storeOf(wire),
                 refusalOf(wire),
                 Refusal.fromCode(body.getStreamRefusal()),
-                body.hasEnforcement() ? Enforcement.fromWire(body.getEnforcement()) : null);
+                body.hasEnforcement() ? Enforcement.fromWire(body.getEnforcement()) : null,
+                body.hasLeader() ? Leadership.fromWire(body.getLeader()) : null);
           }
           case APPEND ->
               new Append(
@@ -353,7 +394,8 @@ public record Envelope(String topic, DurableMessage message) {
                   version,
                   storeOf(wire),
                   ValueDecoder.ranges(wire.getAck().getEventsList()),
-                  refusalOf(wire));
+                  refusalOf(wire),
+                  each(wire.getAck().getReceiptsList(), Receipt::fromWire));
           case READ -> {
             Wire.Read body = wire.getRead();
             List<Want> wants =
@@ -388,7 +430,8 @@ public record Envelope(String topic, DurableMessage message) {
                   client,
                   request,
                   wire.getLocate().getName(),
-                  number(wire.getLocate().getTimeMs()));
+                  new StartPoint(
+                      number(wire.getLocate().getTimeMs()), number(wire.getLocate().getOffset())));
           case LOCATED -> {
             Wire.Located body = wire.getLocated();
             yield new Located(
@@ -457,6 +500,9 @@ public record Envelope(String topic, DurableMessage message) {
               new Report(client, values.status(wire.getReport(), version, refusalOf(wire)));
           case BODY_NOT_SET -> null;
         };
+    if (message != null && !wire.getForwardedFor().isEmpty()) {
+      message = new Forwarded(ValueDecoder.peer(wire.getForwardedFor()), message);
+    }
     return message == null ? null : new Envelope(wire.getTopic(), message);
   }
 

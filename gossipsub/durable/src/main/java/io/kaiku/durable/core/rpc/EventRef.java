@@ -22,6 +22,11 @@ public record EventRef(StreamId stream, long number) implements Comparable<Event
         Long.parseLong(parts[2]));
   }
 
+  /** Returns its offset, or 0 if it has none. */
+  public long offset() {
+    return LogStream.offsetOf(stream, number);
+  }
+
   @Override
   public int compareTo(EventRef other) {
     int order = stream.compareTo(other.stream);

@@ -30,7 +30,22 @@ public enum Limit {
   READERS(
       Refusal.READER_LIMIT,
       "waiting reads of one peer",
-      "spread its consumers and replays over more peers");
+      "spread its consumers and replays over more peers"),
+  RECIPIENTS(
+      Refusal.RECIPIENT_LIMIT, "streams of recipients", "use several postboxes, or lower max-age"),
+  EVENT_IDS(
+      Refusal.ID_LIMIT,
+      "event IDs",
+      "shorten the deduplication windows, or use another keeper group"),
+  PRODUCERS(
+      Refusal.PRODUCER_LIMIT,
+      "recent publishers and their unconfirmed batches",
+      "start publishers less often"),
+  LOG(
+      Refusal.LOG_LIMIT,
+      "bytes of log since the last checkpoint",
+      "check the stores of the keepers"),
+  TOPICS(Refusal.TOPIC_LIMIT, "topics", "delete unused ones, or use another keeper group");
 
   private final Refusal refusal;
   private final String unit;

@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  * @param copies the number of different stores that must have synced an event before it is
  *     acknowledged
  * @param dataCentres the number of data centres that those stores must be in
+ * @param topicId the {@link TopicEntry#id} of an ordered topic, or 0 if the topic is ordered by
+ *     publisher
  */
 public record Manifest(
     long version,
@@ -33,7 +35,8 @@ public record Manifest(
     int copies,
     int dataCentres,
     Retention retention,
-    Access access) {
+    Access access,
+    long topicId) {
 
   /** The most keepers, and the most retired ones. */
   public static final int MAX_KEEPERS = 9;
@@ -132,9 +135,26 @@ public record Manifest(
     retired = List.copyOf(retired);
   }
 
+  /** Creates the manifest of a topic that is ordered by publisher. */
+  public Manifest(
+      long version,
+      SequencedMap<PeerId, String> keepers,
+      List<PeerId> retired,
+      int copies,
+      int dataCentres,
+      Retention retention,
+      Access access) {
+    this(version, keepers, retired, copies, dataCentres, retention, access, 0);
+  }
+
+  /** Returns whether a leader puts all events into one order. */
+  public boolean isOrdered() {
+    return topicId != 0;
+  }
+
   /** Returns the same rules with another version. */
   public Manifest withVersion(long other) {
-    return new Manifest(other, keepers, retired, copies, dataCentres, retention, access);
+    return new Manifest(other, keepers, retired, copies, dataCentres, retention, access, topicId);
   }
 
   /** Returns the manifest of the topic's dead letters, which its readers publish. */
@@ -146,12 +166,14 @@ public record Manifest(
         copies,
         dataCentres,
         retention,
-        new Access(access.readers, access.readers, access.managers));
+        new Access(access.readers, access.readers, access.managers),
+        topicId);
   }
 
   /** Returns what a client needs to know. */
   public Manifest withoutAccessLists() {
-    return new Manifest(version, keepers, retired, copies, dataCentres, retention, Access.OPEN);
+    return new Manifest(
+        version, keepers, retired, copies, dataCentres, retention, Access.OPEN, topicId);
   }
 
   public boolean isKeeper(PeerId peer) {

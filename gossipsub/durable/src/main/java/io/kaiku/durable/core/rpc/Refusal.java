@@ -36,7 +36,20 @@ public enum Refusal {
       21,
       "the consumer has reached its quota of dead letters; raise max-dead-letters-per-consumer"),
   CLOCK_BEHIND(22, "its clock shows a time whose events have already expired; correct the clock"),
-  READER_LIMIT(23, "a peer has too many consumers and replays of the topic, which delays them");
+  READER_LIMIT(23, "a peer has too many consumers and replays of the topic, which delays them"),
+  NO_LEADER(24, "its group has no leader, which needs a majority of the keepers"),
+  BUSY(25, "it has more events waiting than it can order at the moment"),
+  ID_LIMIT(26, "it remembers too many event IDs; shorten the deduplication windows"),
+  PRODUCER_LIMIT(27, "too many publishers have started in the last half hour"),
+  LOG_LIMIT(28, "its group's log is full, because too few keepers can write to their stores"),
+  TOPIC_LIMIT(29, "it has too many topics"),
+  RULE_UNMET(
+      30,
+      "a majority of its group no longer has the copies or data centres that the topic requires"),
+  NO_OFFSETS(31, "the topic is ordered by publisher, so its events have no offsets"),
+  BEYOND_END(32, "the offset lies beyond the end of the topic"),
+  TOO_LATE(33, "the batch is so old that it no longer knows whether it has stored it"),
+  RECIPIENT_LIMIT(34, "the postbox has too many recipients with recent messages");
 
   private final int code;
   private final String text;
@@ -66,18 +79,34 @@ public enum Refusal {
           NAME_LIMIT,
           CONSUMER_LIMIT,
           READER_LIMIT,
+          ID_LIMIT,
+          PRODUCER_LIMIT,
+          TOPIC_LIMIT,
+          RECIPIENT_LIMIT,
           RESERVED_STATE_LIMIT,
           STATE_LIMIT ->
           TOO_MANY;
       case DEAD_LETTER_QUOTA -> QUOTA;
-      case CLOCK_BEHIND -> EXPIRED;
+      case CLOCK_BEHIND, TOO_LATE -> EXPIRED;
+      case NO_LEADER, BUSY, LOG_LIMIT, RULE_UNMET, NO_OFFSETS, BEYOND_END -> UNKNOWN;
       default -> this;
     };
   }
 
   /** Returns whether sending the same batch again cannot help. */
   public boolean isFinal() {
-    return this == INVALID || this == EXPIRED || this == FUTURE || this == FORK;
+    return this == INVALID || this == EXPIRED || this == FUTURE || this == FORK || this == TOO_LATE;
+  }
+
+  /**
+   * Returns whether a publisher should wait and send the batch again, without reporting a failure.
+   */
+  public boolean isTransient() {
+    return this == NO_LEADER
+        || this == BUSY
+        || this == ID_LIMIT
+        || this == PRODUCER_LIMIT
+        || this == LOG_LIMIT;
   }
 
   /** Returns the reason as a clause about a keeper. */

@@ -21,26 +21,27 @@ public final class SignedBatches {
    * Returns the batches in their order, or null unless all are well-formed, belong to the topic,
    * have an allowed author and carry its signature.
    */
-  public static @Nullable List<Batch> verify(
+  public static @Nullable List<KeptBatch> verify(
       String topic,
       List<Bytes> encoded,
       Predicate<PeerId> isAllowed,
       Predicate<GossipMessage> isSigned) {
-    List<Batch> batches = new ArrayList<>();
+    List<KeptBatch> batches = new ArrayList<>();
     Map<StreamId, List<Batch>> byStream = new LinkedHashMap<>();
     for (Bytes body : encoded) {
-      Batch batch;
+      KeptBatch kept;
       try {
-        batch = GossipMessage.decodeBatch(body).batch();
+        kept = KeptBatch.decode(body);
       } catch (MalformedException e) {
         return null;
       }
+      Batch batch = kept.signed();
       if (!batch.stream().topic().equals(topic)
-          || batch.last() > Batch.MAX_NUMBER
+          || Math.max(batch.last(), kept.last()) > Batch.MAX_NUMBER
           || !isAllowed.test(batch.stream().author())) {
         return null;
       }
-      batches.add(batch);
+      batches.add(kept);
       byStream.computeIfAbsent(batch.stream(), stream -> new ArrayList<>()).add(batch);
     }
     return byStream.values().stream().allMatch(run -> Batch.areAuthentic(run, isSigned))

@@ -15,7 +15,9 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SequencedMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Converts the values that keepers exchange and store from protobuf, and checks their ranges. */
@@ -32,36 +34,56 @@ public final class ValueDecoder {
   }
 
   public static Manifest manifest(Wire.Manifest wire) throws MalformedException {
-    SequencedMap<PeerId, String> keepers = new LinkedHashMap<>();
-    for (Wire.Keeper keeper : wire.getKeepersList()) {
-      keepers.put(
-          PeerId.fromBytes(ProtoBytes.fromByteString(keeper.getPeer())), keeper.getDataCentre());
-    }
     try {
-      var access =
-          new Manifest.Access(
-              wire.hasPublishers() ? peers(wire.getPublishers().getPeersList()) : null,
-              wire.hasReaders() ? peers(wire.getReaders().getPeersList()) : null,
-              wire.hasManagers() ? peers(wire.getManagers().getPeersList()) : null);
       return new Manifest(
           number(wire.getVersion()),
-          keepers,
+          keepers(wire.getKeepersList()),
           peers(wire.getRetiredList()),
           wire.getCopies(),
           wire.getDataCentres(),
-          new Manifest.Retention(
-              wire.getMaxAgeMs(),
-              wire.getMaxBytes(),
-              wire.getDiscardsOldest(),
-              wire.getMaxEventsPerPublisher()),
-          access);
+          retention(wire),
+          access(wire),
+          wire.getTopicId());
     } catch (IllegalArgumentException e) {
       throw new MalformedException("a manifest is invalid: " + e.getMessage(), e);
     }
   }
 
+  static Manifest.Retention retention(Wire.Manifest wire) {
+    return new Manifest.Retention(
+        wire.getMaxAgeMs(),
+        wire.getMaxBytes(),
+        wire.getDiscardsOldest(),
+        wire.getMaxEventsPerPublisher());
+  }
+
+  static Manifest.Access access(Wire.Manifest wire) throws MalformedException {
+    return new Manifest.Access(
+        wire.hasPublishers() ? peers(wire.getPublishers().getPeersList()) : null,
+        wire.hasReaders() ? peers(wire.getReaders().getPeersList()) : null,
+        wire.hasManagers() ? peers(wire.getManagers().getPeersList()) : null);
+  }
+
+  static SequencedMap<PeerId, String> keepers(List<Wire.Keeper> wire) throws MalformedException {
+    SequencedMap<PeerId, String> keepers = new LinkedHashMap<>();
+    for (Wire.Keeper keeper : wire) {
+      keepers.put(peer(keeper.getPeer()), keeper.getDataCentre());
+    }
+    return keepers;
+  }
+
+  public static PeerId peer(ByteString wire) throws MalformedException {
+    return PeerId.fromBytes(ProtoBytes.fromByteString(wire));
+  }
+
   public static List<PeerId> peers(List<ByteString> wire) throws MalformedException {
-    return each(wire, peer -> PeerId.fromBytes(ProtoBytes.fromByteString(peer)));
+    return each(wire, ValueDecoder::peer);
+  }
+
+  static <E extends Enum<E>> Optional<E> constant(Class<E> type, String name) {
+    return Stream.of(type.getEnumConstants())
+        .filter(value -> value.name().equals(name))
+        .findFirst();
   }
 
   public StreamState streamState(Wire.StreamState wire) throws MalformedException {
@@ -124,18 +146,22 @@ public final class ValueDecoder {
         health(wire.getHealth()));
   }
 
+  private static KeeperStatus.Health health(Wire.Health health) {
+    return new KeeperStatus.Health(
+        usage(health.getUsageList()), health.getClockLeadMs(), health.getIgnoredVersion());
+  }
+
   /** Omits the limits that a later release has added. */
-  private static KeeperStatus.Health health(Wire.Health wire) {
+  static List<Limit.Usage> usage(List<Wire.Usage> wire) {
     List<Limit.Usage> known = new ArrayList<>();
-    for (Wire.Usage usage : wire.getUsageList()) {
+    for (Wire.Usage usage : wire) {
       for (Limit limit : Limit.values()) {
         if (Refusal.codeOf(limit.refusal()) == usage.getLimit()) {
           known.add(new Limit.Usage(limit, usage.getUsed(), usage.getMax(), usage.getHolder()));
         }
       }
     }
-    return new KeeperStatus.Health(
-        List.copyOf(known), wire.getClockLeadMs(), wire.getIgnoredVersion());
+    return List.copyOf(known);
   }
 
   Map<StreamId, Long> position(List<Wire.Offsets> wire) throws MalformedException {
@@ -146,7 +172,7 @@ public final class ValueDecoder {
     return position;
   }
 
-  StreamId stream(ByteString wire) throws MalformedException {
+  public StreamId stream(ByteString wire) throws MalformedException {
     Bytes bytes = ProtoBytes.fromByteString(wire);
     if (bytes.size() <= StreamId.EPOCH_BYTES) {
       throw new MalformedException("a stream id has no author");
@@ -194,11 +220,13 @@ public final class ValueDecoder {
     return value;
   }
 
-  interface Conversion<W, V> {
+  /** Decodes one value. */
+  public interface Conversion<W, V> {
     V apply(W wire) throws MalformedException;
   }
 
-  static <W, V> List<V> each(List<W> wire, Conversion<W, V> conversion) throws MalformedException {
+  public static <W, V> List<V> each(List<W> wire, Conversion<W, V> conversion)
+      throws MalformedException {
     List<V> values = new ArrayList<>(wire.size());
     for (W one : wire) {
       values.add(conversion.apply(one));

@@ -19,28 +19,46 @@ public final class ValueEncoder {
   private ValueEncoder() {}
 
   public static Wire.Manifest manifest(Manifest manifest) {
+    return rules(manifest.retention(), manifest.access())
+        .setVersion(manifest.version())
+        .addAllKeepers(keepers(manifest.keepers()))
+        .addAllRetired(peers(manifest.retired()))
+        .setCopies(manifest.copies())
+        .setDataCentres(manifest.dataCentres())
+        .setTopicId(manifest.topicId())
+        .build();
+  }
+
+  static Wire.Manifest.Builder rules(Manifest.Retention retention, Manifest.Access access) {
     var wire =
         Wire.Manifest.newBuilder()
-            .setVersion(manifest.version())
-            .addAllRetired(peers(manifest.retired()))
-            .setCopies(manifest.copies())
-            .setDataCentres(manifest.dataCentres())
-            .setMaxAgeMs(manifest.retention().maxAgeMs())
-            .setMaxBytes(manifest.retention().maxBytes())
-            .setDiscardsOldest(manifest.retention().discardsOldest())
-            .setMaxEventsPerPublisher(manifest.retention().maxEventsPerPublisher());
-    manifest
-        .keepers()
-        .forEach(
-            (peer, dataCentre) ->
-                wire.addKeepers(
-                    Wire.Keeper.newBuilder()
-                        .setPeer(ProtoBytes.toByteString(peer.bytes()))
-                        .setDataCentre(dataCentre)));
-    setList(manifest.access().publishers(), wire::setPublishers);
-    setList(manifest.access().readers(), wire::setReaders);
-    setList(manifest.access().managers(), wire::setManagers);
-    return wire.build();
+            .setMaxAgeMs(retention.maxAgeMs())
+            .setMaxBytes(retention.maxBytes())
+            .setDiscardsOldest(retention.discardsOldest())
+            .setMaxEventsPerPublisher(retention.maxEventsPerPublisher());
+    setList(access.publishers(), wire::setPublishers);
+    setList(access.readers(), wire::setReaders);
+    setList(access.managers(), wire::setManagers);
+    return wire;
+  }
+
+  static List<Wire.Keeper> keepers(Map<PeerId, String> keepers) {
+    return keepers.entrySet().stream()
+        .map(
+            keeper ->
+                Wire.Keeper.newBuilder()
+                    .setPeer(peer(keeper.getKey()))
+                    .setDataCentre(keeper.getValue())
+                    .build())
+        .toList();
+  }
+
+  public static ByteString peer(PeerId peer) {
+    return ProtoBytes.toByteString(peer.bytes());
+  }
+
+  static String problem(String text) {
+    return text.substring(0, Math.min(text.length(), FieldSizes.PROBLEM_CHARS));
   }
 
   /** Sets an access list, unless it allows all peers. */
@@ -51,7 +69,7 @@ public final class ValueEncoder {
   }
 
   public static List<ByteString> peers(List<PeerId> peers) {
-    return peers.stream().map(peer -> ProtoBytes.toByteString(peer.bytes())).toList();
+    return peers.stream().map(ValueEncoder::peer).toList();
   }
 
   public static Wire.StreamState streamState(StreamState state) {
@@ -94,7 +112,7 @@ public final class ValueEncoder {
         .toList();
   }
 
-  static ByteString stream(StreamId stream) {
+  public static ByteString stream(StreamId stream) {
     return ProtoBytes.toByteString(stream.epoch().concat(stream.author().bytes()));
   }
 
@@ -124,19 +142,24 @@ public final class ValueEncoder {
   }
 
   private static Wire.Health health(KeeperStatus.Health health) {
-    var wire =
-        Wire.Health.newBuilder()
-            .setClockLeadMs(health.clockLeadMs())
-            .setIgnoredVersion(health.ignoredVersion());
-    for (Limit.Usage usage : health.usage()) {
-      wire.addUsage(
-          Wire.Usage.newBuilder()
-              .setLimit(Refusal.codeOf(usage.limit().refusal()))
-              .setUsed(usage.used())
-              .setMax(usage.max())
-              .setHolder(usage.holder()));
-    }
-    return wire.build();
+    return Wire.Health.newBuilder()
+        .setClockLeadMs(health.clockLeadMs())
+        .setIgnoredVersion(health.ignoredVersion())
+        .addAllUsage(usage(health.usage()))
+        .build();
+  }
+
+  static List<Wire.Usage> usage(List<Limit.Usage> usage) {
+    return usage.stream()
+        .map(
+            one ->
+                Wire.Usage.newBuilder()
+                    .setLimit(Refusal.codeOf(one.limit().refusal()))
+                    .setUsed(one.used())
+                    .setMax(one.max())
+                    .setHolder(one.holder())
+                    .build())
+        .toList();
   }
 
   static Wire.Report report(KeeperStatus status) {

@@ -2,6 +2,7 @@ package io.kaiku.durable.core.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -55,11 +56,12 @@ class BatchMergerPropertyTest {
       long next = merger.next(stream);
       log.stream()
           .filter(batch -> batch.stream().equals(stream) && batch.first() == next)
-          .forEach(batch -> merger.add(batch, 0));
+          .forEach(batch -> merger.add(KeptBatch.of(batch), 0));
     }
 
     void release(int announced) {
-      merger.release(outstanding(announced), log.subList(0, announced)::contains);
+      merger.release(
+          outstanding(announced), batch -> log.subList(0, announced).contains(batch.signed()));
     }
 
     @Override
@@ -73,8 +75,8 @@ class BatchMergerPropertyTest {
     }
 
     @Override
-    public void onBatch(Batch batch) {
-      delivered.add(batch);
+    public void onBatch(KeptBatch batch) {
+      delivered.add(batch.signed());
       position.put(batch.stream(), batch.last());
     }
 

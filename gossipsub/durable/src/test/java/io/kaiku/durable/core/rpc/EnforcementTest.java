@@ -22,7 +22,15 @@ class EnforcementTest {
         new Envelope(
             "orders",
             new DurableMessage.Description(
-                1, 2, null, 3, Bytes.wrap(new byte[EventStore.ID_BYTES]), null, null, report));
+                1,
+                2,
+                null,
+                3,
+                Bytes.wrap(new byte[EventStore.ID_BYTES]),
+                null,
+                null,
+                report,
+                null));
 
     assertThat(Envelope.decode(sent.encode())).isEqualTo(sent);
     int longestPeerIdBytes = 44;

@@ -1,0 +1,225 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.order.LogCommand;
+import io.kaiku.durable.core.order.LogEntry;
+import io.kaiku.durable.core.order.Ruling;
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.crypto.Sha256;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Passes committed entries through the {@link Sequencer} into the store.
+ *
+ * <p>After a restart, the log begins before the state of the store. Until it has reached that
+ * state, the store keeps its topics, and only compares or completes their records.
+ */
+final class Applier implements Sequencer.Output {
+  /**
+   * The size of the records without space at which it applies no more. Until then, a topic can
+   * still be deleted.
+   */
+  private static final long MAX_UNWRITTEN_BYTES = 16 << 20;
+
+  private final GroupContext context;
+  private final BiConsumer<Batch, Ruling> results;
+  private final List<Bytes> imported = new ArrayList<>();
+
+  /** The records of the last entry, until the store has that entry's catalogue. */
+  private final Deque<KeptBatch> records = new ArrayDeque<>();
+
+  /** Whether the store may not know where some streams end. */
+  private boolean needsEnds;
+
+  private boolean isBlocked;
+
+  Applier(GroupContext context, BiConsumer<Batch, Ruling> results) {
+    this.context = context;
+    this.results = results;
+  }
+
+  boolean canApply() {
+    return context.stop == null
+        && !isBlocked
+        && context.topics.unwrittenBytes() < MAX_UNWRITTEN_BYTES;
+  }
+
+  /** Returns whether all records of the applied entries have been passed to their topics. */
+  boolean hasPassedRecords() {
+    return records.isEmpty();
+  }
+
+  /** Continues with other tables. */
+  void install(Sequencer sequencer) {
+    context.sequencer = sequencer;
+    context.checkpoints.reset();
+    needsEnds = true;
+    settle();
+  }
+
+  void onSnapshot(GroupLog.Snapshot snapshot) throws MalformedException {
+    if (isNew(snapshot.index())) {
+      install(Sequencer.decode(snapshot.tables()));
+      context.checkpoints.onSnapshot(snapshot.index(), snapshot.tables());
+    }
+  }
+
+  /**
+   * Applies an entry of a group's log and returns it, or returns null if it has been applied
+   * before.
+   */
+  @Nullable LogEntry onCommitted(GroupLog.Committed committed) throws MalformedException {
+    if (!isNew(committed.index())) {
+      return null;
+    }
+    LogEntry entry = LogEntry.decode(committed.entry());
+    for (LogCommand command : entry.commands()) {
+      if (context.sequencer == null && command instanceof LogCommand.ImportPart part) {
+        onImport(part);
+      }
+    }
+    if (context.sequencer != null) {
+      apply(context.sequencer, committed.index(), entry);
+    }
+    return entry;
+  }
+
+  private boolean isNew(long index) {
+    return context.sequencer == null || index > context.sequencer.mark().index();
+  }
+
+  private void onImport(LogCommand.ImportPart part) throws MalformedException {
+    if (part.position() == 0) {
+      imported.clear();
+    }
+    if (part.position() != imported.stream().mapToInt(Bytes::size).sum()) {
+      return;
+    }
+    imported.add(part.part());
+    if (part.position() + part.part().size() == part.totalBytes()) {
+      Bytes tables = Bytes.join(imported.toArray(Bytes[]::new));
+      imported.clear();
+      if (Sha256.of(tables).equals(part.digest())) {
+        install(Sequencer.decode(tables));
+      }
+    }
+  }
+
+  void apply(Sequencer sequencer, long index, LogEntry entry) {
+    sequencer.apply(index, entry, this);
+    for (LogCommand command : entry.commands()) {
+      context.checkpoints.onEntry(LogEntry.sizeOf(command));
+    }
+    settle();
+    if (entry.commands().stream().anyMatch(LogCommand.Checkpoint.class::isInstance)) {
+      context.checkpoints.onCheckpoint(sequencer);
+    }
+  }
+
+  @Override
+  public void onRecord(KeptBatch record, long lost) {
+    records.add(record);
+    context.checkpoints.onRecord(record.timeMs());
+    if (lost > 0 && context.leads()) {
+      context.emit(
+          record.stream().topic(),
+          new KeeperEvent.Loss(
+              "the publisher "
+                  + record.signed().stream().author()
+                  + " reports "
+                  + lost
+                  + " acknowledged events that the topic does not have; a keeper's store has"
+                  + " probably been rolled back"));
+    }
+  }
+
+  @Override
+  public void onResult(Batch batch, Ruling ruling) {
+    results.accept(batch, ruling);
+  }
+
+  /** Brings the store to the state of the sequencer, as far as there is space. */
+  void settle() {
+    Sequencer sequencer = context.sequencer;
+    Membership membership = context.membership;
+    if (sequencer == null || context.stop != null) {
+      return;
+    }
+    isBlocked = false;
+    if (sequencer.mark().index() >= membership.mark.index()) {
+      if (!sequencer.hasApplied(membership.mark)) {
+        context.onDiverged("it has applied entries that its group's log no longer has");
+      } else if (sequencer.revision() >= membership.revision
+          && (needsEnds || context.storedRevision != sequencer.revision())) {
+        follow(sequencer);
+      }
+    }
+    while (!isBlocked && context.stop == null && !records.isEmpty()) {
+      // A stream must not become readable before the ends of the earlier ones are known.
+      context.topics.write(records.remove(), membership.isMember() && !needsEnds);
+    }
+  }
+
+  private void follow(Sequencer sequencer) {
+    String clash = context.catalogue.clashWith(sequencer);
+    if (clash != null) {
+      context.stop(
+          "its group has created the topic "
+              + clash
+              + ", under whose name its store has events that are ordered by publisher; back them"
+              + " up, and remove that topic from the stopped store");
+      return;
+    }
+    try {
+      saveRevision(sequencer);
+      context.catalogue.follow(sequencer);
+      if (needsEnds) {
+        context.catalogue.setEnds(sequencer);
+      }
+      needsEnds = false;
+      context.storedRevision = sequencer.revision();
+    } catch (StoreException.Full e) {
+      context.emit(Envelope.GROUP, new KeeperEvent.Full(String.valueOf(e.getMessage())));
+      isBlocked = true;
+    }
+  }
+
+  /** A keeper that has never had an ordered topic leaves its store as release 1.0 can read it. */
+  private void saveRevision(Sequencer sequencer) {
+    Membership membership = context.membership;
+    membership.revision = sequencer.revision();
+    if (context.system.exists() || !sequencer.entries().isEmpty()) {
+      membership.roster = sequencer.roster();
+      membership.hasStoppedCleanly = false;
+      if (membership.isMember()) {
+        membership.mark = sequencer.mark();
+        membership.isReplaced = false;
+      }
+      if (membership.isFounding) {
+        membership.isFounding = false;
+        context.system.saveTwice();
+      } else {
+        context.system.save();
+      }
+    }
+  }
+
+  /** Records how far a member has come, so that it recognises a log that has lost entries. */
+  void saveMark() {
+    if (context.membership.isMember() && !context.mark().equals(context.membership.mark)) {
+      context.membership.mark = context.mark();
+      context.system.save();
+    }
+  }
+}

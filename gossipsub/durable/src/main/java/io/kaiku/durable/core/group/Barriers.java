@@ -1,0 +1,87 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.order.LogCommand;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Delays tasks until this keeper has applied all that was acknowledged before them. It commits an
+ * entry for that, because a deposed leader cannot, whereas it may still answer a read of the log.
+ */
+final class Barriers {
+  /** Further tasks are dropped. Their clients repeat their requests. */
+  private static final int MAX_WAITING = 4_096;
+
+  private static final long RETRY_MS = 1_000;
+
+  private final GroupContext context;
+  private final Proposer proposer;
+
+  /** The tasks that wait for the token, and those that have come after it was chosen. */
+  private final Map<Object, Runnable> current = new LinkedHashMap<>();
+
+  private final Map<Object, Runnable> next = new LinkedHashMap<>();
+  private long token;
+  private long retryMs;
+
+  Barriers(GroupContext context, Proposer proposer) {
+    this.context = context;
+    this.proposer = proposer;
+  }
+
+  /** Runs a task after the next barrier, unless one with an equal key is waiting. */
+  void await(Object key, Runnable task) {
+    if (context.leader != null && next.size() < MAX_WAITING && !current.containsKey(key)) {
+      next.put(key, task);
+    }
+  }
+
+  boolean isAwaited(Object key) {
+    return current.containsKey(key) || next.containsKey(key);
+  }
+
+  /** Proposes a command, unless one with an equal key is on its way. */
+  void proposeOnce(Object key, LogCommand command) {
+    if (!isAwaited(key) && next.size() < MAX_WAITING) {
+      proposer.add(command);
+      await(key, () -> {});
+    }
+  }
+
+  /** Returns the token that the leader should commit, or 0. */
+  long token() {
+    return token;
+  }
+
+  boolean hasUnrequested() {
+    return token == 0 && !next.isEmpty();
+  }
+
+  /**
+   * Requests a barrier if one is needed. Returns whether a pulse must carry a new token to the
+   * leader.
+   */
+  boolean request() {
+    boolean isNew = hasUnrequested();
+    if (isNew) {
+      token = context.random.nextLong() | 1;
+      current.putAll(next);
+      next.clear();
+    }
+    if (token != 0 && context.leads() && (isNew || context.nowMs >= retryMs)) {
+      retryMs = context.nowMs + RETRY_MS;
+      proposer.add(new LogCommand.Barrier(token));
+    }
+    return isNew && !context.leads();
+  }
+
+  void onApplied(long applied) {
+    if (applied == token) {
+      token = 0;
+      List<Runnable> tasks = List.copyOf(current.values());
+      current.clear();
+      tasks.forEach(Runnable::run);
+    }
+  }
+}

@@ -1,0 +1,60 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.GroupStatus;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.id.PeerId;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.function.BiFunction;
+import java.util.function.LongUnaryOperator;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The configuration of a keeper beyond that of its single topics.
+ *
+ * @param others the other keepers that its settings list. Any of them may add it to a group, and if
+ *     there are any, it does not begin a catalogue of its own.
+ * @param configured the topics in its settings, without their dead letters
+ * @param prefixes see {@link GroupStatus}
+ * @param isManager whether a peer may change the catalogue and the group
+ * @param topicConfigs returns the configuration of an ordered topic, or of its dead letters, with a
+ *     manifest
+ * @param clock converts the monotonic time of a step into the time of day
+ * @param logs the replicated logs; {@code whyNoLogs} explains their absence
+ */
+public record CatalogueConfig(
+    PeerId self,
+    String dataCentre,
+    List<PeerId> others,
+    SortedMap<String, Configured> configured,
+    List<String> prefixes,
+    Predicate<PeerId> isManager,
+    BiFunction<String, Manifest, Keeper.Config> topicConfigs,
+    LongUnaryOperator clock,
+    GroupLog.@Nullable Factory logs,
+    String whyNoLogs,
+    Limits limits) {
+  /**
+   * A topic in the settings.
+   *
+   * @param spec applies if the topic is ordered
+   * @param isOrdered whether the topic is ordered if the store does not have it yet
+   */
+  public record Configured(TopicSpec spec, boolean isOrdered) {}
+
+  /**
+   * The limits of a catalogue.
+   *
+   * @param checkpointBytes the size of the entries after which a checkpoint follows; admission
+   *     pauses at four times as much
+   * @param producers see {@link Sequencer#producers}
+   */
+  public record Limits(
+      long checkpointBytes, long checkpointMs, int topics, int ids, int producers) {
+    public static final Limits DEFAULT = new Limits(256 << 20, 600_000, 4_096, 1_000_000, 100_000);
+  }
+}

@@ -1,0 +1,300 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.order.LogCommand;
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.CatalogueReply;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Decides what a request to the catalogue needs, from the present state alone. */
+final class CatalogueRules {
+  /** The most entries in the access lists of all topics, and in those of one reply. */
+  private static final int MAX_LISTED_PEERS = 131_072;
+
+  private static final int MAX_LISTED_PEERS_IN_REPLY = 16_384;
+
+  private final GroupContext context;
+  private final Conversion conversion;
+
+  /** The reply in the present state, and the command that would fulfil the request, or null. */
+  record Decision(CatalogueReply reply, @Nullable LogCommand command) {
+    static Decision of(CatalogueReply.Outcome outcome, String text) {
+      return new Decision(CatalogueReply.of(outcome, text), null);
+    }
+
+    static Decision refused(String text) {
+      return of(CatalogueReply.Outcome.REFUSED, text);
+    }
+
+    static Decision done(List<TopicEntry> topics) {
+      return new Decision(CatalogueReply.done(topics), null);
+    }
+
+    static Decision needs(LogCommand command) {
+      return new Decision(
+          CatalogueReply.of(
+              CatalogueReply.Outcome.UNAVAILABLE, "the change has not been committed yet"),
+          command);
+    }
+  }
+
+  CatalogueRules(GroupContext context, Conversion conversion) {
+    this.context = context;
+    this.conversion = conversion;
+  }
+
+  Decision decide(CatalogueRequest request, Sequencer sequencer) {
+    String name = request.name();
+    TopicEntry entry = sequencer.entries().get(name);
+    return switch (request.kind()) {
+      case LIST -> list(sequencer.entries().tailMap(name, false).values());
+      case FIND -> entry == null ? absent(name) : Decision.done(List.of(entry));
+      case DECLARE ->
+          entry == null ? declare(name, specOf(request), sequencer) : Decision.done(List.of(entry));
+      case CHANGE -> entry == null ? absent(name) : change(entry, request, sequencer);
+      case DELETE -> delete(entry, request);
+      case CONVERT -> convert(entry, request, sequencer);
+      case PLAN -> plan(Objects.requireNonNull(request.plan()), request.version(), sequencer);
+      case STATUS, FOUND, UNKNOWN ->
+          Decision.refused("the keeper does not know this request; upgrade it");
+    };
+  }
+
+  private static TopicSpec specOf(CatalogueRequest request) {
+    return Objects.requireNonNull(request.spec()).withSettingsVersion(0);
+  }
+
+  private static Decision list(Collection<TopicEntry> entries) {
+    List<TopicEntry> page = new ArrayList<>();
+    int peers = 0;
+    for (TopicEntry entry : entries) {
+      if (page.size() == CatalogueReply.MAX_TOPICS || peers >= MAX_LISTED_PEERS_IN_REPLY) {
+        break;
+      }
+      page.add(entry);
+      peers += entry.spec().listedPeers();
+    }
+    return Decision.done(page);
+  }
+
+  /** Returns whether a member has a topic of this name that is ordered by publisher. */
+  boolean isUnordered(String name) {
+    return context.unordered.takenNames().contains(name)
+        || context.contacts.entrySet().stream()
+            .anyMatch(
+                other ->
+                    context.isFellow(other.getKey())
+                        && other.getValue().unordered().contains(name));
+  }
+
+  Decision absent(String name) {
+    return isUnordered(name)
+        ? Decision.of(
+            CatalogueReply.Outcome.UNORDERED,
+            "the topic "
+                + name
+                + " is ordered by publisher, and so is managed in the settings of its keepers")
+        : Decision.of(CatalogueReply.Outcome.NOT_FOUND, "the topic " + name + " does not exist");
+  }
+
+  private Decision declare(String name, TopicSpec spec, Sequencer sequencer) {
+    CatalogueConfig.Configured configured = context.config.configured().get(name);
+    List<String> prefixes = context.config.prefixes();
+    if (configured != null || isUnordered(name)) {
+      return create(name, configured == null ? spec : configured.spec(), sequencer);
+    }
+    if (!prefixes.isEmpty() && prefixes.stream().noneMatch(name::startsWith)) {
+      return Decision.refused(
+          "these keepers create only topics whose names begin with one of " + prefixes);
+    }
+    return isTooShort(spec) ? tooShort() : create(name, spec, sequencer);
+  }
+
+  private static boolean isTooShort(TopicSpec spec) {
+    return spec.retention().maxAgeMs() < TopicSpec.MIN_AGE_MS;
+  }
+
+  private static Decision tooShort() {
+    return Decision.refused("a topic must keep its events for at least an hour");
+  }
+
+  Decision create(String name, TopicSpec spec, Sequencer sequencer) {
+    String objection = TopicEntry.objectionTo(name);
+    if (objection != null) {
+      return Decision.refused(objection);
+    }
+    if (isUnordered(name)) {
+      return absent(name);
+    }
+    if (!sequencer.roster().isFormed()) {
+      return Decision.of(
+          CatalogueReply.Outcome.UNAVAILABLE, "the new group still waits for some of its keepers");
+    }
+    if (sequencer.entries().size() >= context.config.limits().topics()) {
+      return Decision.refused(
+          "these keepers already have "
+              + sequencer.entries().size()
+              + " topics; delete unused ones, or use another keeper group");
+    }
+    if (context.topics.unwrittenBytes() > 0) {
+      return Decision.refused("the disk of the keeper " + context.self + " is full");
+    }
+    return put(0, new TopicEntry(name, 0, 0, spec, TopicEntry.Origin.CREATED), sequencer);
+  }
+
+  Decision put(long expectedVersion, TopicEntry entry, Sequencer sequencer) {
+    TopicSpec spec = entry.spec();
+    String shortfall =
+        GroupPlan.shortfallOf(
+            sequencer.roster().plan().keepers(), spec.copies(), spec.dataCentres());
+    if (shortfall != null) {
+      return Decision.refused(
+          "the topic "
+              + entry.name()
+              + " cannot be ordered by these keepers, because "
+              + shortfall);
+    }
+    if (spec.listedPeers() > 0
+        && spec.listedPeers()
+                + sequencer.entries().values().stream()
+                    .filter(other -> !other.name().equals(entry.name()))
+                    .mapToInt(other -> other.spec().listedPeers())
+                    .sum()
+            > MAX_LISTED_PEERS) {
+      return Decision.refused(
+          "the access lists of all topics can have at most "
+              + MAX_LISTED_PEERS
+              + " entries together");
+    }
+    return Decision.needs(new LogCommand.Put(expectedVersion, entry));
+  }
+
+  private Decision change(TopicEntry entry, CatalogueRequest request, Sequencer sequencer) {
+    TopicSpec spec = specOf(request);
+    if (entry.spec().withSettingsVersion(0).equals(spec)) {
+      return Decision.done(List.of(entry));
+    }
+    Decision objection = objectionToChange(entry, request);
+    if (objection != null) {
+      return objection;
+    }
+    return isTooShort(spec)
+        ? tooShort()
+        : put(entry.version(), new TopicEntry(entry.name(), 0, 0, spec, entry.origin()), sequencer);
+  }
+
+  private Decision delete(@Nullable TopicEntry entry, CatalogueRequest request) {
+    if (entry == null) {
+      return isUnordered(request.name()) ? absent(request.name()) : Decision.done(List.of());
+    }
+    return Objects.requireNonNullElse(
+        objectionToChange(entry, request),
+        Decision.needs(new LogCommand.Delete(entry.version(), entry.name())));
+  }
+
+  private @Nullable Decision objectionToChange(TopicEntry entry, CatalogueRequest request) {
+    if (context.config.configured().containsKey(entry.name())) {
+      return Decision.refused(
+          "the topic "
+              + entry.name()
+              + " is in the settings of its keepers; change it there, or remove it from them to"
+              + " manage it at run time");
+    }
+    return entry.version() == request.version()
+        ? null
+        : Decision.of(
+            CatalogueReply.Outcome.CONFLICT,
+            "the topic " + entry.name() + " has been changed meanwhile");
+  }
+
+  private Decision convert(
+      @Nullable TopicEntry entry, CatalogueRequest request, Sequencer sequencer) {
+    String name = request.name();
+    if (entry != null) {
+      return entry.isOrdered()
+          ? Decision.done(List.of(entry))
+          : Decision.of(
+              CatalogueReply.Outcome.IN_PROGRESS, conversion.progressOf(entry, sequencer.roster()));
+    }
+    CatalogueConfig.Configured configured = context.config.configured().get(name);
+    if (configured == null || !context.unordered.topics().contains(name)) {
+      return isUnordered(name)
+          ? Decision.refused(
+              "all members of the group must keep the topic "
+                  + name
+                  + ", but "
+                  + context.self
+                  + " does not")
+          : absent(name);
+    }
+    String objection = conversion.objectionTo(name, sequencer.roster(), request.isForced());
+    if (objection != null) {
+      return Decision.refused("the topic " + name + " cannot be converted, because " + objection);
+    }
+    // The manifest in effect can be later than the settings.
+    Manifest manifest = context.unordered.manifest(name);
+    TopicSpec settings = configured.spec();
+    var spec =
+        new TopicSpec(
+            manifest.retention(),
+            manifest.access(),
+            settings.copies(),
+            settings.dataCentres(),
+            Math.min(settings.deduplicationMs(), manifest.retention().maxAgeMs()),
+            context.unordered.status(name).health().ignoredVersion() == 0
+                ? settings.settingsVersion()
+                : Math.max(manifest.version(), settings.settingsVersion() + 1));
+    long version =
+        Math.max(
+            manifest.version(),
+            context.unordered.manifest(DeadLetterRecord.topicFor(name)).version());
+    return put(0, new TopicEntry(name, 0, version, spec, TopicEntry.Origin.CONVERTING), sequencer);
+  }
+
+  private Decision plan(GroupPlan plan, long version, Sequencer sequencer) {
+    Roster roster = sequencer.roster();
+    if (plan.equals(roster.plan())) {
+      return Decision.done(List.of());
+    }
+    if (context.isLone()) {
+      return Decision.refused("the keeper is alone; found a group first");
+    }
+    if (roster.version() != version) {
+      return Decision.of(CatalogueReply.Outcome.CONFLICT, "the group has changed meanwhile");
+    }
+    String objection = objectionTo(plan, roster.members().keySet(), sequencer.entries().values());
+    return objection != null
+        ? Decision.refused(objection)
+        : Decision.needs(
+            new LogCommand.SetRoster(
+                version, new Roster(version, roster.members(), plan, roster.isFormed())));
+  }
+
+  /** Returns why a group with some topics cannot have a plan, or null. */
+  static @Nullable String objectionTo(
+      GroupPlan plan, Set<PeerId> members, Collection<TopicEntry> entries) {
+    for (TopicEntry entry : entries) {
+      String shortfall =
+          GroupPlan.shortfallOf(plan.keepers(), entry.spec().copies(), entry.spec().dataCentres());
+      if (shortfall != null) {
+        return "these keepers cannot keep the topic " + entry.name() + ", because " + shortfall;
+      }
+      if (!entry.isOrdered() && !members.containsAll(plan.keepers().keySet())) {
+        return "no keeper can be added while the topic " + entry.name() + " is being converted";
+      }
+    }
+    return null;
+  }
+}

@@ -1,0 +1,267 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.order.LogCommand;
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.CatalogueReply;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.DurableMessage.Forwarded;
+import io.kaiku.durable.core.rpc.DurableMessage.Manage;
+import io.kaiku.durable.core.rpc.DurableMessage.Managed;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.GroupStatus;
+import io.kaiku.durable.core.rpc.Limit;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Pulse;
+import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.id.PeerId;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Answers requests to the catalogue, and puts the topics of the leader's settings into it. The
+ * leader proposes what a request needs, and decides again after a barrier. It thus keeps no
+ * results, and a repeated request finds its change made.
+ */
+final class CatalogueServer {
+  private final GroupContext context;
+  private final Proposer proposer;
+  private final Barriers barriers;
+  private final CatalogueRules rules;
+  private final Reconfiguration reconfiguration;
+
+  private record Caller(PeerId peer, @Nullable PeerId via, long client, long request) {}
+
+  CatalogueServer(
+      GroupContext context,
+      Proposer proposer,
+      Barriers barriers,
+      Conversion conversion,
+      Reconfiguration reconfiguration) {
+    this.context = context;
+    this.proposer = proposer;
+    this.barriers = barriers;
+    this.rules = new CatalogueRules(context, conversion);
+    this.reconfiguration = reconfiguration;
+  }
+
+  void onManage(PeerId from, @Nullable PeerId via, Manage message) {
+    var caller = new Caller(from, via, message.client(), message.request());
+    CatalogueRequest request = message.body();
+    Sequencer sequencer = context.leading();
+    if (request.kind() == CatalogueRequest.Kind.STATUS) {
+      reply(caller, new CatalogueReply(CatalogueReply.Outcome.DONE, "", List.of(), status()));
+    } else if (request.kind() == CatalogueRequest.Kind.FOUND) {
+      reply(
+          caller,
+          context.config.isManager().test(from)
+              ? found(Objects.requireNonNull(request.plan()))
+              : denied(from));
+    } else if (sequencer != null) {
+      LogCommand command = decide(from, request, sequencer).command();
+      if (command != null && !barriers.isAwaited(caller) && proposer.hasRoom()) {
+        proposer.add(command);
+        context.emit(
+            request.name(),
+            new KeeperEvent.Notice(
+                "the manager "
+                    + from
+                    + " requests: "
+                    + request.kind().name().toLowerCase(Locale.ROOT)));
+      }
+      barriers.await(caller, () -> conclude(caller, request));
+    } else if (via == null && context.leader != null && !context.leads()) {
+      context.send(context.leader.peer(), Envelope.GROUP, new Forwarded(from, message));
+    } else if (request.kind() != CatalogueRequest.Kind.CONVERT
+        && !context.membership.isMember()
+        && rules.isUnordered(request.name())) {
+      reply(caller, rules.absent(request.name()).reply());
+    } else {
+      reply(caller, unavailable());
+    }
+  }
+
+  private CatalogueRules.Decision decide(
+      PeerId from, CatalogueRequest request, Sequencer sequencer) {
+    if (context.config.isManager().test(from)) {
+      return rules.decide(request, sequencer);
+    }
+    boolean onlyReads =
+        switch (request.kind()) {
+          case FIND, LIST -> true;
+          case DECLARE ->
+              sequencer.entries().containsKey(request.name())
+                  || rules.isUnordered(request.name())
+                  || context.config.configured().containsKey(request.name());
+          default -> false;
+        };
+    if (!onlyReads) {
+      return new CatalogueRules.Decision(denied(from), null);
+    }
+    CatalogueReply reply = rules.decide(request, sequencer).reply();
+    return new CatalogueRules.Decision(
+        new CatalogueReply(
+            reply.outcome(),
+            reply.text(),
+            reply.topics().stream().map(entry -> redacted(entry, from)).toList(),
+            null),
+        null);
+  }
+
+  private static TopicEntry redacted(TopicEntry entry, PeerId peer) {
+    TopicSpec spec = entry.spec();
+    var access =
+        new Manifest.Access(
+            only(peer, spec.access().publishers()),
+            only(peer, spec.access().readers()),
+            only(peer, spec.access().managers()));
+    return new TopicEntry(
+        entry.name(),
+        entry.id(),
+        entry.version(),
+        new TopicSpec(
+            spec.retention(),
+            access,
+            spec.copies(),
+            spec.dataCentres(),
+            spec.deduplicationMs(),
+            spec.settingsVersion()),
+        entry.origin());
+  }
+
+  private static @Nullable List<PeerId> only(PeerId peer, @Nullable List<PeerId> list) {
+    return list == null ? null : list.stream().filter(peer::equals).toList();
+  }
+
+  private void conclude(Caller caller, CatalogueRequest request) {
+    Sequencer sequencer = context.leading();
+    if (sequencer == null) {
+      reply(caller, unavailable());
+    } else if (context.storedRevision != sequencer.revision()) {
+      reply(
+          caller,
+          CatalogueReply.of(
+              CatalogueReply.Outcome.UNAVAILABLE,
+              "the disk of the keeper " + context.self + " is full"));
+    } else {
+      reply(caller, decide(caller.peer, request, sequencer).reply());
+    }
+  }
+
+  private CatalogueReply found(GroupPlan plan) {
+    Roster roster = context.roster();
+    if (context.membership.isMember() && roster != null && roster.plan().equals(plan)) {
+      return CatalogueReply.done(List.of());
+    }
+    if (context.stop != null || context.topics.unwrittenBytes() > 0) {
+      return unavailable();
+    }
+    String objection =
+        context.config.logs() == null
+            ? "the keeper cannot found a group, because " + context.config.whyNoLogs()
+            : Founding.objectionTo(plan, context);
+    if (objection != null) {
+      return CatalogueReply.of(CatalogueReply.Outcome.REFUSED, objection);
+    }
+    Founding.stopAlone(context);
+    Founding.record(plan, context);
+    proposer.dropAll();
+    context.openLog();
+    return CatalogueReply.done(List.of());
+  }
+
+  private CatalogueReply unavailable() {
+    String problem = context.problem();
+    return CatalogueReply.of(
+        CatalogueReply.Outcome.UNAVAILABLE,
+        problem.isEmpty()
+            ? reconfiguration.progress()
+            : "the keeper " + context.self + " cannot work: " + problem);
+  }
+
+  private static CatalogueReply denied(PeerId peer) {
+    return CatalogueReply.of(
+        CatalogueReply.Outcome.DENIED,
+        "the peer " + peer + " is not among the keepers' kaiku.durable.catalogue.managers");
+  }
+
+  private void reply(Caller caller, CatalogueReply reply) {
+    context.respond(
+        caller.peer, caller.via, Envelope.GROUP, new Managed(caller.client, caller.request, reply));
+  }
+
+  GroupStatus status() {
+    Stream<GroupStatus.Member> others =
+        context.contacts.keySet().stream()
+            .map(context::pulseOf)
+            .filter(Objects::nonNull)
+            .map(Pulse::status);
+    var topics =
+        new Limit.Usage(
+            Limit.TOPICS, context.catalogue.entries().size(), context.config.limits().topics());
+    return new GroupStatus(
+        context.membership.group,
+        context.roster(),
+        context.leader,
+        Stream.concat(Stream.of(context.status()), others)
+            .limit(2L * Manifest.MAX_KEEPERS)
+            .toList(),
+        reconfiguration.progress(),
+        context.config.prefixes(),
+        Stream.concat(context.usage().stream(), Stream.of(topics)).toList());
+  }
+
+  /**
+   * Creates and changes the topics of the settings. In a group, a change needs a higher version,
+   * because the leaders' settings can differ.
+   */
+  void applySettings() {
+    Sequencer sequencer = context.leading();
+    if (sequencer == null) {
+      return;
+    }
+    context
+        .config
+        .configured()
+        .forEach(
+            (name, configured) -> {
+              TopicEntry entry = sequencer.entries().get(name);
+              TopicSpec spec = configured.spec();
+              if (entry == null) {
+                if (configured.isOrdered()) {
+                  carryOut(name, rules.create(name, spec, sequencer));
+                }
+              } else if (entry.isOrdered() && !entry.spec().equals(spec)) {
+                if (spec.settingsVersion()
+                    >= entry.spec().settingsVersion() + (context.isLone() ? 0 : 1)) {
+                  carryOut(
+                      name,
+                      rules.put(
+                          entry.version(),
+                          new TopicEntry(name, 0, 0, spec, entry.origin()),
+                          sequencer));
+                } else {
+                  context.warn(
+                      name,
+                      "its settings are ignored, because they differ from those of version "
+                          + entry.spec().settingsVersion()
+                          + ", which the topic has; give them a higher version");
+                }
+              }
+            });
+  }
+
+  private void carryOut(String name, CatalogueRules.Decision decision) {
+    if (decision.command() != null) {
+      barriers.proposeOnce(name, decision.command());
+    } else if (decision.reply().outcome() == CatalogueReply.Outcome.REFUSED) {
+      context.warn(name, "its settings cannot be applied: " + decision.reply().text());
+    }
+  }
+}

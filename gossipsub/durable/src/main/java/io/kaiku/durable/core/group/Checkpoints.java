@@ -1,0 +1,169 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Limit;
+import io.kaiku.durable.core.rpc.Pulse;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Saves the tables at each checkpoint of the log. A snapshot has no events, so the log may drop
+ * entries only when a majority has synced their records to its stores. The members report that in
+ * their pulses, with a hash of their tables.
+ */
+final class Checkpoints {
+  private static final int MAX_UNCONFIRMED = 4;
+  private static final long RETRY_MS = 5_000;
+
+  private final GroupContext context;
+  private Pulse.Synced synced = Pulse.Synced.NONE;
+  private @Nullable Taken taken;
+  private long retryMs = Long.MIN_VALUE;
+
+  /**
+   * The size of all entries that were applied, and that size at the last checkpoint and at the last
+   * confirmed one.
+   */
+  private long bytes;
+
+  private long takenBytes;
+  private long confirmedBytes;
+  private long takenAgeMs;
+
+  /** The time of the oldest record that no saved checkpoint covers. */
+  private long uncoveredMs = Long.MAX_VALUE;
+
+  private boolean isRequested;
+
+  private record Taken(long index, Bytes tables) {
+    Pulse.Synced synced() {
+      return new Pulse.Synced(index, Sha256.of(tables).slice(0, KeptBatch.HASH_BYTES));
+    }
+  }
+
+  Checkpoints(GroupContext context) {
+    this.context = context;
+  }
+
+  /** Forgets the checkpoints of another log. */
+  void reset() {
+    synced = Pulse.Synced.NONE;
+    taken = null;
+    takenBytes = bytes;
+    confirmedBytes = bytes;
+    uncoveredMs = Long.MAX_VALUE;
+    takenAgeMs = context.sequencer == null ? 0 : context.sequencer.ageMs();
+  }
+
+  Pulse.Synced synced() {
+    return synced;
+  }
+
+  Limit.Usage usage() {
+    return new Limit.Usage(
+        Limit.LOG,
+        bytes - confirmedBytes,
+        MAX_UNCONFIRMED * context.config.limits().checkpointBytes());
+  }
+
+  boolean isDue(long ageMs) {
+    CatalogueConfig.Limits limits = context.config.limits();
+    return context.system.exists()
+        && (isRequested
+            || bytes - takenBytes >= limits.checkpointBytes()
+            || ageMs - takenAgeMs >= limits.checkpointMs());
+  }
+
+  void onEntry(long size) {
+    bytes += size;
+  }
+
+  void onRecord(long timeMs) {
+    uncoveredMs = Math.min(uncoveredMs, timeMs);
+  }
+
+  /** A full disk must not prevent the deletions that would free it. */
+  long deletableBeforeMs(long horizonMs) {
+    if (!context.isLone() || horizonMs <= uncoveredMs || taken != null) {
+      return horizonMs;
+    }
+    isRequested = true;
+    return uncoveredMs;
+  }
+
+  void onCheckpoint(Sequencer sequencer) {
+    taken = new Taken(sequencer.mark().index(), sequencer.encode());
+    takenBytes = bytes;
+    takenAgeMs = sequencer.ageMs();
+    uncoveredMs = Long.MAX_VALUE;
+    isRequested = false;
+  }
+
+  /**
+   * A snapshot exists only because a majority has confirmed it, so a member that has one may
+   * confirm it too.
+   */
+  void onSnapshot(long index, Bytes tables) {
+    reset();
+    synced = new Taken(index, tables).synced();
+  }
+
+  /**
+   * Saves the latest checkpoint when that is possible, and passes it to the log when it is
+   * confirmed.
+   */
+  void advance() {
+    Taken latest = taken;
+    if (latest == null || (synced.index() != latest.index && !save(latest))) {
+      return;
+    }
+    GroupLog log = context.log;
+    if (log == null || isMajority(synced::equals)) {
+      if (log != null) {
+        log.saveSnapshot(latest.index, latest.tables);
+      }
+      confirmedBytes = takenBytes;
+      taken = null;
+    } else if (isMajority(other -> other.index() == latest.index && !other.equals(synced))) {
+      context.onDiverged("its tables differ from those of the other keepers");
+    }
+  }
+
+  private boolean save(Taken latest) {
+    if (context.topics.unwrittenBytes() > 0
+        || context.nowMs < retryMs
+        || context.storedRevision == 0
+        || context.storedRevision != context.membership.revision) {
+      return false;
+    }
+    try {
+      context.topics.syncAll();
+      context.system.checkpoint(latest.tables);
+    } catch (StoreException.Full e) {
+      context.emit(Envelope.GROUP, new KeeperEvent.Full(String.valueOf(e.getMessage())));
+      retryMs = context.nowMs + RETRY_MS;
+      return false;
+    }
+    synced = latest.synced();
+    return true;
+  }
+
+  private boolean isMajority(Predicate<Pulse.Synced> condition) {
+    int votes = 0;
+    for (GroupLog.Voter voter : context.voters) {
+      Pulse pulse = context.hears(voter.peer()) ? context.pulseOf(voter.peer()) : null;
+      if (voter.peer().equals(context.self)
+          ? condition.test(synced)
+          : pulse != null && condition.test(pulse.synced())) {
+        votes++;
+      }
+    }
+    return votes > context.voters.size() / 2;
+  }
+}

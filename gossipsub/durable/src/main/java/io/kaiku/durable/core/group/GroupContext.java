@@ -1,0 +1,366 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.keeper.GroupView;
+import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.keeper.OrderedTopics;
+import io.kaiku.durable.core.keeper.StoredCatalogue;
+import io.kaiku.durable.core.keeper.StoredTopic;
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.order.TopicTables;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Forwarded;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.GroupStatus;
+import io.kaiku.durable.core.rpc.Leadership;
+import io.kaiku.durable.core.rpc.Limit;
+import io.kaiku.durable.core.rpc.Mark;
+import io.kaiku.durable.core.rpc.Pulse;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Outbox;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/** What the parts of a {@link KeeperPeer} share. */
+final class GroupContext implements GroupView {
+  /** How long a keeper counts as present after its last pulse. */
+  private static final long SILENCE_MS = 3_000;
+
+  private static final long REPEAT_MS = 600_000;
+
+  final CatalogueConfig config;
+  final PeerId self;
+  final EventStore store;
+  final Bytes storeId;
+  final RandomGenerator random;
+  final SystemTopic system;
+  final Membership membership;
+  final KeeperHost unordered;
+  final OrderedTopics topics;
+  final StoredCatalogue catalogue;
+  final Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out = new Outbox<>();
+  final Map<PeerId, Contact> contacts = new TreeMap<>();
+  final Checkpoints checkpoints = new Checkpoints(this);
+
+  /** Null until it has the first tables of its group. */
+  @Nullable Sequencer sequencer;
+
+  /** Null unless it is a working member of a group. */
+  @Nullable GroupLog log;
+
+  @Nullable Leadership leader;
+  List<GroupLog.Voter> voters = List.of();
+
+  /** The revision of the catalogue that the store has completely. */
+  long storedRevision;
+
+  /** Why it has stopped serving its ordered topics, or null. */
+  @Nullable String stop;
+
+  boolean isRemoved;
+  long nowMs;
+  long clockMs;
+
+  private final Map<String, Long> warnedMs = new HashMap<>();
+
+  /** The last pulse of another keeper, and the topics that it has said are ordered by publisher. */
+  record Contact(Pulse pulse, long heardMs, List<String> unordered) {}
+
+  /** Opens all topics of a store. Those in the settings keep the order that they have there. */
+  GroupContext(
+      List<Keeper.Config> configured,
+      CatalogueConfig config,
+      EventStore store,
+      RandomGenerator random,
+      long nowMs) {
+    this.config = config;
+    this.self = config.self();
+    this.store = store;
+    this.storeId = store.id();
+    this.random = random;
+    this.nowMs = nowMs;
+    this.clockMs = config.clock().applyAsLong(nowMs);
+    this.system = new SystemTopic(store);
+    this.membership = system.membership;
+    Sequencer checkpoint = system.readSequencer();
+    Map<String, TopicEntry> stored =
+        StoredCatalogue.read(
+            store, checkpoint == null ? Collections.emptyMap() : checkpoint.entries());
+    stored
+        .values()
+        .forEach(entry -> membership.revision = Math.max(membership.revision, entry.version()));
+    Set<String> present = new HashSet<>(store.topics());
+    this.unordered =
+        new KeeperHost(
+            configured.stream()
+                .filter(
+                    topic -> isUnordered(DeadLetterRecord.originOf(topic.topic()), stored, present))
+                .toList(),
+            store,
+            random,
+            nowMs);
+    this.topics = new OrderedTopics(unordered, this, config.topicConfigs(), random, nowMs, out);
+    GroupPlan alone = GroupPlan.of(self, config.dataCentre());
+    this.catalogue =
+        new StoredCatalogue(
+            topics,
+            stored,
+            Objects.requireNonNullElse(
+                membership.roster, new Roster(0, alone.keepers(), alone, true)));
+  }
+
+  private boolean isUnordered(String name, Map<String, TopicEntry> stored, Set<String> present) {
+    TopicEntry entry = stored.get(name);
+    if (entry != null) {
+      return !entry.isOrdered();
+    }
+    CatalogueConfig.Configured settings = config.configured().get(name);
+    if (settings == null || !settings.isOrdered()) {
+      return true;
+    }
+    boolean isStored = present.contains(name) && StoredTopic.read(store, name).isUsed();
+    if (isStored) {
+      warn(
+          name,
+          "it stays ordered by publisher, as it is stored, although the settings have order ="
+              + " topic; convert it with kaiku topics convert");
+    }
+    return isStored;
+  }
+
+  void beginStep(long stepMs) {
+    nowMs = stepMs;
+    clockMs = config.clock().applyAsLong(stepMs);
+    topics.beginStep(stepMs);
+  }
+
+  boolean isLone() {
+    return !membership.isMember() && sequencer != null;
+  }
+
+  boolean leads() {
+    return leader != null && leader.peer().equals(self);
+  }
+
+  /** Returns the sequencer if this keeper leads and has tables, and otherwise null. */
+  @Nullable Sequencer leading() {
+    return leads() ? sequencer : null;
+  }
+
+  /** Returns the latest roster that it knows. */
+  @Nullable Roster roster() {
+    return sequencer != null && sequencer.revision() >= membership.revision
+        ? sequencer.roster()
+        : membership.roster;
+  }
+
+  /** Returns the last entry that it has ever applied. */
+  Mark mark() {
+    return sequencer != null && sequencer.mark().index() > membership.mark.index()
+        ? sequencer.mark()
+        : membership.mark;
+  }
+
+  /** Returns whether a peer is another keeper of its group, or is to become one. */
+  boolean isFellow(PeerId peer) {
+    Roster roster = roster();
+    return !peer.equals(self)
+        && ((roster != null && roster.names(peer))
+            || voters.stream().anyMatch(voter -> voter.peer().equals(peer)));
+  }
+
+  /** Returns the pulse of a keeper that is present, or null. */
+  @Nullable Pulse pulseOf(PeerId keeper) {
+    Contact contact = contacts.get(keeper);
+    return contact != null && nowMs - contact.heardMs <= SILENCE_MS ? contact.pulse : null;
+  }
+
+  /** Returns the status of a member that is present, or null. */
+  GroupStatus.@Nullable Member statusOf(PeerId keeper) {
+    if (keeper.equals(self)) {
+      return status();
+    }
+    return hears(keeper) ? Objects.requireNonNull(pulseOf(keeper)).status() : null;
+  }
+
+  GroupStatus.Member status() {
+    return new GroupStatus.Member(
+        self, config.dataCentre(), mark(), storedRevision, topics.lagging(), problem());
+  }
+
+  /** Returns why it cannot do its work, or an empty string. */
+  String problem() {
+    if (stop != null) {
+      return stop;
+    }
+    if (isRemoved) {
+      return "it has been removed from its group";
+    }
+    if (topics.unwrittenBytes() > 0) {
+      return Refusal.DISK_FULL.text();
+    }
+    if (log == null) {
+      return config.logs() == null && !isLone() ? config.whyNoLogs() : "";
+    }
+    return log.failure().orElse("");
+  }
+
+  @Override
+  public @Nullable Leadership leader() {
+    return leader;
+  }
+
+  @Override
+  public boolean hears(PeerId keeper) {
+    Pulse pulse = pulseOf(keeper);
+    return pulse != null
+        && membership.isMember()
+        && pulse.group().equals(membership.group)
+        && pulse.replica() != 0;
+  }
+
+  @Override
+  public long agreedClockMs() {
+    Roster roster = roster();
+    List<Long> clocks = clocks();
+    int spare = roster == null ? -1 : clocks.size() - GroupPlan.copiesOf(roster.members());
+    // A keeper that is behind may not know yet that a retention has been raised.
+    boolean isCurrent =
+        leader != null
+            && storedRevision > 0
+            && contacts.keySet().stream()
+                .filter(this::hears)
+                .map(this::pulseOf)
+                .allMatch(
+                    pulse -> Objects.requireNonNull(pulse).status().revision() <= storedRevision);
+    return spare < 0 || !isCurrent ? 0 : clocks.get(spare);
+  }
+
+  /** Returns the median of the members' clocks. The time of the log breaks a tie. */
+  long medianClockMs() {
+    List<Long> clocks = clocks();
+    return Math.clamp(
+        sequencer == null ? 0 : sequencer.timeMs(),
+        clocks.get((clocks.size() - 1) / 2),
+        clocks.get(clocks.size() / 2));
+  }
+
+  private List<Long> clocks() {
+    Roster roster = roster();
+    List<Long> clocks = new ArrayList<>(List.of(clockMs));
+    contacts.forEach(
+        (keeper, contact) -> {
+          if (roster != null && roster.members().containsKey(keeper) && hears(keeper)) {
+            clocks.add(contact.pulse.clockMs() + nowMs - contact.heardMs);
+          }
+        });
+    clocks.sort(null);
+    return clocks;
+  }
+
+  @Override
+  public @Nullable TopicTables tablesOf(String topic) {
+    return sequencer == null ? null : sequencer.tablesOf(topic);
+  }
+
+  @Override
+  public long deletableBeforeMs(long horizonMs) {
+    // Until the ends of the streams are known, a deletion could not record what has expired.
+    return storedRevision == 0 ? 0 : checkpoints.deletableBeforeMs(horizonMs);
+  }
+
+  @Override
+  public List<Limit.Usage> usage() {
+    CatalogueConfig.Limits limits = config.limits();
+    return sequencer == null
+        ? List.of()
+        : List.of(
+            new Limit.Usage(Limit.EVENT_IDS, sequencer.ids(), limits.ids()),
+            new Limit.Usage(Limit.PRODUCERS, sequencer.producers(), limits.producers()),
+            checkpoints.usage());
+  }
+
+  @Override
+  public void onDiverged(String evidence) {
+    if (membership.divergence.isEmpty()) {
+      membership.divergence =
+          "it has stopped serving its ordered topics, because "
+              + evidence
+              + ". It may have the only copy of acknowledged events. To read them, recover a copy"
+              + " of its data directory with kaiku group force, away from the network. Then start"
+              + " it with an empty store";
+      stop(membership.divergence);
+      emit(Envelope.GROUP, new KeeperEvent.Loss(membership.divergence));
+      system.saveTwice();
+    }
+  }
+
+  /** Ends the service of the ordered topics, and leaves the log. */
+  void stop(String cause) {
+    stop = stop == null ? cause : stop;
+    leader = null;
+    topics.halt(Refusal.STORE_FAILED);
+    if (log != null) {
+      log.close();
+      log = null;
+    }
+  }
+
+  /** Opens the log of the group that the membership names. */
+  void openLog() {
+    sequencer = null;
+    leader = null;
+    storedRevision = 0;
+    checkpoints.reset();
+    GroupLog.Factory logs = config.logs();
+    if (logs == null) {
+      throw new IllegalArgumentException(
+          "this keeper is a member of a keeper group, but " + config.whyNoLogs());
+    }
+    log = logs.open(membership.group, membership.isFounding, membership.mark.index());
+  }
+
+  void send(PeerId to, String topic, DurableMessage message) {
+    out.send(to, new Envelope(topic, message));
+  }
+
+  /**
+   * Sends a response to a client, through the keeper that has forwarded its request if there is
+   * one.
+   */
+  void respond(PeerId client, @Nullable PeerId via, String topic, DurableMessage response) {
+    send(
+        via == null ? client : via,
+        topic,
+        via == null ? response : new Forwarded(client, response));
+  }
+
+  void emit(String topic, KeeperEvent event) {
+    out.emit(new KeeperHost.Event(topic, event));
+  }
+
+  /** Emits a warning, unless it has recently done so. */
+  void warn(String topic, String text) {
+    warnedMs.values().removeIf(timeMs -> nowMs - timeMs >= REPEAT_MS);
+    if (warnedMs.putIfAbsent(topic + text, nowMs) == null) {
+      emit(topic, new KeeperEvent.Warning(text));
+    }
+  }
+}

@@ -1,0 +1,502 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.keeper.OrderedTopics;
+import io.kaiku.durable.core.order.LogCommand;
+import io.kaiku.durable.core.order.LogEntry;
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Announce;
+import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.DurableMessage.Forwarded;
+import io.kaiku.durable.core.rpc.DurableMessage.Locate;
+import io.kaiku.durable.core.rpc.DurableMessage.Manage;
+import io.kaiku.durable.core.rpc.DurableMessage.Managed;
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
+import io.kaiku.durable.core.rpc.DurableMessage.Refused;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.GroupStatus;
+import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.Leadership;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Pulse;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.machine.Out;
+import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.machine.PeerLink;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * All that a peer does as a keeper: its topics of both orders, its catalogue, and its part in a
+ * group.
+ *
+ * <p>It works in <em>rounds</em>. A lone keeper applies the commands that have arrived as one
+ * entry, syncs its store and acknowledges. A member applies what its log has committed,
+ * acknowledges, and proposes what has arrived. It calls its store directly, so it must run on a
+ * thread that may block.
+ */
+public final class KeeperPeer
+    implements Machine<KeeperPeer.Command, Envelope, KeeperHost.Timer, KeeperHost.Event> {
+  /**
+   * The most bytes of entries that one round applies, so that a long replay does not hold up
+   * readers and leases.
+   */
+  private static final int ROUND_BYTES = 4 << 20;
+
+  private static final long UPKEEP_MS = 1_000;
+
+  /** How long the group may wait for something before the operator is warned. */
+  private static final long PATIENCE_MS = 30_000;
+
+  private final GroupContext context;
+  private final Proposer proposer;
+  private final Barriers barriers;
+  private final Admission admission;
+  private final Applier applier;
+  private final Pulses pulses;
+  private final Conversion conversion;
+  private final Reconfiguration reconfiguration;
+  private final CatalogueServer server;
+  private long roundDueMs = Long.MAX_VALUE;
+  private long upkeepDueMs = Long.MIN_VALUE;
+  private String trouble = "";
+  private long troubleSinceMs;
+  private boolean hasFailed;
+
+  /** An input from the actor. */
+  public enum Command {
+    /** Starts the timers. It must be the first input. */
+    START,
+    /** Reports that the {@link GroupLog} has events. */
+    WAKE
+  }
+
+  /**
+   * Opens the topics of a store, and recovers a lone keeper's tables or opens a member's log.
+   * {@link #close} or {@link #abort} must follow.
+   *
+   * @param topics the topics in the settings and their dead letters, as they are kept if they are
+   *     ordered by publisher
+   * @throws IllegalArgumentException if a manifest cannot follow the stored one, or a member has no
+   *     logs
+   * @throws StoreException if the store fails
+   */
+  public KeeperPeer(
+      List<Keeper.Config> topics,
+      CatalogueConfig config,
+      EventStore store,
+      RandomGenerator random,
+      long nowMs) {
+    context = new GroupContext(topics, config, store, random, nowMs);
+    proposer = new Proposer(context);
+    barriers = new Barriers(context, proposer);
+    admission = new Admission(context, proposer);
+    applier = new Applier(context, admission::onResult);
+    pulses = new Pulses(context, proposer, barriers);
+    conversion = new Conversion(context, barriers);
+    reconfiguration = new Reconfiguration(context, barriers);
+    server = new CatalogueServer(context, proposer, barriers, conversion, reconfiguration);
+    Membership membership = context.membership;
+    if (!membership.divergence.isEmpty()) {
+      context.stop(membership.divergence);
+      context.emit(Envelope.GROUP, new KeeperEvent.Loss(membership.divergence));
+    } else if (membership.isMember()) {
+      context.openLog();
+    } else if (membership.roster != null || config.others().isEmpty()) {
+      startAlone();
+    }
+    updateHalt();
+  }
+
+  private void startAlone() {
+    context.leader = new Leadership(context.self, 0);
+    applier.install(TableRecovery.recover(context));
+    proposer.onLeaderChanged();
+    server.applySettings();
+    if (context.system.exists() || !proposer.isIdle()) {
+      proposer.add(new LogCommand.Checkpoint());
+    }
+    round();
+    // The checkpoint has recorded that the streams are closed.
+    context.membership.isReplaced &= context.checkpoints.synced().index() == 0;
+  }
+
+  @Override
+  public void handle(
+      In<Command, Envelope, KeeperHost.Timer> in,
+      long nowMs,
+      Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out) {
+    context.beginStep(nowMs);
+    try {
+      dispatch(in);
+    } catch (StoreException.Full e) {
+      context.emit(Envelope.GROUP, new KeeperEvent.Full(String.valueOf(e.getMessage())));
+    } catch (StoreException.Failed e) {
+      context.emit(Envelope.GROUP, new KeeperEvent.Failed(String.valueOf(e.getMessage())));
+    }
+    context.out.drain(
+        effect -> {
+          switch (effect) {
+            case Out.Send(PeerId to, Envelope message) -> out.send(to, message);
+            case Out.After(long delayMs, KeeperHost.Timer timer) -> out.after(delayMs, timer);
+            case Out.Dial(PeerId peer) -> out.dial(peer);
+            case Out.Emit(KeeperHost.Event event) -> {
+              if (event.event() instanceof KeeperEvent.Failed) {
+                abort();
+              }
+              out.emit(event);
+            }
+            default -> throw new IllegalStateException("unexpected effect of a keeper: " + effect);
+          }
+        });
+  }
+
+  private void dispatch(In<Command, Envelope, KeeperHost.Timer> in) {
+    switch (in) {
+      case In.Do(Command command) when command == Command.WAKE -> round();
+      case In.Do(Command start) -> {
+        stepUnordered(new In.Do<>(new Keeper.Start()));
+        tick();
+      }
+      case In.Fired(KeeperHost.Timer timer) -> onTimer(timer);
+      case In.Received(PeerId from, Envelope(String topic, DurableMessage message)) ->
+          onMessage(topic, from, message);
+      case In.PeerUp(PeerId peer, PeerLink link) -> {
+        stepUnordered(new In.PeerUp<>(peer, link));
+        if (context.isFellow(peer)) {
+          context.topics.onConnection(new In.PeerUp<>(peer, link));
+        }
+      }
+      case In.PeerDown(PeerId peer) -> {
+        stepUnordered(new In.PeerDown<>(peer));
+        context.topics.onConnection(new In.PeerDown<>(peer));
+      }
+      default -> {}
+    }
+  }
+
+  private void stepUnordered(In<Keeper.Start, Envelope, KeeperHost.Timer> in) {
+    context.unordered.handle(in, context.nowMs, context.out);
+  }
+
+  private void onTimer(KeeperHost.Timer timer) {
+    boolean isSync = timer.timer() == Keeper.Timer.SYNC;
+    if (timer.topic().equals(Envelope.GROUP)) {
+      if (isSync) {
+        roundDueMs = Long.MAX_VALUE;
+        round();
+      } else {
+        tick();
+      }
+    } else if (isSync && context.topics.has(timer.topic())) {
+      context.topics.onSync(timer.topic());
+    } else {
+      stepUnordered(new In.Fired<>(timer));
+    }
+  }
+
+  private void onMessage(String topic, PeerId from, DurableMessage message) {
+    boolean isOrdered = context.topics.has(topic);
+    switch (message) {
+      case Forwarded(PeerId client, DurableMessage inner) -> {
+        if (context.isFellow(from)) {
+          onForwarded(topic, client, from, inner);
+        }
+      }
+      case Announce(Pulse pulse) -> pulses.onPulse(from, pulse);
+      case Manage request -> server.onManage(from, null, request);
+      case Append request when isOrdered -> admission.onAppend(topic, from, null, request);
+      case Locate request when isOrdered && request.start().needsEnd() && context.log != null ->
+          barriers.await(List.of(topic, from, request), () -> deliver(topic, from, request));
+      default -> {
+        deliver(topic, from, message);
+        return;
+      }
+    }
+    scheduleRound(0);
+  }
+
+  private void deliver(String topic, PeerId from, DurableMessage message) {
+    if (context.topics.has(topic)) {
+      context.topics.onMessage(topic, from, message);
+    } else if (message instanceof Read poll
+        && poll.replica()
+        && context.isFellow(from)
+        && !context.unordered.topics().contains(topic)) {
+      context.send(from, topic, new Refused(poll.client(), poll.request(), Refusal.NOT_KEPT));
+    } else {
+      stepUnordered(new In.Received<>(from, new Envelope(topic, message)));
+    }
+  }
+
+  private void onForwarded(String topic, PeerId client, PeerId keeper, DurableMessage message) {
+    switch (message) {
+      case Append request when context.topics.has(topic) ->
+          admission.onAppend(topic, client, keeper, request);
+      case Manage request -> server.onManage(client, keeper, request);
+      case Ack response -> context.send(client, topic, response);
+      case Managed response -> context.send(client, topic, response);
+      default -> {}
+    }
+  }
+
+  private void scheduleRound(long delayMs) {
+    if (context.nowMs + delayMs < roundDueMs) {
+      roundDueMs = context.nowMs + delayMs;
+      context.out.after(delayMs, new KeeperHost.Timer(Envelope.GROUP, Keeper.Timer.SYNC));
+    }
+  }
+
+  private void tick() {
+    context.out.after(
+        OrderedTopics.TICK_MS, new KeeperHost.Timer(Envelope.GROUP, Keeper.Timer.TICK));
+    updateHalt();
+    pulses.tick();
+    if (hasFailed) {
+      return;
+    }
+    applier.settle();
+    context.topics.tick();
+    if (context.isLone()) {
+      context.topics.syncWritten();
+    }
+    reconfiguration.tick();
+    conversion.tick();
+    scheduleRound(0);
+    if (context.nowMs >= upkeepDueMs) {
+      upkeepDueMs = context.nowMs + UPKEEP_MS;
+      upkeep();
+    }
+  }
+
+  /**
+   * A keeper that does not know its group must not pass for the only keeper of the topics that it
+   * has.
+   */
+  private void updateHalt() {
+    if (context.stop == null) {
+      context.topics.halt(context.isRemoved || context.roster() == null ? Refusal.RETIRED : null);
+    }
+  }
+
+  private void upkeep() {
+    context.store.sync(List.of()); // This keeps the session of a database alive.
+    server.applySettings();
+    Sequencer sequencer = context.leading();
+    if (sequencer != null
+        && sequencer.ids() > 0
+        && proposer.ageMs() - sequencer.ageMs() >= UPKEEP_MS) {
+      proposer.add(new LogCommand.Barrier(0)); // Event IDs expire only with an entry.
+    }
+    reportTrouble();
+    if (context.log != null) {
+      context.topics.flushWritten();
+      applier.saveMark();
+    }
+  }
+
+  private void reportTrouble() {
+    String current =
+        problem()
+            .orElseGet(
+                () ->
+                    context.leads() || (context.leader == null && needsCatalogue())
+                        ? reconfiguration.progress()
+                        : "");
+    if (!current.equals(trouble)) {
+      trouble = current;
+      troubleSinceMs = context.nowMs;
+    }
+    if (!trouble.isEmpty()
+        && (context.stop != null || context.nowMs - troubleSinceMs >= PATIENCE_MS)) {
+      context.warn(Envelope.GROUP, trouble);
+    }
+  }
+
+  private boolean needsCatalogue() {
+    return context.system.exists()
+        || context.unordered.topics().isEmpty()
+        || !context.unordered.topics().containsAll(context.config.configured().keySet());
+  }
+
+  private void round() {
+    if (context.log != null) {
+      applyCommitted(context.log);
+    }
+    if (context.stop != null) {
+      return;
+    }
+    if (context.leading() != null && context.checkpoints.isDue(proposer.ageMs())) {
+      barriers.proposeOnce(LogCommand.Checkpoint.class, new LogCommand.Checkpoint());
+    }
+    if (barriers.request() && context.leader != null) {
+      pulses.send(context.leader.peer());
+    }
+    if (context.isLone()) {
+      commitAlone(Objects.requireNonNull(context.sequencer));
+    } else if (context.log != null && context.leader != null && context.leads()) {
+      if (context.sequencer == null && context.membership.isFounding && proposer.isIdle()) {
+        Founding.proposeTables(context, proposer);
+      }
+      long pauseMs = proposer.propose(context.log, context.leader.term());
+      if (pauseMs > 0) {
+        scheduleRound(pauseMs);
+      }
+    }
+    if (context.stop == null && applier.hasPassedRecords()) {
+      admission.acknowledge();
+      context.checkpoints.advance();
+    }
+  }
+
+  private void commitAlone(Sequencer sequencer) {
+    LogEntry entry = proposer.takeAll();
+    if (entry != null) {
+      applier.apply(sequencer, sequencer.mark().index() + 1, entry);
+      context.topics.syncWritten();
+      passBarriers(entry);
+    }
+  }
+
+  private void applyCommitted(GroupLog log) {
+    int bytes = 0;
+    try {
+      for (GroupLog.Event event;
+          bytes < ROUND_BYTES && applier.canApply() && (event = log.poll()) != null; ) {
+        onLogEvent(event);
+        bytes += event instanceof GroupLog.Committed committed ? committed.entry().size() : 0;
+      }
+    } catch (MalformedException e) {
+      context.stop("it cannot apply its group's log: " + e.getMessage());
+    }
+    if (bytes >= ROUND_BYTES) {
+      scheduleRound(0);
+    }
+  }
+
+  private void onLogEvent(GroupLog.Event event) throws MalformedException {
+    switch (event) {
+      case GroupLog.Committed committed -> {
+        boolean hadTables = context.sequencer != null;
+        LogEntry entry = applier.onCommitted(committed);
+        if (entry != null) {
+          proposer.onCommitted(entry);
+          passBarriers(entry);
+        }
+        if (!hadTables && context.sequencer != null) {
+          proposer.onLeaderChanged();
+        }
+      }
+      case GroupLog.Snapshot snapshot -> applier.onSnapshot(snapshot);
+      case GroupLog.Voters(List<GroupLog.Voter> voters) -> context.voters = voters;
+      case GroupLog.Dropped() -> proposer.dropAll();
+      case GroupLog.Leader change ->
+          onLeader(change.peer() == null ? null : new Leadership(change.peer(), change.term()));
+    }
+  }
+
+  private void onLeader(@Nullable Leadership leader) {
+    if (!Objects.equals(leader, context.leader)) {
+      context.leader = leader;
+      proposer.onLeaderChanged();
+      if (leader != null) {
+        context.emit(
+            Envelope.GROUP,
+            new KeeperEvent.Notice(
+                (context.leads() ? "it" : leader.peer())
+                    + " leads the keeper group in term "
+                    + leader.term()));
+        barriers.await(leader, this::checkMark);
+      }
+    }
+  }
+
+  /**
+   * After a barrier, a log that has lost nothing has passed all that this member has ever applied.
+   */
+  private void checkMark() {
+    if (context.sequencer != null && !context.sequencer.hasApplied(context.membership.mark)) {
+      context.onDiverged("it has applied entries that its group's log no longer has");
+    }
+  }
+
+  private void passBarriers(LogEntry entry) {
+    for (LogCommand command : entry.commands()) {
+      if (command instanceof LogCommand.Barrier(long token) && applier.hasPassedRecords()) {
+        barriers.onApplied(token);
+      }
+    }
+    if (barriers.hasUnrequested()) {
+      scheduleRound(0);
+    }
+  }
+
+  /** Returns all topics that it keeps now, including those of their dead letters. */
+  public List<String> topics() {
+    return Stream.concat(context.unordered.topics().stream(), context.topics.names().stream())
+        .toList();
+  }
+
+  public boolean keeps(String topic) {
+    return context.topics.has(topic) || context.unordered.topics().contains(topic);
+  }
+
+  /** Returns the state of a topic that it keeps; see {@link Keeper#status}. */
+  public KeeperStatus status(String topic) {
+    return context.topics.has(topic)
+        ? context.topics.status(topic)
+        : context.unordered.status(topic);
+  }
+
+  /** Returns the manifest of a topic that it keeps. */
+  public Manifest manifest(String topic) {
+    return context.topics.has(topic)
+        ? context.topics.manifest(topic)
+        : context.unordered.manifest(topic);
+  }
+
+  public GroupStatus groupStatus() {
+    return server.status();
+  }
+
+  /** Returns why it cannot serve its ordered topics. */
+  public Optional<String> problem() {
+    return Optional.of(context.problem()).filter(text -> !text.isEmpty() && needsCatalogue());
+  }
+
+  /** Leaves the log, and saves what makes the next start quick. It does not close the store. */
+  public void close() {
+    try {
+      if (context.stop == null && context.isLone()) {
+        Founding.stopAlone(context);
+      } else if (context.stop == null) {
+        context.topics.syncAll();
+        applier.saveMark();
+      }
+    } finally {
+      abort();
+    }
+  }
+
+  /**
+   * Leaves the log without using the store, as is necessary after a step has thrown an exception.
+   */
+  public void abort() {
+    hasFailed = true;
+    context.stop(Refusal.STORE_FAILED.text());
+  }
+}

@@ -1,0 +1,87 @@
+package io.kaiku.durable.core.group;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.kaiku.durable.core.order.LogEntry;
+import io.kaiku.durable.core.rpc.Mark;
+import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.proto.LogWire;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.proto.ProtoBytes;
+import org.jspecify.annotations.Nullable;
+
+/** What a keeper with a catalogue stores about itself. */
+final class Membership {
+  /** Counts the writes, so that the later of two copies can be told. */
+  long serial;
+
+  /** Empty for a lone keeper. */
+  Bytes group = Bytes.EMPTY;
+
+  /** Whether it has founded its group, and has not yet applied the group's first tables. */
+  boolean isFounding;
+
+  /** The group that it has left by force. */
+  Bytes formerGroup = Bytes.EMPTY;
+
+  /** No topic in the store is from a later revision of the catalogue. */
+  long revision;
+
+  /** Null until it has a catalogue. */
+  @Nullable Roster roster;
+
+  /** An entry of its group's log that it has applied. */
+  Mark mark = Mark.START;
+
+  /** Whether a lone keeper has written nothing since its checkpoint. */
+  boolean hasStoppedCleanly;
+
+  /**
+   * Whether the store may lack records that readers have seen, so that no stream may be continued.
+   */
+  boolean isReplaced;
+
+  /** Why it must no longer serve its ordered topics; empty if it may. */
+  String divergence = "";
+
+  boolean isMember() {
+    return !group.isEmpty();
+  }
+
+  Bytes encode() {
+    var wire =
+        LogWire.Membership.newBuilder()
+            .setVersion(LogEntry.VERSION)
+            .setSerial(serial)
+            .setGroup(ProtoBytes.toByteString(group))
+            .setFounding(isFounding)
+            .setFormerGroup(ProtoBytes.toByteString(formerGroup))
+            .setRevision(revision)
+            .setMark(mark.toWire())
+            .setStoppedCleanly(hasStoppedCleanly)
+            .setReplaced(isReplaced)
+            .setDivergence(divergence);
+    if (roster != null) {
+      wire.setRoster(roster.toWire());
+    }
+    return ProtoBytes.encode(wire.build());
+  }
+
+  static Membership decode(Bytes encoded)
+      throws MalformedException, InvalidProtocolBufferException {
+    var wire = LogWire.Membership.parseFrom(encoded.toArray());
+    LogEntry.checkVersion(wire.getVersion());
+    var membership = new Membership();
+    membership.serial = wire.getSerial();
+    membership.group = ProtoBytes.fromByteString(wire.getGroup());
+    membership.isFounding = wire.getFounding();
+    membership.formerGroup = ProtoBytes.fromByteString(wire.getFormerGroup());
+    membership.revision = wire.getRevision();
+    membership.roster = wire.hasRoster() ? Roster.fromWire(wire.getRoster()) : null;
+    membership.mark = Mark.fromWire(wire.getMark());
+    membership.hasStoppedCleanly = wire.getStoppedCleanly();
+    membership.isReplaced = wire.getReplaced();
+    membership.divergence = wire.getDivergence();
+    return membership;
+  }
+}

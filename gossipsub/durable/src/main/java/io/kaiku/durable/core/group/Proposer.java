@@ -1,0 +1,162 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.order.LogCommand;
+import io.kaiku.durable.core.order.LogEntry;
+import io.kaiku.kernel.bytes.Bytes;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Packs the leader's commands into entries. It limits the uncommitted bytes to what the links carry
+ * in a fraction of an election timeout, because the log's heartbeats wait behind them.
+ */
+final class Proposer {
+  /** G1 allocates larger arrays outside the young generation of a small heap. */
+  static final int ENTRY_BYTES = 480 << 10;
+
+  private static final long MIN_WINDOW_BYTES = 128 << 10;
+  private static final long MAX_WINDOW_BYTES = 8 << 20;
+  private static final long MAX_QUEUED_BYTES = 32 << 20;
+
+  /** An estimate of a command's memory beyond its bytes. */
+  private static final int OVERHEAD_BYTES = 512;
+
+  /** The time within which a commit is prompt. */
+  private static final long PROMPT_MS = 400;
+
+  private static final long TIMEOUT_MS = 10_000;
+
+  /**
+   * An entry that is not full waits for the previous commit, but for at most this part of the time
+   * that a commit takes. Each entry costs all members processor time, and waiting costs latency.
+   */
+  private static final int PARTIAL_ENTRIES_PER_COMMIT = 12;
+
+  private static final long MIN_PAUSE_MS = 2;
+
+  private final GroupContext context;
+  private final Deque<Queued> queue = new ArrayDeque<>();
+  private final Deque<Sent> uncommitted = new ArrayDeque<>();
+  private long queuedBytes;
+  private long uncommittedBytes;
+  private long windowBytes = MIN_WINDOW_BYTES;
+  private long commitMs;
+  private long reign;
+  private long number;
+  private long ageOffsetMs;
+
+  /** Counts the times that commands may have been lost. */
+  private long generation;
+
+  private record Queued(LogCommand command, int bytes) {}
+
+  private record Sent(long number, long bytes, long sentMs) {}
+
+  Proposer(GroupContext context) {
+    this.context = context;
+  }
+
+  /** Begins a reign, or ends one. */
+  void onLeaderChanged() {
+    reign = context.random.nextLong();
+    ageOffsetMs = (context.sequencer == null ? 0 : context.sequencer.ageMs()) - context.nowMs;
+    dropAll();
+  }
+
+  /** Forgets all commands, because some may be lost. Those who need one propose it again. */
+  void dropAll() {
+    queue.clear();
+    uncommitted.clear();
+    queuedBytes = 0;
+    uncommittedBytes = 0;
+    windowBytes = MIN_WINDOW_BYTES;
+    generation++;
+  }
+
+  long generation() {
+    return generation;
+  }
+
+  long ageMs() {
+    return context.nowMs + ageOffsetMs;
+  }
+
+  boolean hasRoom() {
+    return queuedBytes + (long) OVERHEAD_BYTES * queue.size() < MAX_QUEUED_BYTES;
+  }
+
+  boolean isIdle() {
+    return queue.isEmpty() && uncommitted.isEmpty();
+  }
+
+  void add(LogCommand command) {
+    queue.add(new Queued(command, LogEntry.sizeOf(command)));
+    queuedBytes += queue.getLast().bytes;
+  }
+
+  /** Returns all commands as the entry of a lone keeper, or null if there are none. */
+  @Nullable LogEntry takeAll() {
+    return queue.isEmpty() ? null : take(Long.MAX_VALUE);
+  }
+
+  /**
+   * Proposes what the window allows. Returns after how long more can follow without a commit, or 0.
+   */
+  long propose(GroupLog log, long term) {
+    if (!uncommitted.isEmpty() && context.nowMs - uncommitted.getFirst().sentMs > TIMEOUT_MS) {
+      dropAll();
+    }
+    while (!queue.isEmpty() && uncommittedBytes < windowBytes) {
+      long pauseMs =
+          uncommitted.isEmpty() || queuedBytes >= ENTRY_BYTES
+              ? 0
+              : uncommitted.getLast().sentMs
+                  + Math.max(MIN_PAUSE_MS, commitMs / PARTIAL_ENTRIES_PER_COMMIT)
+                  - context.nowMs;
+      if (pauseMs > 0) {
+        return pauseMs;
+      }
+      Bytes entry = take(Math.min(ENTRY_BYTES, windowBytes)).encode();
+      uncommitted.add(new Sent(number, entry.size(), context.nowMs));
+      uncommittedBytes += entry.size();
+      log.propose(term, entry);
+    }
+    return 0;
+  }
+
+  private LogEntry take(long maxBytes) {
+    List<LogCommand> commands = new ArrayList<>();
+    long bytes = 0;
+    do {
+      bytes += queue.getFirst().bytes;
+      commands.add(queue.remove().command);
+    } while (!queue.isEmpty() && bytes + queue.getFirst().bytes <= maxBytes);
+    queuedBytes -= bytes;
+    return new LogEntry(reign, ++number, context.medianClockMs(), ageMs(), commands);
+  }
+
+  void onCommitted(LogEntry entry) {
+    if (entry.reign() != reign
+        || uncommitted.isEmpty()
+        || entry.number() < uncommitted.getFirst().number) {
+      return;
+    }
+    Sent sent = uncommitted.remove();
+    if (entry.number() != sent.number) {
+      dropAll();
+      return;
+    }
+    commitMs = context.nowMs - sent.sentMs;
+    // A window that is not used says nothing about the links.
+    long growth = 2 * uncommittedBytes >= windowBytes ? sent.bytes : 0;
+    windowBytes =
+        Math.clamp(
+            windowBytes + (commitMs <= PROMPT_MS ? growth : -sent.bytes / 2),
+            MIN_WINDOW_BYTES,
+            MAX_WINDOW_BYTES);
+    uncommittedBytes -= sent.bytes;
+  }
+}

@@ -1,0 +1,251 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.order.LogCommand;
+import io.kaiku.durable.core.order.LogEntry;
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.DurableMessage.Announce;
+import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.Mark;
+import io.kaiku.durable.core.rpc.Pulse;
+import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * Exchanges {@link Pulse}s with the other keepers of the group, and with those that may add this
+ * keeper to one.
+ */
+final class Pulses {
+  private static final long PULSE_MS = 500;
+
+  /** The interval for a keeper that is in no group, because most such keepers never join one. */
+  private static final long WAITING_PULSE_MS = 2_000;
+
+  private static final long FORGET_MS = 600_000;
+
+  private final GroupContext context;
+  private final Proposer proposer;
+  private final Barriers barriers;
+  private final long incarnation;
+
+  /** The marks of other members that the log has been found not to contain. */
+  private final Map<PeerId, Mark> diverged = new HashMap<>();
+
+  private long dueMs = Long.MIN_VALUE;
+
+  Pulses(GroupContext context, Proposer proposer, Barriers barriers) {
+    this.context = context;
+    this.proposer = proposer;
+    this.barriers = barriers;
+    this.incarnation = context.random.nextLong() | 1;
+  }
+
+  void tick() {
+    if (context.nowMs < dueMs) {
+      return;
+    }
+    dueMs = context.nowMs + (context.membership.isMember() ? PULSE_MS : WAITING_PULSE_MS);
+    context.contacts.values().removeIf(contact -> context.nowMs - contact.heardMs() > FORGET_MS);
+    diverged.keySet().retainAll(context.contacts.keySet());
+    Roster roster = context.roster();
+    Set<PeerId> others =
+        new TreeSet<>(roster == null ? context.config.others() : roster.members().keySet());
+    if (roster != null) {
+      others.addAll(roster.plan().keepers().keySet());
+    }
+    context.voters.forEach(voter -> others.add(voter.peer()));
+    context.contacts.keySet().stream()
+        .filter(keeper -> context.pulseOf(keeper) != null && isLeader(keeper))
+        .forEach(others::add);
+    others.remove(context.self);
+    if (context.log != null) {
+      context.log.allow(others);
+    }
+    for (PeerId keeper : others) {
+      if (context.pulseOf(keeper) == null) {
+        context.out.dial(keeper);
+      }
+      send(keeper);
+    }
+  }
+
+  private boolean isLeader(PeerId keeper) {
+    return Objects.requireNonNull(context.contacts.get(keeper)).pulse().verdict()
+        == Pulse.Verdict.WANTED;
+  }
+
+  void send(PeerId keeper) {
+    Pulse last = context.pulseOf(keeper);
+    Pulse.Verdict verdict = Pulse.Verdict.NONE;
+    if (context.leading() != null && context.membership.isMember() && context.isFellow(keeper)) {
+      verdict =
+          last != null && last.status().mark().equals(diverged.get(keeper))
+              ? Pulse.Verdict.DIVERGED
+              : Pulse.Verdict.WANTED;
+    }
+    boolean isKnown = last != null && last.topics().seen().incarnation() == incarnation;
+    List<String> changed = new ArrayList<>();
+    long change =
+        last == null
+            ? 0
+            : context.topics.collectChanged(isKnown ? last.topics().seen().change() : 0, changed);
+    send(
+        keeper,
+        verdict,
+        new Pulse.Topics(
+            last == null ? Cursor.START : last.topics().cursor(),
+            new Cursor(incarnation, change),
+            changed,
+            isKnown
+                ? List.of()
+                : context.unordered.takenNames().stream().limit(Pulse.MAX_TOPICS).toList()));
+  }
+
+  private void send(PeerId keeper, Pulse.Verdict verdict, Pulse.Topics topics) {
+    // A verdict on a former group names that group, so that it cannot hit a keeper which has since
+    // joined the new one.
+    Bytes group =
+        verdict == Pulse.Verdict.SUPERSEDED
+            ? context.membership.formerGroup
+            : context.membership.group;
+    context.send(
+        keeper,
+        Envelope.GROUP,
+        new Announce(
+            new Pulse(
+                group,
+                context.log == null ? 0 : context.log.replica(),
+                LogEntry.VERSION,
+                context.clockMs,
+                context.status(),
+                context.checkpoints.synced(),
+                barriers.token(),
+                verdict,
+                topics)));
+  }
+
+  private void dismiss(PeerId keeper, Pulse.Verdict verdict) {
+    send(keeper, verdict, new Pulse.Topics(Cursor.START, Cursor.START, List.of(), List.of()));
+  }
+
+  void onPulse(PeerId from, Pulse pulse) {
+    Membership membership = context.membership;
+    boolean isSameGroup = membership.isMember() && pulse.group().equals(membership.group);
+    boolean isAnswer =
+        pulse.verdict() == Pulse.Verdict.SUPERSEDED || pulse.verdict() == Pulse.Verdict.REMOVED;
+    if (!isAnswer && !pulse.group().isEmpty() && pulse.group().equals(membership.formerGroup)) {
+      dismiss(from, Pulse.Verdict.SUPERSEDED);
+    } else if (!isAnswer && isSameGroup && context.leading() != null && !context.isFellow(from)) {
+      dismiss(from, Pulse.Verdict.REMOVED);
+    }
+    if (!pulse.status().peer().equals(from)
+        || !(context.isFellow(from) || context.config.others().contains(from))) {
+      return;
+    }
+    if (!isAnswer) {
+      record(from, pulse);
+    }
+    if (context.stop != null) {
+      return;
+    }
+    if (isSameGroup) {
+      onVerdict(from, pulse);
+      serve(from, pulse);
+    } else if (pulse.verdict() == Pulse.Verdict.WANTED
+        && pulse.group().size() == GroupLog.ID_BYTES
+        && mayJoin()) {
+      membership.group = pulse.group();
+      context.system.saveTwice();
+      context.openLog();
+      context.emit(Envelope.GROUP, new KeeperEvent.Notice("it joins the keeper group of " + from));
+      dueMs = context.nowMs;
+    }
+  }
+
+  private boolean mayJoin() {
+    return !context.membership.isMember() && !context.isLone() && context.config.logs() != null;
+  }
+
+  private void record(PeerId from, Pulse pulse) {
+    GroupContext.Contact before = context.contacts.get(from);
+    boolean isSameRun =
+        before != null
+            && before.pulse().topics().cursor().incarnation()
+                == pulse.topics().cursor().incarnation();
+    boolean continues = isSameRun && context.hears(from);
+    List<String> unordered =
+        before != null && isSameRun && pulse.topics().unordered().isEmpty()
+            ? before.unordered()
+            : pulse.topics().unordered();
+    context.contacts.put(
+        from,
+        new GroupContext.Contact(
+            pulse,
+            context.nowMs,
+            unordered.stream().filter(name -> !context.topics.has(name)).toList()));
+    if (context.hears(from)) {
+      context.topics.onNews(from, continues ? pulse.topics().changed() : context.topics.names());
+    }
+  }
+
+  private void onVerdict(PeerId from, Pulse pulse) {
+    switch (pulse.verdict()) {
+      case WANTED -> context.isRemoved = false;
+      case REMOVED ->
+          context.isRemoved |=
+              !context.leads() && pulse.status().revision() > context.membership.revision;
+      case DIVERGED -> {
+        if (pulse.topics().seen().incarnation() == incarnation) {
+          context.onDiverged("it has applied entries that its group's log no longer has");
+        }
+      }
+      case SUPERSEDED ->
+          context.onDiverged(
+              "the keeper "
+                  + from
+                  + " has given up their group by force, and has continued the topics");
+      case NONE -> {}
+    }
+  }
+
+  /**
+   * Does what the leader does for a member. After a barrier, the leader has applied all that any
+   * member can rightly have applied.
+   */
+  private void serve(PeerId from, Pulse pulse) {
+    Sequencer sequencer = context.leading();
+    if (sequencer == null) {
+      return;
+    }
+    if (pulse.barrier() != 0 && proposer.hasRoom()) {
+      proposer.add(new LogCommand.Barrier(pulse.barrier()));
+    }
+    Mark mark = pulse.status().mark();
+    if (!sequencer.hasApplied(mark) && !mark.equals(diverged.get(from))) {
+      barriers.await(
+          from,
+          () -> {
+            if (context.sequencer != null && !context.sequencer.hasApplied(mark)) {
+              diverged.put(from, mark);
+              context.emit(
+                  Envelope.GROUP,
+                  new KeeperEvent.Loss(
+                      "the keeper "
+                          + from
+                          + " has applied entries that the group's log no longer has, so"
+                          + " acknowledged events may be missing; the volume of another keeper has"
+                          + " probably been rolled back while that one was away"));
+            }
+          });
+    }
+  }
+}

@@ -1,0 +1,159 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.core.rpc.Mark;
+import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import java.util.Collections;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Objects;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Changes the role of a keeper in its store while it is not running. Each method may throw a {@link
+ * StoreException}.
+ */
+public final class StoppedKeeper {
+  /**
+   * Clients follow the manifest with the highest version, and they may have seen later ones than
+   * this store has.
+   */
+  private static final long REVISION_STEP = 1 << 20;
+
+  private StoppedKeeper() {}
+
+  /** Returns the ID of the keeper's group, or nothing if it is not a member of one. */
+  public static Bytes groupOf(EventStore store) {
+    return new SystemTopic(store).membership.group;
+  }
+
+  /** Returns the keepers of the store's ordered topics, or null if it has no catalogue. */
+  public static @Nullable Roster rosterOf(EventStore store) {
+    return new SystemTopic(store).membership.roster;
+  }
+
+  /**
+   * Lets the keeper found a group at its next start.
+   *
+   * @throws IllegalArgumentException if it is a member of a group, or the plan does not suit it
+   */
+  public static void found(
+      EventStore store, PeerId self, GroupPlan plan, RandomGenerator random, long clockMs) {
+    GroupContext context = open(store, self, random, clockMs);
+    String objection = Founding.objectionTo(plan, context);
+    if (objection != null) {
+      throw new IllegalArgumentException(objection);
+    }
+    Founding.record(plan, context);
+  }
+
+  /** Records that a store is a copy, which may lack records that readers have seen. */
+  public static void markAsCopy(EventStore store) {
+    var system = new SystemTopic(store);
+    if (system.exists()) {
+      system.membership.isReplaced = true;
+      system.membership.hasStoppedCleanly = false;
+      system.membership.isFounding = false;
+      system.membership.revision += system.membership.isMember() ? 0 : REVISION_STEP;
+      system.save();
+    }
+  }
+
+  /**
+   * Makes a member a lone keeper with all that its store and its log have. Events that only the
+   * other members had are lost.
+   *
+   * @param log its latest snapshot and all later entries, committed or not; it may be empty
+   * @return the last offset of each topic that is not a postbox
+   * @throws IllegalArgumentException if it is not a member of a group
+   */
+  public static SortedMap<String, Long> force(
+      EventStore store, Iterator<GroupLog.Event> log, RandomGenerator random, long clockMs)
+      throws MalformedException {
+    Roster roster = rosterOf(store);
+    if (groupOf(store).isEmpty() || roster == null) {
+      throw new IllegalArgumentException("the store does not belong to a member of a keeper group");
+    }
+    // Which member it is does not matter, because its next start replaces the roster.
+    GroupContext context = open(store, roster.members().firstEntry().getKey(), random, clockMs);
+    Membership membership = context.membership;
+    if (membership.divergence.isEmpty()) {
+      applyAll(context, log);
+    }
+    membership.formerGroup = membership.divergence.isEmpty() ? membership.group : Bytes.EMPTY;
+    membership.group = Bytes.EMPTY;
+    membership.isFounding = false;
+    membership.mark = Mark.START;
+    membership.divergence = "";
+    membership.isReplaced = true;
+    membership.revision += REVISION_STEP;
+    context.system.saveTwice();
+    Sequencer sequencer = TableRecovery.recover(context);
+    SortedMap<String, Long> offsets = new TreeMap<>();
+    context.topics.names().stream()
+        .filter(topic -> !Mailbox.isPostbox(topic))
+        .forEach(
+            topic ->
+                offsets.put(
+                    topic, Objects.requireNonNull(sequencer.tablesOf(topic)).lastOffset(0)));
+    return offsets;
+  }
+
+  private static void applyAll(GroupContext context, Iterator<GroupLog.Event> log)
+      throws MalformedException {
+    var applier = new Applier(context, (batch, ruling) -> {});
+    while (log.hasNext() && applier.canApply()) {
+      GroupLog.Event event = log.next();
+      if (event instanceof GroupLog.Snapshot snapshot) {
+        applier.onSnapshot(snapshot);
+      } else if (event instanceof GroupLog.Committed committed) {
+        var unused = applier.onCommitted(committed);
+      }
+    }
+    if (context.stop == null && (!applier.canApply() || context.topics.unwrittenBytes() > 0)) {
+      throw new StoreException.Full(
+          "there is no space for the events of the log; free some, and try again", null);
+    }
+    context.topics.syncAll();
+    if (context.sequencer != null && context.stop == null && context.storedRevision > 0) {
+      context.system.checkpoint(context.sequencer.encode());
+    }
+  }
+
+  private static GroupContext open(
+      EventStore store, PeerId self, RandomGenerator random, long clockMs) {
+    var config =
+        new CatalogueConfig(
+            self,
+            "",
+            List.of(),
+            Collections.emptySortedMap(),
+            List.of(),
+            peer -> false,
+            (topic, manifest) ->
+                new Keeper.Config(
+                    topic,
+                    self,
+                    manifest,
+                    Keeper.Succession.CHECKED,
+                    0,
+                    message -> false,
+                    nowMs -> clockMs),
+            nowMs -> clockMs,
+            null,
+            "it is stopped",
+            CatalogueConfig.Limits.DEFAULT);
+    return new GroupContext(List.of(), config, store, random, 0);
+  }
+}

@@ -1,0 +1,40 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.order.TopicTables;
+import io.kaiku.durable.core.rpc.Leadership;
+import io.kaiku.durable.core.rpc.Limit;
+import io.kaiku.kernel.id.PeerId;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the keeper of an ordered topic knows about its group. A lone keeper counts as a group of
+ * one.
+ */
+public interface GroupView {
+  @Nullable Leadership leader();
+
+  /** Returns whether another keeper has recently sent a pulse. */
+  boolean hears(PeerId keeper);
+
+  /**
+   * Returns the latest time of day that the clocks of a majority have reached, or 0 without a
+   * majority.
+   */
+  long agreedClockMs();
+
+  /** Returns the tables of a topic, or null until they are known. */
+  @Nullable TopicTables tablesOf(String topic);
+
+  /**
+   * Returns the part of a horizon before which no record is needed to rebuild the tables. The rest
+   * follows soon.
+   */
+  long deletableBeforeMs(long horizonMs);
+
+  /** Returns the usage of the limits that all topics share. */
+  List<Limit.Usage> usage();
+
+  /** Reports that the store has other records than the group. */
+  void onDiverged(String evidence);
+}

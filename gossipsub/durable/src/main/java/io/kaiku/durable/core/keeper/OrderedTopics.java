@@ -1,0 +1,361 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.order.StreamEnd;
+import io.kaiku.durable.core.order.TopicTables;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.LogStream;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Pulse;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.In;
+import io.kaiku.kernel.machine.Outbox;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs the {@link Keeper}s of the ordered topics in a store. They have no ticks of their own: those
+ * that are in use share one, and the idle ones take turns. Any method may throw a {@link
+ * StoreException}.
+ */
+public final class OrderedTopics {
+  /** The interval in which {@link #tick} must be called. */
+  public static final long TICK_MS = 250;
+
+  /** How long a topic is in use after a request. It exceeds the longest wait of a read. */
+  private static final long ACTIVE_MS = 12_000;
+
+  private static final long IDLE_TICK_MS = 20_000;
+
+  final KeeperHost unordered;
+  private final GroupView group;
+  private final BiFunction<String, Manifest, Keeper.Config> configs;
+  private final RandomGenerator random;
+  private final long startedMs;
+  private final NavigableMap<String, Keeper> keepers = new TreeMap<>();
+  private final Map<String, Long> activeUntilMs = new LinkedHashMap<>();
+
+  /** The topics with records that have been neither synced nor flushed. */
+  private final Set<String> written = new LinkedHashSet<>();
+
+  /** The topics with records for which there is no space. */
+  private final Set<String> full = new LinkedHashSet<>();
+
+  private final ChangeLog<String> changes = new ChangeLog<>();
+  private final Outbox<DurableMessage, Keeper.Timer, KeeperEvent> effects = new Outbox<>();
+  private final Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out;
+  private @Nullable Refusal halt;
+  private String lastIdle = "";
+  private long nowMs;
+
+  /** Creates a host without topics, which writes its effects to {@code out}. */
+  public OrderedTopics(
+      KeeperHost unordered,
+      GroupView group,
+      BiFunction<String, Manifest, Keeper.Config> configs,
+      RandomGenerator random,
+      long nowMs,
+      Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out) {
+    this.unordered = unordered;
+    this.group = group;
+    this.configs = configs;
+    this.random = random;
+    this.startedMs = nowMs;
+    this.nowMs = nowMs;
+    this.out = out;
+  }
+
+  public void beginStep(long stepMs) {
+    nowMs = stepMs;
+  }
+
+  /** Returns its topics, including those of their dead letters. */
+  public NavigableSet<String> names() {
+    return Collections.unmodifiableNavigableSet(keepers.navigableKeySet());
+  }
+
+  public boolean has(String topic) {
+    return keepers.containsKey(topic);
+  }
+
+  public Manifest manifest(String topic) {
+    return keeperOf(topic).manifest();
+  }
+
+  public KeeperStatus status(String topic) {
+    return keeperOf(topic).status();
+  }
+
+  /** Opens a topic, or gives it another manifest. */
+  void open(String topic, Manifest manifest) {
+    Keeper known = keepers.get(topic);
+    if (known == null) {
+      Keeper.Config config = configs.apply(topic, manifest);
+      var keeper =
+          new Keeper(
+              config.withLeaseDelayMs(Math.max(0, startedMs + config.leaseDelayMs() - nowMs)),
+              unordered.store,
+              unordered.pages,
+              group,
+              random,
+              nowMs);
+      keeper.halt(halt);
+      keepers.put(topic, keeper);
+    } else if (known.manifest().version() != manifest.version()) {
+      known.context.manifest = manifest;
+      known.replicator.restart();
+    } else {
+      return;
+    }
+    wake(topic);
+    out.emit(new KeeperHost.Event(topic, new KeeperEvent.Changed()));
+  }
+
+  void remove(String topic) {
+    keepers.remove(topic);
+    activeUntilMs.remove(topic);
+    written.remove(topic);
+    full.remove(topic);
+    changes.remove(topic);
+    out.emit(new KeeperHost.Event(topic, new KeeperEvent.Changed()));
+  }
+
+  /** Takes over the ends of a topic's streams. Those of the closed streams become durable first. */
+  void setEnds(String topic, Collection<StreamEnd> ends) {
+    run(
+        topic,
+        keeper -> {
+          if (setEnds(keeper, ends, false)) {
+            keeper.streams.save();
+            keeper.context.store.sync();
+          }
+          var unused = setEnds(keeper, ends, true);
+        });
+  }
+
+  private boolean setEnds(Keeper keeper, Collection<StreamEnd> ends, boolean isOpen) {
+    boolean hasChanged = false;
+    for (StreamEnd end : ends) {
+      if (end.isOpen() == isOpen && keeper.streams.setEnd(end)) {
+        hasChanged = true;
+        keeper.replicator.restart();
+        wake(keeper.context.topic);
+      }
+    }
+    return hasChanged;
+  }
+
+  /** Refuses all requests for a reason, or with null, serves them again. */
+  public void halt(@Nullable Refusal reason) {
+    if (halt != reason) {
+      halt = reason;
+      keepers.values().forEach(keeper -> keeper.halt(reason));
+    }
+  }
+
+  public void onMessage(String topic, PeerId from, DurableMessage message) {
+    activeUntilMs.put(topic, nowMs + ACTIVE_MS);
+    step(topic, new In.Received<>(from, message));
+  }
+
+  public void onSync(String topic) {
+    step(topic, new In.Fired<>(Keeper.Timer.SYNC));
+  }
+
+  /** Passes the news of a connection to the topics that are in use. */
+  public void onConnection(In<Keeper.Start, DurableMessage, Keeper.Timer> in) {
+    activeUntilMs.keySet().forEach(topic -> step(topic, in));
+  }
+
+  public void tick() {
+    for (long turns = Math.ceilDiv(keepers.size() * TICK_MS, IDLE_TICK_MS); turns > 0; turns--) {
+      lastIdle = Objects.requireNonNullElse(keepers.higherKey(lastIdle), keepers.firstKey());
+      wake(lastIdle);
+    }
+    activeUntilMs.keySet().forEach(topic -> step(topic, new In.Fired<>(Keeper.Timer.TICK)));
+    activeUntilMs
+        .entrySet()
+        .removeIf(
+            active ->
+                active.getValue() <= nowMs
+                    && !full.contains(active.getKey())
+                    && (halt != null || !keeperOf(active.getKey()).replicator.isBusy()));
+    written.addAll(full);
+    full.removeIf(topic -> keeperOf(topic).records.unwrittenBytes() == 0);
+  }
+
+  private void wake(String topic) {
+    activeUntilMs.putIfAbsent(topic, nowMs);
+  }
+
+  /** Returns why a stream's batches are neither admitted nor answered, or null. */
+  public @Nullable Refusal refusalOfAll(StreamId stream) {
+    return halt == null && begin(stream.topic()).appender.isDenied(stream) ? Refusal.DENIED : halt;
+  }
+
+  /** Returns the batches of a request, or null unless all are valid batches of a stream. */
+  public @Nullable List<Batch> verify(StreamId stream, Append request) {
+    return keeperOf(stream.topic()).appender.verify(stream, request);
+  }
+
+  /**
+   * Returns why a new batch of a stream is not admitted, or null.
+   *
+   * @param admitted the number of its events that are on their way through the log
+   */
+  public @Nullable Refusal refusalOfNew(StreamId stream, long admitted, TopicTables tables) {
+    Keeper keeper = begin(stream.topic());
+    if (keeper.context.isPostbox
+        && keeper.streams.all().size() >= StreamIndex.MAX_STREAMS
+        && tables.lastOffset(LogStream.laneOf(stream)) == 0) {
+      return Refusal.RECIPIENT_LIMIT;
+    }
+    return full.isEmpty() ? keeper.appender.refusalAfter(admitted, stream) : Refusal.DISK_FULL;
+  }
+
+  /**
+   * Writes a record, unless its topic has since been deleted.
+   *
+   * @param isDurable whether a replicated log has it. Otherwise it becomes readable with {@link
+   *     #syncWritten}.
+   */
+  public void write(KeptBatch record, boolean isDurable) {
+    String topic = record.stream().topic();
+    if (has(topic)
+        && manifest(topic).topicId()
+            == Objects.requireNonNull(LogStream.of(record.stream())).topicId()) {
+      activeUntilMs.put(topic, nowMs + ACTIVE_MS);
+      written.add(topic);
+      run(
+          topic,
+          keeper -> {
+            keeper.records.add(record, isDurable);
+            keeper.scheduleSync();
+            if (keeper.records.unwrittenBytes() > 0) {
+              full.add(topic);
+            }
+          });
+    }
+  }
+
+  /** Returns whether some records of a topic wait for space. */
+  public boolean isFull(String topic) {
+    return full.contains(topic);
+  }
+
+  /** Returns the size of all records that wait for space. */
+  public long unwrittenBytes() {
+    return full.stream().mapToLong(topic -> keeperOf(topic).records.unwrittenBytes()).sum();
+  }
+
+  /** Makes the new records durable and readable. */
+  public void syncWritten() {
+    unordered.store.sync(written);
+    written.forEach(
+        topic ->
+            run(
+                topic,
+                keeper -> {
+                  keeper.records.onDurable();
+                  keeper.scheduleSync();
+                }));
+    written.clear();
+  }
+
+  /** Starts to write the new records to the disk, without waiting for that. */
+  public void flushWritten() {
+    written.forEach(topic -> keeperOf(topic).context.store.flush());
+    written.clear();
+  }
+
+  /** Makes all records and the ends of all streams durable. */
+  public void syncAll() {
+    syncWritten();
+    keepers.values().forEach(keeper -> keeper.streams.save());
+    unordered.store.sync(keepers.keySet());
+  }
+
+  /** Returns the number of topics of which it has yet to copy something that another keeper has. */
+  public int lagging() {
+    return halt != null
+        ? 0
+        : (int)
+            activeUntilMs.keySet().stream()
+                .filter(topic -> keeperOf(topic).replicator.isLagging())
+                .map(DeadLetterRecord::originOf)
+                .distinct()
+                .count();
+  }
+
+  /**
+   * Adds the names of the first topics that have changed after a change to a list, and returns the
+   * last of those changes.
+   */
+  public long collectChanged(long after, List<String> names) {
+    return changes.visit(
+        after,
+        Pulse.MAX_TOPICS,
+        topic -> {
+          names.add(topic);
+          return 1;
+        });
+  }
+
+  /** Lets some topics poll a keeper. */
+  public void onNews(PeerId keeper, Collection<String> topics) {
+    for (String topic : topics) {
+      if (has(topic)) {
+        keeperOf(topic).replicator.onNews(keeper::equals);
+        wake(topic);
+      }
+    }
+  }
+
+  private void step(String topic, In<Keeper.Start, DurableMessage, Keeper.Timer> in) {
+    run(topic, keeper -> keeper.handle(in, nowMs, effects));
+  }
+
+  private void run(String topic, Consumer<Keeper> action) {
+    Keeper keeper = begin(topic);
+    long before = keeper.context.changes.latest();
+    try {
+      action.accept(keeper);
+    } finally {
+      KeeperHost.tag(topic, effects, out, false);
+      if (keeper.context.changes.latest() != before) {
+        changes.touch(topic);
+      }
+    }
+  }
+
+  private Keeper begin(String topic) {
+    Keeper keeper = keeperOf(topic);
+    keeper.beginStep(nowMs, effects);
+    return keeper;
+  }
+
+  private Keeper keeperOf(String topic) {
+    return Objects.requireNonNull(keepers.get(topic));
+  }
+}

@@ -1,0 +1,162 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.LogStream;
+import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.store.EventStore;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.BinaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The catalogue as a store has it. Each topic and its dead letters have a copy of their entry, so a
+ * keeper serves readers before it has its log, and damage to one file loses no access list.
+ */
+public final class StoredCatalogue {
+  private final OrderedTopics topics;
+  private final KeeperHost unordered;
+  private final EventStore store;
+  private final NavigableMap<String, TopicEntry> entries;
+
+  /** Opens the ordered topics among some entries; see {@link #read}. */
+  public StoredCatalogue(OrderedTopics topics, Map<String, TopicEntry> stored, Roster roster) {
+    this.topics = topics;
+    this.unordered = topics.unordered;
+    this.store = unordered.store;
+    this.entries = new TreeMap<>(stored);
+    entries.values().forEach(entry -> open(entry, roster));
+  }
+
+  /**
+   * Returns the latest entry of each stored topic, and repairs its other copies.
+   *
+   * @param checkpointed older entries, which count for the topics that have records of them
+   */
+  public static Map<String, TopicEntry> read(
+      EventStore store, Map<String, TopicEntry> checkpointed) {
+    Map<String, TopicEntry> latest = new TreeMap<>();
+    Map<String, TopicEntry> copies = new HashMap<>();
+    BinaryOperator<TopicEntry> later =
+        BinaryOperator.maxBy(Comparator.comparingLong(TopicEntry::version));
+    for (String topic : store.topics()) {
+      TopicEntry own = topic.equals(Envelope.GROUP) ? null : StoredTopic.read(store, topic).entry();
+      if (own != null) {
+        copies.put(topic, own);
+        latest.merge(own.name(), own, later);
+      }
+      TopicEntry old = checkpointed.get(topic);
+      if (old != null
+          && store.topic(topic).streams().stream()
+              .map(LogStream::of)
+              .anyMatch(stream -> stream != null && stream.topicId() == old.id())) {
+        latest.merge(topic, old, later);
+      }
+    }
+    latest.values().stream()
+        .filter(entry -> !entry.names().stream().map(copies::get).allMatch(entry::equals))
+        .forEach(entry -> save(store, entry));
+    return latest;
+  }
+
+  public NavigableMap<String, TopicEntry> entries() {
+    return Collections.unmodifiableNavigableMap(entries);
+  }
+
+  /**
+   * Returns a new topic of a catalogue under whose name the store has events that are ordered by
+   * publisher, or null.
+   */
+  public @Nullable String clashWith(Sequencer sequencer) {
+    for (String name : unordered.takenNames()) {
+      TopicEntry entry = sequencer.entries().get(name);
+      if (entry != null
+          && entry.origin() == TopicEntry.Origin.CREATED
+          && !entries.containsKey(name)
+          && !store.topic(name).streams().isEmpty()) {
+        return name;
+      }
+    }
+    return null;
+  }
+
+  /**
+   * Creates, changes and deletes topics until they are those of a catalogue. After an exception or
+   * a crash, another call continues.
+   */
+  public void follow(Sequencer sequencer) {
+    for (TopicEntry own : List.copyOf(entries.values())) {
+      TopicEntry wanted = sequencer.entries().get(own.name());
+      if (wanted == null || wanted.id() != own.id()) {
+        delete(own);
+      }
+    }
+    for (TopicEntry wanted : sequencer.entries().values()) {
+      TopicEntry own = entries.get(wanted.name());
+      if (own == null || own.version() != wanted.version()) {
+        if (wanted.origin() == TopicEntry.Origin.CONVERTED && (own == null || !own.isOrdered())) {
+          // The ends must be durable before the entry says that the streams are closed.
+          open(wanted, sequencer.roster());
+          setEnds(wanted, sequencer);
+        }
+        save(store, wanted);
+        entries.put(wanted.name(), wanted);
+      }
+      open(wanted, sequencer.roster());
+    }
+  }
+
+  /** Takes over the ends of all streams, after entries have been skipped. */
+  public void setEnds(Sequencer sequencer) {
+    entries.values().stream()
+        .filter(TopicEntry::isOrdered)
+        .forEach(entry -> setEnds(entry, sequencer));
+  }
+
+  private void setEnds(TopicEntry entry, Sequencer sequencer) {
+    entry
+        .names()
+        .forEach(
+            topic ->
+                topics.setEnds(topic, Objects.requireNonNull(sequencer.tablesOf(topic)).ends()));
+  }
+
+  private static void save(EventStore store, TopicEntry entry) {
+    entry.names().forEach(topic -> SavedState.putEntry(store.topic(topic), entry));
+    store.sync(entry.names());
+  }
+
+  private void open(TopicEntry entry, Roster roster) {
+    unordered.abandoned.remove(entry.name());
+    for (String topic : entry.names()) {
+      Keeper earlier = unordered.keepers.get(topic);
+      if (earlier != null) {
+        earlier.context.isSealed = true;
+        earlier.streams.save();
+      }
+      if (entry.isOrdered()
+          && !(topics.has(topic)
+              && topics.manifest(topic).version() == Math.max(entry.version(), roster.version()))) {
+        topics.open(topic, entry.manifestOf(topic, roster));
+        unordered.keepers.remove(topic);
+      }
+    }
+  }
+
+  private void delete(TopicEntry entry) {
+    for (String topic : entry.names()) {
+      topics.remove(topic);
+      unordered.keepers.remove(topic);
+      store.delete(topic);
+    }
+    entries.remove(entry.name());
+  }
+}

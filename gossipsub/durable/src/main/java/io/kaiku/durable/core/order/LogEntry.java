@@ -1,0 +1,169 @@
+package io.kaiku.durable.core.order;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Mark;
+import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.proto.LogWire;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.proto.ProtoBytes;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * An entry of the log, and its encoding.
+ *
+ * @param reign see {@link Mark}
+ * @param number counts the entries that were proposed in that reign
+ * @param clockMs the time of day by the keepers' clocks
+ * @param ageMs the running time of the log: how long it has had a leader, by monotonic clocks.
+ *     Neither an outage nor a jump of the time of day shortens a window that is measured by it.
+ */
+public record LogEntry(
+    long reign, long number, long clockMs, long ageMs, List<LogCommand> commands) {
+  /**
+   * The version of entries and tables, and of the rules by which they are applied. A leader may use
+   * a version once all members know it.
+   */
+  public static final int VERSION = 1;
+
+  public Bytes encode() {
+    var wire =
+        LogWire.LogEntry.newBuilder()
+            .setVersion(VERSION)
+            .setReign(reign)
+            .setNumber(number)
+            .setClockMs(clockMs)
+            .setAgeMs(ageMs);
+    List<Bytes> batches = new ArrayList<>();
+    for (LogCommand command : commands) {
+      wire.addCommands(toWire(command));
+      if (command instanceof LogCommand.Publish publish) {
+        batches.add(publish.batch().message().encoded());
+      }
+    }
+    return ProtoBytes.encodeDelimited(wire.build()).concat(batches.toArray(Bytes[]::new));
+  }
+
+  /** Returns an upper bound for the size of a command in an entry. */
+  public static int sizeOf(LogCommand command) {
+    return 32
+        + (command instanceof LogCommand.Publish publish
+            ? publish.batch().message().encodedSize()
+            : toWire(command).build().getSerializedSize());
+  }
+
+  private static LogWire.Command.Builder toWire(LogCommand command) {
+    var wire = LogWire.Command.newBuilder();
+    return switch (command) {
+      case LogCommand.Publish(Batch batch, long stable) ->
+          wire.setPublish(
+              LogWire.Publish.newBuilder()
+                  .setBytes(batch.message().encodedSize())
+                  .setStable(stable));
+      case LogCommand.Barrier(long token) -> wire.setBarrier(token);
+      case LogCommand.Put(long version, TopicEntry entry) ->
+          wire.setExpectedVersion(version).setPut(entry.toWire());
+      case LogCommand.Delete(long version, String name) ->
+          wire.setExpectedVersion(version).setDelete(name);
+      case LogCommand.Adopt adopt ->
+          wire.setExpectedVersion(adopt.expectedVersion())
+              .setAdopt(
+                  LogWire.Adopt.newBuilder()
+                      .setName(adopt.name())
+                      .addAllEvents(adopt.events().stream().map(StreamEnd::toWire).toList())
+                      .addAllDeadLetters(
+                          adopt.deadLetters().stream().map(StreamEnd::toWire).toList()));
+      case LogCommand.SetRoster(long version, Roster roster) ->
+          wire.setExpectedVersion(version).setSetRoster(roster.toWire());
+      case LogCommand.Checkpoint() -> wire.setCheckpoint(true);
+      case LogCommand.ImportPart part ->
+          wire.setImportPart(
+              LogWire.ImportPart.newBuilder()
+                  .setPosition(part.position())
+                  .setTotalBytes(part.totalBytes())
+                  .setDigest(ProtoBytes.toByteString(part.digest()))
+                  .setPart(ProtoBytes.toByteString(part.part())));
+    };
+  }
+
+  /** Decodes an entry. Its batches are slices of the encoding. */
+  public static LogEntry decode(Bytes encoded) throws MalformedException {
+    long size = Varint.get(encoded, 0);
+    LogWire.LogEntry wire;
+    try {
+      wire =
+          LogWire.LogEntry.parseFrom(
+              ProtoBytes.toByteString(slice(encoded, Varint.size(size), size)));
+    } catch (InvalidProtocolBufferException e) {
+      throw new MalformedException("an entry of the log is malformed: " + e.getMessage(), e);
+    }
+    checkVersion(wire.getVersion());
+    List<LogCommand> commands = new ArrayList<>();
+    int at = Varint.size(size) + (int) size;
+    for (LogWire.Command command : wire.getCommandsList()) {
+      Bytes batch = slice(encoded, at, command.getPublish().getBytes());
+      at += batch.size();
+      commands.add(fromWire(command, batch));
+    }
+    return new LogEntry(
+        wire.getReign(), wire.getNumber(), wire.getClockMs(), wire.getAgeMs(), commands);
+  }
+
+  /** Rejects stored data of a later release. */
+  public static void checkVersion(int version) throws MalformedException {
+    if (version != VERSION) {
+      throw new MalformedException(
+          "it has format version "
+              + version
+              + ", but this release reads only version "
+              + VERSION
+              + "; use the release that wrote it");
+    }
+  }
+
+  private static Bytes slice(Bytes encoded, int at, long size) throws MalformedException {
+    if (size < 0 || size > encoded.size() - at) {
+      throw new MalformedException("an entry of the log is truncated");
+    }
+    return encoded.slice(at, at + (int) size);
+  }
+
+  private static LogCommand fromWire(LogWire.Command wire, Bytes batch) throws MalformedException {
+    long version = wire.getExpectedVersion();
+    return switch (wire.getKindCase()) {
+      case PUBLISH ->
+          new LogCommand.Publish(
+              GossipMessage.decodeBatch(batch).batch(), wire.getPublish().getStable());
+      case BARRIER -> new LogCommand.Barrier(wire.getBarrier());
+      case PUT -> new LogCommand.Put(version, TopicEntry.fromWire(wire.getPut()));
+      case DELETE -> new LogCommand.Delete(version, wire.getDelete());
+      case ADOPT -> {
+        String name = wire.getAdopt().getName();
+        yield new LogCommand.Adopt(
+            version,
+            name,
+            StreamEnd.fromWire(name, wire.getAdopt().getEventsList()),
+            StreamEnd.fromWire(
+                DeadLetterRecord.topicFor(name), wire.getAdopt().getDeadLettersList()));
+      }
+      case SET_ROSTER -> new LogCommand.SetRoster(version, Roster.fromWire(wire.getSetRoster()));
+      case CHECKPOINT -> new LogCommand.Checkpoint();
+      case IMPORT_PART -> {
+        LogWire.ImportPart part = wire.getImportPart();
+        yield new LogCommand.ImportPart(
+            part.getPosition(),
+            part.getTotalBytes(),
+            ProtoBytes.fromByteString(part.getDigest()),
+            ProtoBytes.fromByteString(part.getPart()));
+      }
+      case KIND_NOT_SET ->
+          throw new MalformedException("an entry of the log has an unknown command");
+    };
+  }
+}

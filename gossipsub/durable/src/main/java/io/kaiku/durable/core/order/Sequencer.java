@@ -1,0 +1,318 @@
+package io.kaiku.durable.core.order;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Mark;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.ValueDecoder;
+import io.kaiku.durable.proto.LogWire;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.proto.ProtoBytes;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies the entries of a log: it keeps the catalogue of topics, and turns batches into records.
+ * Its state and its records depend only on those entries, so they are the same at all keepers of a
+ * group. What depends on one keeper, such as its disk or its settings, the leader checks before it
+ * proposes a command.
+ */
+public final class Sequencer {
+  /** A time of day that is further behind the log's time shows that the log's time was wrong. */
+  private static final long MAX_CLOCK_RETREAT_MS = 300_000;
+
+  private static final int MAX_REIGNS = 256;
+  private static final long SWEEP_MS = 1_000;
+
+  private final NavigableMap<String, TopicEntry> entries = new TreeMap<>();
+  private final Map<String, TopicTables> topics = new TreeMap<>();
+
+  /** The recent reigns, by the index of their first entry. */
+  private final NavigableMap<Long, Long> reigns = new TreeMap<>();
+
+  private Roster roster;
+  private long revision;
+  private long index;
+  private long timeMs;
+  private long ageMs;
+  private long ids;
+  private long producers;
+
+  /** Receives the effects of an entry, in the order of its commands. */
+  public interface Output {
+    /** Takes a new record; see {@link Ruling.Next}. */
+    void onRecord(KeptBatch record, long lost);
+
+    /** Takes the result of a batch, which is never {@link Ruling.Next}. */
+    void onResult(Batch batch, Ruling ruling);
+  }
+
+  /**
+   * What the records of one entry share.
+   *
+   * @param endsBefore the end before this entry of each stream that it has extended
+   */
+  record Step(long timeMs, long ageMs, long nonce, Map<StreamId, Long> endsBefore) {}
+
+  /** Creates an empty catalogue. */
+  public Sequencer(Roster roster) {
+    this.roster = roster;
+    this.revision = roster.version();
+  }
+
+  /** Returns a number that rises with each change of a topic or of the roster. */
+  public long revision() {
+    return revision;
+  }
+
+  public Roster roster() {
+    return roster;
+  }
+
+  public NavigableMap<String, TopicEntry> entries() {
+    return Collections.unmodifiableNavigableMap(entries);
+  }
+
+  /** Returns the tables of an ordered topic or of its dead letters, or null. */
+  public @Nullable TopicTables tablesOf(String topic) {
+    return topics.get(topic);
+  }
+
+  public long timeMs() {
+    return timeMs;
+  }
+
+  /** Returns the running time; see {@link LogEntry}. */
+  public long ageMs() {
+    return ageMs;
+  }
+
+  /** Returns the number of event IDs in all tables. */
+  public long ids() {
+    return ids;
+  }
+
+  /** Returns the number of batches in all tables of producers. */
+  public long producers() {
+    return producers;
+  }
+
+  /** Returns the last entry that was applied. */
+  public Mark mark() {
+    return reigns.isEmpty() ? Mark.START : new Mark(index, reigns.lastEntry().getValue());
+  }
+
+  /** Returns whether an entry has been applied, or is too old to tell. */
+  public boolean hasApplied(Mark mark) {
+    Map.Entry<Long, Long> reign = reigns.floorEntry(mark.index());
+    return mark.index() <= index && (reign == null || reign.getValue() == mark.reign());
+  }
+
+  /** Applies the entry that follows the {@link #mark}. */
+  public void apply(long entryIndex, LogEntry entry, Output output) {
+    advance(entryIndex, entry);
+    var step = new Step(timeMs, ageMs, entry.reign() + index, new HashMap<>());
+    for (LogCommand command : entry.commands()) {
+      switch (command) {
+        case LogCommand.Publish publish ->
+            output.onResult(publish.batch(), publish(publish, step, output));
+        case LogCommand.Put put when versionOf(put.entry().name()) == put.expectedVersion() ->
+            put(put.entry(), entry.reign());
+        case LogCommand.Delete(long version, String name)
+            when version != 0 && versionOf(name) == version -> {
+          remove(name);
+          revision++;
+          count();
+        }
+        case LogCommand.Adopt adopt -> adopt(adopt);
+        case LogCommand.SetRoster(long version, Roster next) when roster.version() == version ->
+            roster = next.withVersion(++revision);
+        case LogCommand.Checkpoint() -> {
+          topics.values().forEach(tables -> tables.expire(timeMs, ageMs));
+          count();
+        }
+        default -> {}
+      }
+    }
+  }
+
+  private void advance(long entryIndex, LogEntry entry) {
+    if (reigns.isEmpty() || mark().reign() != entry.reign()) {
+      reigns.put(entryIndex, entry.reign());
+      if (reigns.size() > MAX_REIGNS) {
+        reigns.pollFirstEntry();
+      }
+    }
+    index = entryIndex;
+    timeMs =
+        entry.clockMs() < timeMs - MAX_CLOCK_RETREAT_MS
+            ? entry.clockMs()
+            : Math.max(timeMs, entry.clockMs());
+    boolean sweeps = ids > 0 && entry.ageMs() / SWEEP_MS > ageMs / SWEEP_MS;
+    ageMs = Math.max(ageMs, entry.ageMs());
+    if (sweeps) {
+      topics.values().forEach(tables -> tables.expireIds(ageMs));
+      count();
+    }
+  }
+
+  private void count() {
+    ids = topics.values().stream().mapToLong(tables -> tables.ids.size()).sum();
+    producers = topics.values().stream().mapToLong(tables -> tables.producers.size()).sum();
+  }
+
+  private Ruling publish(LogCommand.Publish command, Step step, Output output) {
+    TopicTables tables = topics.get(command.batch().stream().topic());
+    if (tables == null) {
+      return new Ruling.Rejected(Refusal.NOT_KEPT);
+    }
+    Ruling ruling = tables.rule(command.batch(), command.stable(), timeMs);
+    if (!(ruling instanceof Ruling.Next(long lost))) {
+      return ruling;
+    }
+    account(tables, -1);
+    KeptBatch record = tables.append(command, step);
+    account(tables, 1);
+    output.onRecord(record, lost);
+    return new Ruling.Stored(record.receipt());
+  }
+
+  private void account(TopicTables tables, long sign) {
+    ids += sign * tables.ids.size();
+    producers += sign * tables.producers.size();
+  }
+
+  private long versionOf(String name) {
+    TopicEntry entry = entries.get(name);
+    return entry == null ? 0 : entry.version();
+  }
+
+  private void put(TopicEntry given, long reign) {
+    TopicEntry old = entries.get(given.name());
+    revision = Math.max(revision, given.version()) + 1;
+    set(
+        new TopicEntry(
+            given.name(),
+            old == null ? (reign + revision) << 1 | 1 : old.id(),
+            revision,
+            given.spec(),
+            old == null ? given.origin() : old.origin()));
+  }
+
+  private void adopt(LogCommand.Adopt command) {
+    TopicEntry old = entries.get(command.name());
+    if (old != null && !old.isOrdered() && old.version() == command.expectedVersion()) {
+      set(
+          new TopicEntry(
+              old.name(), old.id(), ++revision, old.spec(), TopicEntry.Origin.CONVERTED));
+      Stream.concat(command.events().stream(), command.deadLetters().stream())
+          .forEach(
+              end ->
+                  Objects.requireNonNull(topics.get(end.stream().topic()))
+                      .setEnd(
+                          new StreamEnd(
+                              end.stream(), end.last(), end.timeMs(), ageMs, Bytes.EMPTY)));
+    }
+  }
+
+  private void set(TopicEntry entry) {
+    entries.put(entry.name(), entry);
+    if (entry.isOrdered()) {
+      entry
+          .names()
+          .forEach(
+              name ->
+                  topics
+                      .computeIfAbsent(name, same -> new TopicTables(name, entry))
+                      .change(entry, timeMs));
+    }
+  }
+
+  private void remove(String name) {
+    Objects.requireNonNull(entries.remove(name)).names().forEach(topics::remove);
+  }
+
+  /**
+   * Begins a new log with the catalogue of a store. The tables of the topics that it still has are
+   * kept.
+   */
+  public void restart(Map<String, TopicEntry> stored, Roster next, long storedRevision) {
+    for (TopicEntry entry : List.copyOf(entries.values())) {
+      TopicEntry other = stored.get(entry.name());
+      if (other == null || other.id() != entry.id()) {
+        remove(entry.name());
+      }
+    }
+    stored.values().forEach(this::set);
+    roster = next;
+    revision = storedRevision;
+    index = 0;
+    reigns.clear();
+    count();
+  }
+
+  /** Repeats the effect of a record that was stored after these tables. */
+  public void replay(KeptBatch record) {
+    TopicTables tables = Objects.requireNonNull(topics.get(record.stream().topic()));
+    account(tables, -1);
+    tables.replay(record);
+    account(tables, 1);
+    timeMs = Math.max(timeMs, record.timeMs());
+    ageMs = Math.max(ageMs, record.header().ageMs());
+  }
+
+  /** Returns the tables. Equal states have equal encodings. */
+  public Bytes encode() {
+    var wire =
+        LogWire.Tables.newBuilder()
+            .setVersion(LogEntry.VERSION)
+            .setIndex(index)
+            .setTimeMs(timeMs)
+            .setAgeMs(ageMs)
+            .setRevision(revision)
+            .setRoster(roster.toWire());
+    reigns.forEach((first, reign) -> wire.addReigns(new Mark(first, reign).toWire()));
+    entries.values().forEach(entry -> wire.addEntries(entry.toWire()));
+    topics.values().forEach(tables -> wire.addTopics(tables.toWire()));
+    return ProtoBytes.encode(wire.build());
+  }
+
+  /** Returns the sequencer that has encoded some tables. */
+  public static Sequencer decode(Bytes encoded) throws MalformedException {
+    LogWire.Tables wire;
+    try {
+      wire = LogWire.Tables.parseFrom(ProtoBytes.toByteString(encoded));
+    } catch (InvalidProtocolBufferException e) {
+      throw new MalformedException("the tables are malformed: " + e.getMessage(), e);
+    }
+    LogEntry.checkVersion(wire.getVersion());
+    var sequencer = new Sequencer(Roster.fromWire(wire.getRoster()));
+    sequencer.index = wire.getIndex();
+    sequencer.timeMs = wire.getTimeMs();
+    sequencer.ageMs = wire.getAgeMs();
+    sequencer.revision = wire.getRevision();
+    wire.getReignsList().forEach(first -> sequencer.reigns.put(first.getIndex(), first.getReign()));
+    ValueDecoder.each(wire.getEntriesList(), TopicEntry::fromWire).forEach(sequencer::set);
+    for (LogWire.TopicTables topic : wire.getTopicsList()) {
+      TopicTables tables = sequencer.topics.get(topic.getName());
+      if (tables == null) {
+        throw new MalformedException("the tables have a topic that their catalogue lacks");
+      }
+      tables.restore(topic);
+    }
+    sequencer.count();
+    return sequencer;
+  }
+}

@@ -1,0 +1,52 @@
+package io.kaiku.durable.core.order;
+
+import io.kaiku.durable.core.rpc.ValueDecoder;
+import io.kaiku.durable.core.rpc.ValueEncoder;
+import io.kaiku.durable.proto.LogWire;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.proto.ProtoBytes;
+import java.util.List;
+
+/**
+ * The end of a stream in an ordered topic.
+ *
+ * @param last the number of its last event
+ * @param timeMs the time of that event
+ * @param ageMs the running time of the log at that event
+ * @param hash the hash of its last record if the stream is open, and otherwise empty
+ */
+public record StreamEnd(StreamId stream, long last, long timeMs, long ageMs, Bytes hash) {
+  public boolean isOpen() {
+    return !hash.isEmpty();
+  }
+
+  public StreamEnd closed() {
+    return new StreamEnd(stream, last, timeMs, ageMs, Bytes.EMPTY);
+  }
+
+  LogWire.StreamEnd toWire() {
+    return LogWire.StreamEnd.newBuilder()
+        .setStream(ValueEncoder.stream(stream))
+        .setLast(last)
+        .setTimeMs(timeMs)
+        .setAgeMs(ageMs)
+        .setHash(ProtoBytes.toByteString(hash))
+        .build();
+  }
+
+  static List<StreamEnd> fromWire(String topic, List<LogWire.StreamEnd> ends)
+      throws MalformedException {
+    var decoder = new ValueDecoder(topic);
+    return ValueDecoder.each(
+        ends,
+        wire ->
+            new StreamEnd(
+                decoder.stream(wire.getStream()),
+                wire.getLast(),
+                wire.getTimeMs(),
+                wire.getAgeMs(),
+                ProtoBytes.fromByteString(wire.getHash()).compact()));
+  }
+}

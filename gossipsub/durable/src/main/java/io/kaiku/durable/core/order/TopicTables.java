@@ -1,0 +1,254 @@
+package io.kaiku.durable.core.order;
+
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.LogStream;
+import io.kaiku.durable.core.rpc.Receipt;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.durable.proto.LogWire;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.id.PeerId;
+import java.nio.ByteBuffer;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the sequencer remembers of one topic, or of its dead letters. All of it also follows from
+ * the topic's records.
+ */
+public final class TopicTables {
+  final ProducerTable producers = new ProducerTable();
+  final IdTable ids = new IdTable();
+  private final QuotaTable quotas = new QuotaTable();
+  private final Map<StreamId, StreamEnd> ends = new TreeMap<>();
+
+  /** The stream with the highest term in each lane. */
+  private final Map<Long, StreamId> heads = new HashMap<>();
+
+  private final String name;
+  private TopicEntry entry;
+  private int term;
+
+  TopicTables(String name, TopicEntry entry) {
+    this.name = name;
+    this.entry = entry;
+  }
+
+  /** Returns the ends of the streams that may still have events. */
+  public Collection<StreamEnd> ends() {
+    return Collections.unmodifiableCollection(ends.values());
+  }
+
+  public @Nullable StreamEnd endOf(StreamId stream) {
+    return ends.get(stream);
+  }
+
+  /** Returns the last offset of a lane, or 0. */
+  public long lastOffset(long lane) {
+    StreamEnd head = headOf(lane);
+    return head == null ? 0 : LogStream.offsetOf(head.stream(), head.last());
+  }
+
+  /** Returns whether a publisher's stream has had a batch recently. */
+  public boolean knows(StreamId stream) {
+    return producers.knows(stream);
+  }
+
+  /**
+   * Returns the events of an author since a time. They are counted only in dead letters, and while
+   * the topic has a quota.
+   */
+  public long eventsOf(PeerId author, long horizonMs) {
+    return quotas.eventsOf(author, horizonMs);
+  }
+
+  /** Returns the authors whose events are counted. */
+  public Set<PeerId> authors() {
+    return quotas.authors();
+  }
+
+  /** Returns how far back the records reach that matter for retries and duplicates. */
+  public long memoryMs() {
+    return Math.max(ProducerTable.MEMORY_MS, entry.spec().deduplicationMs());
+  }
+
+  /**
+   * Returns the ID by which an event is deduplicated, or an empty string. A dead letter is never a
+   * duplicate.
+   */
+  public String idOf(Batch.Entry event) {
+    return event.attributes().size() <= TopicSpec.ID_HEADER.length()
+            || entry.spec().deduplicationMs() == 0
+            || DeadLetterRecord.isDeadLetters(name)
+        ? ""
+        : EventAttributes.decode(event.attributes())
+            .headers()
+            .getOrDefault(TopicSpec.ID_HEADER, "");
+  }
+
+  /** Decides on a batch without changing anything. */
+  public Ruling rule(Batch batch, long stable, long timeMs) {
+    StreamEnd adopted = ends.get(batch.stream());
+    if (adopted != null && batch.last() <= adopted.last()) {
+      return new Ruling.Stored(Receipt.unordered(batch));
+    }
+    return producers.rule(batch, Math.max(stable, adopted == null ? 0 : adopted.last()), timeMs);
+  }
+
+  /** Makes the record of a batch that is the {@linkplain Ruling.Next next} of its stream. */
+  KeptBatch append(LogCommand.Publish command, Sequencer.Step step) {
+    Batch batch = command.batch();
+    long lane = LogStream.laneOf(batch.stream());
+    StreamEnd head = headOf(lane);
+    if (head == null || !continues(head, step.timeMs())) {
+      var stream = new LogStream(entry.id(), lane, term + 1, lastOffset(lane), step.nonce());
+      head = new StreamEnd(stream.idIn(name), 0, 0, 0, Bytes.EMPTY);
+    }
+    long last = head.last();
+    long unsynced = last - step.endsBefore().computeIfAbsent(head.stream(), same -> last);
+    Bytes duplicates = addIds(batch, step.ageMs(), index -> false);
+    var record =
+        KeptBatch.of(
+            new KeptBatch.Header(
+                head.stream(),
+                last + 1,
+                step.timeMs(),
+                step.ageMs(),
+                command.stable(),
+                unsynced,
+                duplicates,
+                head.hash()),
+            batch);
+    remember(record);
+    return record;
+  }
+
+  /**
+   * Time never falls within a stream, and keepers and readers may forget a stream whose events have
+   * all expired.
+   */
+  private boolean continues(StreamEnd end, long timeMs) {
+    return end.isOpen() && end.timeMs() <= timeMs && timeMs - end.timeMs() <= maxAgeMs();
+  }
+
+  /** Repeats the effect of a stored record. */
+  void replay(KeptBatch record) {
+    var unused = addIds(record.signed(), record.header().ageMs(), record::isDuplicate);
+    remember(record);
+  }
+
+  /** Remembers the IDs of a batch, and returns the bitmap of those that were known. */
+  private Bytes addIds(Batch batch, long ageMs, IntPredicate isSkipped) {
+    expireIds(ageMs);
+    Bytes lane =
+        Bytes.wrap(
+            ByteBuffer.allocate(Long.BYTES).putLong(LogStream.laneOf(batch.stream())).array());
+    var duplicates = new BitSet();
+    for (int index = 0; index < batch.count(); index++) {
+      String id = isSkipped.test(index) ? "" : idOf(batch.entry(index));
+      if (!id.isEmpty() && !ids.add(Sha256.of(lane.concat(Bytes.utf8(id))), ageMs)) {
+        duplicates.set(index);
+      }
+    }
+    return duplicates.isEmpty() ? Bytes.EMPTY : Bytes.wrap(duplicates.toByteArray());
+  }
+
+  private void remember(KeptBatch record) {
+    setEnd(
+        new StreamEnd(
+            record.stream(),
+            record.last(),
+            record.timeMs(),
+            record.header().ageMs(),
+            record.hash()));
+    producers.add(record);
+    if (entry.spec().retention().maxEventsPerPublisher() > 0
+        || DeadLetterRecord.isDeadLetters(name)) {
+      quotas.add(record.signed().stream().author(), record.count(), record.timeMs(), maxAgeMs());
+    }
+  }
+
+  /** Sets the end of a stream. A stream with a higher term closes the previous one of its lane. */
+  public void setEnd(StreamEnd end) {
+    LogStream added = ends.put(end.stream(), end) == null ? LogStream.of(end.stream()) : null;
+    if (added != null) {
+      term = Math.max(term, added.term());
+      StreamEnd head = headOf(added.lane());
+      if (head == null || LogStream.termOf(head.stream()) < added.term()) {
+        heads.put(added.lane(), end.stream());
+        if (head != null) {
+          ends.put(head.stream(), head.closed());
+        }
+      }
+    }
+  }
+
+  private @Nullable StreamEnd headOf(long lane) {
+    StreamId head = heads.get(lane);
+    return head == null ? null : ends.get(head);
+  }
+
+  private long maxAgeMs() {
+    return entry.spec().retention().maxAgeMs();
+  }
+
+  /**
+   * Applies new settings. A longer retention must not revive a stream that the shorter one has
+   * ended.
+   */
+  void change(TopicEntry changed, long timeMs) {
+    ends.replaceAll((stream, end) -> continues(end, timeMs) ? end : end.closed());
+    entry = changed;
+  }
+
+  void expireIds(long ageMs) {
+    ids.expire(ageMs - entry.spec().deduplicationMs());
+  }
+
+  /**
+   * Removes old rows. The last stream of a topic stays, because the next offset follows from it.
+   */
+  void expire(long timeMs, long ageMs) {
+    producers.expire(ageMs);
+    quotas.expire(timeMs - maxAgeMs());
+    ends.values()
+        .removeIf(
+            end ->
+                timeMs - end.timeMs() > 2 * maxAgeMs()
+                    && ageMs - end.ageMs() > maxAgeMs()
+                    && !end.stream().equals(heads.get(0L)));
+    heads.values().removeIf(head -> !ends.containsKey(head));
+  }
+
+  LogWire.TopicTables toWire() {
+    return LogWire.TopicTables.newBuilder()
+        .setName(name)
+        .setTerm(term)
+        .addAllStreams(ends.values().stream().map(StreamEnd::toWire).toList())
+        .addAllProducers(producers.toWire())
+        .addAllIds(ids.toWire())
+        .addAllAuthors(quotas.toWire())
+        .build();
+  }
+
+  void restore(LogWire.TopicTables wire) throws MalformedException {
+    term = wire.getTerm();
+    StreamEnd.fromWire(name, wire.getStreamsList()).forEach(this::setEnd);
+    producers.restore(name, wire.getProducersList());
+    ids.restore(wire.getIdsList());
+    quotas.restore(wire.getAuthorsList());
+  }
+}

@@ -1,0 +1,111 @@
+package io.kaiku.durable.core.rpc;
+
+import io.kaiku.durable.proto.Wire;
+import io.kaiku.kernel.bytes.MalformedException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A request about the topics or the members of a group, or of a lone keeper. Each can be repeated.
+ *
+ * @param version the version that the topic or the roster must have for the change to be made
+ */
+public record CatalogueRequest(
+    Kind kind,
+    String name,
+    long version,
+    @Nullable TopicSpec spec,
+    @Nullable GroupPlan plan,
+    boolean isForced) {
+  /** What to do. The names are sent. */
+  public enum Kind {
+    /** A kind that a later release has added. */
+    UNKNOWN,
+    STATUS,
+    FIND,
+    LIST,
+    DECLARE,
+    CHANGE,
+    DELETE,
+    CONVERT,
+    FOUND,
+    PLAN
+  }
+
+  /** Asks a keeper for its own view of its group. It needs no leader. */
+  public static CatalogueRequest status() {
+    return new CatalogueRequest(Kind.STATUS, "", 0, null, null, false);
+  }
+
+  public static CatalogueRequest find(String name) {
+    return new CatalogueRequest(Kind.FIND, name, 0, null, null, false);
+  }
+
+  /** Asks for the next topics after a name. An empty reply ends the list. */
+  public static CatalogueRequest list(String after) {
+    return new CatalogueRequest(Kind.LIST, after, 0, null, null, false);
+  }
+
+  /** Creates a topic unless it exists, and returns it as it is. */
+  public static CatalogueRequest declare(String name, TopicSpec spec) {
+    return new CatalogueRequest(Kind.DECLARE, name, 0, spec, null, false);
+  }
+
+  public static CatalogueRequest change(String name, long version, TopicSpec spec) {
+    return new CatalogueRequest(Kind.CHANGE, name, version, spec, null, false);
+  }
+
+  /** Deletes a topic. It also succeeds if there is none. */
+  public static CatalogueRequest delete(String name, long version) {
+    return new CatalogueRequest(Kind.DELETE, name, version, null, null, false);
+  }
+
+  /**
+   * Begins to convert a topic that is ordered by publisher, and reports how far that has come.
+   *
+   * @param isForced whether to accept that peers of release 1.0 lose the topic, and that a majority
+   *     replaces its default rule
+   */
+  public static CatalogueRequest convert(String name, boolean isForced) {
+    return new CatalogueRequest(Kind.CONVERT, name, 0, null, null, isForced);
+  }
+
+  /**
+   * Makes the keeper that receives it the first member of a new group. It must be sent to only one
+   * keeper.
+   */
+  public static CatalogueRequest found(GroupPlan plan) {
+    return new CatalogueRequest(Kind.FOUND, "", 0, null, plan, false);
+  }
+
+  /** Replaces the plan of a group. Its {@link #status} shows the progress. */
+  public static CatalogueRequest plan(long version, GroupPlan plan) {
+    return new CatalogueRequest(Kind.PLAN, "", version, null, plan, false);
+  }
+
+  Wire.CatalogueRequest toWire() {
+    var wire =
+        Wire.CatalogueRequest.newBuilder()
+            .setKind(kind.name())
+            .setName(name)
+            .setVersion(version)
+            .setForced(isForced);
+    if (spec != null) {
+      wire.setSpec(spec.toWire());
+    }
+    if (plan != null) {
+      wire.setPlan(plan.toWire());
+    }
+    return wire.build();
+  }
+
+  static CatalogueRequest fromWire(Wire.CatalogueRequest wire) throws MalformedException {
+    Kind kind = ValueDecoder.constant(Kind.class, wire.getKind()).orElse(Kind.UNKNOWN);
+    return new CatalogueRequest(
+        kind,
+        wire.getName(),
+        ValueDecoder.number(wire.getVersion()),
+        kind == Kind.DECLARE || kind == Kind.CHANGE ? TopicSpec.fromWire(wire.getSpec()) : null,
+        kind == Kind.FOUND || kind == Kind.PLAN ? GroupPlan.fromWire(wire.getPlan()) : null,
+        wire.getForced());
+  }
+}

@@ -1,0 +1,210 @@
+package io.kaiku.durable.core.rpc;
+
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.durable.core.store.StoredBatch;
+import io.kaiku.durable.core.store.TopicStore;
+import io.kaiku.durable.proto.Wire;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.proto.ProtoBytes;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A publisher's signed batch with its place in a topic. In an ordered topic it is a
+ * <em>record</em>, whose header gives that place. Otherwise the place is that in the publisher's
+ * own stream. Immutable.
+ *
+ * <p>A record is a zero byte, with which no batch begins, its format version, the header with a
+ * length prefix, and the unchanged batch. Nobody signs the header, so a record is identical at all
+ * keepers.
+ */
+public final class KeptBatch {
+  /** The size of a {@link #hash}. */
+  public static final int HASH_BYTES = 16;
+
+  private static final Bytes PREFIX = Bytes.fromHex("0001");
+
+  private final Batch batch;
+  private final @Nullable Header header;
+  private final Bytes encoded;
+
+  /**
+   * The header of a record.
+   *
+   * @param stream a {@link LogStream}
+   * @param timeMs when it was put into the topic
+   * @param ageMs the running time of the log at that moment
+   * @param acknowledged the number up to which the publisher had the results of its stream
+   * @param unsynced the number of events before it that may have been written together with it; all
+   *     earlier ones were durable
+   * @param duplicates a bit for each event that readers skip, the lowest first
+   * @param previous the hash of the previous record; empty in the first of a stream
+   */
+  public record Header(
+      StreamId stream,
+      long first,
+      long timeMs,
+      long ageMs,
+      long acknowledged,
+      long unsynced,
+      Bytes duplicates,
+      Bytes previous) {}
+
+  private KeptBatch(Batch batch, @Nullable Header header, Bytes encoded) {
+    this.batch = batch;
+    this.header = header;
+    this.encoded = encoded;
+  }
+
+  /** Returns a batch in the stream of its publisher. */
+  public static KeptBatch of(Batch batch) {
+    return new KeptBatch(batch, null, batch.message().encoded());
+  }
+
+  /** Returns a record. */
+  public static KeptBatch of(Header header, Batch batch) {
+    var wire =
+        Wire.RecordHeader.newBuilder()
+            .setStream(ValueEncoder.stream(header.stream))
+            .setFirst(header.first)
+            .setTimeMs(header.timeMs)
+            .setAgeMs(header.ageMs)
+            .setAcknowledged(header.acknowledged)
+            .setUnsynced(header.unsynced)
+            .setDuplicates(ProtoBytes.toByteString(header.duplicates))
+            .setPrevious(ProtoBytes.toByteString(header.previous));
+    return new KeptBatch(
+        batch,
+        header,
+        PREFIX.concat(ProtoBytes.encodeDelimited(wire.build()), batch.message().encoded()));
+  }
+
+  /** Decodes either form. It does not verify the signature. */
+  public static KeptBatch decode(Bytes encoded) throws MalformedException {
+    if (encoded.isEmpty() || encoded.at(0) != 0) {
+      return of(GossipMessage.decodeBatch(encoded).batch());
+    }
+    if (!encoded.startsWith(PREFIX)) {
+      throw new MalformedException("a record has the format of a later release");
+    }
+    long size = Varint.get(encoded, PREFIX.size());
+    Bytes rest = encoded.slice(PREFIX.size() + Varint.size(size));
+    if (size > rest.size()) {
+      throw new MalformedException("the header of a record extends beyond its end");
+    }
+    Wire.RecordHeader wire =
+        EnvelopeLimits.RECORD_HEADER.parse(rest.slice(0, (int) size), Wire.RecordHeader.parser());
+    if (wire.getBodyKind() != 0) {
+      throw new MalformedException("a record has events of a kind that a later release has added");
+    }
+    Batch batch = GossipMessage.decodeBatch(rest.slice((int) size)).batch();
+    StreamId stream = new ValueDecoder(batch.stream().topic()).stream(wire.getStream());
+    LogStream fields = LogStream.of(stream);
+    if (fields == null
+        || fields.lane() != LogStream.laneOf(batch.stream())
+        || wire.getFirst() == 0) {
+      throw new MalformedException("a record names a place at which its batch cannot be");
+    }
+    var header =
+        new Header(
+            stream,
+            ValueDecoder.number(wire.getFirst()),
+            ValueDecoder.number(wire.getTimeMs()),
+            ValueDecoder.number(wire.getAgeMs()),
+            ValueDecoder.number(wire.getAcknowledged()),
+            ValueDecoder.number(wire.getUnsynced()),
+            ProtoBytes.fromByteString(wire.getDuplicates()).compact(),
+            ProtoBytes.fromByteString(wire.getPrevious()));
+    return new KeptBatch(batch, header, encoded);
+  }
+
+  /** Returns the batch that contains an event, or null if a store has no intact one. */
+  public static @Nullable KeptBatch read(TopicStore store, StreamId stream, long number) {
+    StoredBatch stored = store.read(stream, number);
+    try {
+      return stored == null ? null : decode(stored.body());
+    } catch (MalformedException e) {
+      throw new StoreException.Failed(
+          "a batch of topic "
+              + stream.topic()
+              + " is intact but cannot be decoded: "
+              + e.getMessage(),
+          e);
+    }
+  }
+
+  /** Returns the batch, which has the publisher's stream and numbers. */
+  public Batch signed() {
+    return batch;
+  }
+
+  public boolean isRecord() {
+    return header != null;
+  }
+
+  /** Returns the header of a record. */
+  public Header header() {
+    return Objects.requireNonNull(header);
+  }
+
+  public Bytes encoded() {
+    return encoded;
+  }
+
+  public StreamId stream() {
+    return header == null ? batch.stream() : header.stream;
+  }
+
+  public long first() {
+    return header == null ? batch.first() : header.first;
+  }
+
+  public long last() {
+    return first() + count() - 1;
+  }
+
+  public int count() {
+    return batch.count();
+  }
+
+  /** Returns the time by which it is found and expires. */
+  public long timeMs() {
+    return header == null ? batch.header().timeMs() : header.timeMs;
+  }
+
+  public Batch.Entry entry(int index) {
+    return batch.entry(index);
+  }
+
+  /** Returns whether readers skip an event, because an earlier one has its ID. */
+  public boolean isDuplicate(int index) {
+    return header != null && Receipt.hasBit(header.duplicates, index);
+  }
+
+  /**
+   * Returns the hash of a record. The batch's signature stands for its events, so that these are
+   * not hashed again.
+   */
+  public Bytes hash() {
+    Bytes signature = Objects.requireNonNullElse(batch.message().signature(), Bytes.EMPTY);
+    return Sha256.of(
+            encoded.slice(0, encoded.size() - batch.message().encodedSize()).concat(signature))
+        .slice(0, HASH_BYTES);
+  }
+
+  /** Returns what its publisher is told of a record. */
+  public Receipt receipt() {
+    return new Receipt(
+        batch.first(), LogStream.offsetOf(stream(), first()), timeMs(), header().duplicates);
+  }
+
+  public StoredBatch toStored() {
+    return new StoredBatch(stream(), first(), count(), timeMs(), encoded);
+  }
+}

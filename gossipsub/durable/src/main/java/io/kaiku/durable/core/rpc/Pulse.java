@@ -1,0 +1,104 @@
+package io.kaiku.durable.core.rpc;
+
+import io.kaiku.durable.proto.Wire;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.proto.ProtoBytes;
+import java.util.List;
+
+/**
+ * What a keeper tells each other keeper of its group twice a second. It stands for all their
+ * topics, so idle ones cause no traffic.
+ *
+ * @param group empty unless the sender is a member
+ * @param replica the ID of its copy of the log, or 0
+ * @param logVersion the latest version of the log that it can apply
+ * @param barrier the token of a barrier that it asks the leader to commit, or 0
+ */
+public record Pulse(
+    Bytes group,
+    long replica,
+    int logVersion,
+    long clockMs,
+    GroupStatus.Member status,
+    Synced synced,
+    long barrier,
+    Verdict verdict,
+    Topics topics) {
+  /** The most names in each list of {@link Topics}. */
+  public static final int MAX_TOPICS = 512;
+
+  /**
+   * The latest checkpoint up to which the sender has synced its store, and the hash of its tables
+   * there.
+   */
+  public record Synced(long index, Bytes hash) {
+    public static final Synced NONE = new Synced(0, Bytes.EMPTY);
+  }
+
+  /** What a leader has found about the receiver. The names are sent. */
+  public enum Verdict {
+    NONE,
+    /** The roster names it. */
+    WANTED,
+    REMOVED,
+    /** It has applied entries that the group's log does not have. */
+    DIVERGED,
+    /** Its group was given up, and the sender has continued the topics without it. */
+    SUPERSEDED
+  }
+
+  /**
+   * The news about the sender's topics.
+   *
+   * @param seen the receiver's last cursor that the sender has received
+   * @param changed the topics that have changed between what the receiver has seen and the cursor
+   * @param unordered the topics that the sender keeps in the order of their publishers, until the
+   *     receiver has seen its incarnation
+   */
+  public record Topics(
+      DurableMessage.Cursor seen,
+      DurableMessage.Cursor cursor,
+      List<String> changed,
+      List<String> unordered) {}
+
+  Wire.Pulse toWire() {
+    return Wire.Pulse.newBuilder()
+        .setGroup(ProtoBytes.toByteString(group))
+        .setReplica(replica)
+        .setLogVersion(logVersion)
+        .setClockMs(clockMs)
+        .setStatus(status.toWire())
+        .setCheckpointIndex(synced.index)
+        .setCheckpointHash(ProtoBytes.toByteString(synced.hash))
+        .setBarrier(barrier)
+        .setVerdict(verdict.name())
+        .setSeenIncarnation(topics.seen.incarnation())
+        .setSeenChange(topics.seen.change())
+        .setIncarnation(topics.cursor.incarnation())
+        .setChange(topics.cursor.change())
+        .addAllChanged(topics.changed)
+        .addAllUnordered(topics.unordered)
+        .build();
+  }
+
+  static Pulse fromWire(Wire.Pulse wire) throws MalformedException {
+    return new Pulse(
+        ProtoBytes.fromByteString(wire.getGroup()).compact(),
+        wire.getReplica(),
+        wire.getLogVersion(),
+        ValueDecoder.number(wire.getClockMs()),
+        GroupStatus.Member.fromWire(wire.getStatus()),
+        new Synced(
+            ValueDecoder.number(wire.getCheckpointIndex()),
+            ProtoBytes.fromByteString(wire.getCheckpointHash())),
+        wire.getBarrier(),
+        ValueDecoder.constant(Verdict.class, wire.getVerdict()).orElse(Verdict.NONE),
+        new Topics(
+            new DurableMessage.Cursor(
+                wire.getSeenIncarnation(), ValueDecoder.number(wire.getSeenChange())),
+            new DurableMessage.Cursor(wire.getIncarnation(), ValueDecoder.number(wire.getChange())),
+            List.copyOf(wire.getChangedList()),
+            List.copyOf(wire.getUnorderedList())));
+  }
+}

@@ -1,0 +1,87 @@
+package io.kaiku.durable.core.rpc;
+
+import io.kaiku.durable.proto.Wire;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A topic in the catalogue of its keepers. It includes the topic's dead letters.
+ *
+ * @param id not 0, and different for a later topic with the same name
+ * @param version the revision of the catalogue in which it last changed
+ */
+public record TopicEntry(String name, long id, long version, TopicSpec spec, Origin origin) {
+  /** The most bytes in a name, which leaves room for that of its dead letters. */
+  public static final int MAX_NAME_BYTES = 200;
+
+  /** How a topic has come into the catalogue. The names are stored. */
+  public enum Origin {
+    CREATED,
+    /** It is still ordered by publisher, and its keepers no longer acknowledge events. */
+    CONVERTING,
+    CONVERTED
+  }
+
+  /** Returns why a durable topic cannot have a name, or null if it can. */
+  public static @Nullable String objectionTo(String name) {
+    if (name.isEmpty() || Bytes.utf8(name).size() > MAX_NAME_BYTES) {
+      return "the name of a durable topic must have 1 to " + MAX_NAME_BYTES + " bytes";
+    }
+    return DeadLetterRecord.isDeadLetters(name)
+        ? "the name "
+            + name
+            + " is reserved for the dead letters of "
+            + DeadLetterRecord.originOf(name)
+        : null;
+  }
+
+  public boolean isOrdered() {
+    return origin != Origin.CONVERTING;
+  }
+
+  /** Returns its name, and that of its dead letters. */
+  public List<String> names() {
+    return List.of(name, DeadLetterRecord.topicFor(name));
+  }
+
+  /** Returns the manifest of one of its {@link #names}. */
+  public Manifest manifestOf(String topic, Roster roster) {
+    var manifest =
+        new Manifest(
+            Math.max(version, roster.version()),
+            roster.members(),
+            List.of(),
+            GroupPlan.copiesOf(roster.members()),
+            GroupPlan.dataCentresOf(roster.members()),
+            spec.retention(),
+            spec.access(),
+            id);
+    return topic.equals(name) ? manifest : manifest.forDeadLetters();
+  }
+
+  public Wire.TopicEntry toWire() {
+    return Wire.TopicEntry.newBuilder()
+        .setName(name)
+        .setId(id)
+        .setVersion(version)
+        .setSpec(spec.toWire())
+        .setOrigin(origin.name())
+        .build();
+  }
+
+  public static TopicEntry fromWire(Wire.TopicEntry wire) throws MalformedException {
+    Origin origin =
+        ValueDecoder.constant(Origin.class, wire.getOrigin())
+            .orElseThrow(
+                () ->
+                    new MalformedException("a topic is in a state that a later release has added"));
+    return new TopicEntry(
+        wire.getName(),
+        wire.getId(),
+        ValueDecoder.number(wire.getVersion()),
+        TopicSpec.fromWire(wire.getSpec()),
+        origin);
+  }
+}
