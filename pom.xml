@@ -20,6 +20,7 @@
     <module>dht-kademlia</module>
     <module>gossipsub</module>
     <module>gossipsub/durable</module>
+    <module>gossipsub/keeper-group</module>
     <module>gossipsub/overlay</module>
     <module>gossipsub/uplink</module>
     <module>streams-api</module>

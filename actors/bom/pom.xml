@@ -39,6 +39,7 @@
     <pekko.version>1.7.0</pekko.version>
     <kamon.version>2.7.7</kamon.version>
     <kafka.version>4.4.0</kafka.version>
+    <ratis.version>3.3.0</ratis.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
   </properties>
 
@@ -133,6 +134,11 @@
       <dependency>
         <groupId>io.kaiku</groupId>
         <artifactId>kaiku-durable</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-keeper-group</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -407,6 +413,16 @@
         <groupId>org.apache.kafka</groupId>
         <artifactId>kafka_2.13</artifactId>
         <version>${kafka.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.ratis</groupId>
+        <artifactId>ratis-server</artifactId>
+        <version>${ratis.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.ratis</groupId>
+        <artifactId>ratis-metrics-default</artifactId>
+        <version>${ratis.version}</version>
       </dependency>
       <dependency>
         <groupId>org.postgresql</groupId>

@@ -89,6 +89,7 @@ final class ArchitectureRules {
     }
     allowed.put("services", List.of("node", "swarm", "kernel"));
     allowed.put("durable", List.of("gossipsub", "node", "swarm", "kernel"));
+    allowed.put("keepergroup", List.of("durable", "node", "kernel"));
     allowed.put("uplink", List.of("gossipsub", "node", "swarm", "kernel"));
     // A client without Pekko reuses this package.
     allowed.put("uplink.core", List.of("kernel"));
@@ -166,6 +167,8 @@ final class ArchitectureRules {
     rules.put("only actors and the layers above use Pekko", onlyActorsUsePekko());
     rules.put("the leaf reaches neither Pekko nor virtual threads", leafNeedsNoRuntime());
     rules.put("no Java serialisation", noJavaSerialisation());
+    rules.put("only keeper groups use Ratis", onlyKeeperGroupsUseRatis());
+    rules.put("neither reads nor exits through Ratis", noRatisReadsOrExits());
     return rules;
   }
 
@@ -321,6 +324,33 @@ final class ArchitectureRules {
                 access ->
                     access.getTargetOwner().getPackageName().startsWith("java.")
                         && access.getName().contains("Virtual")));
+  }
+
+  private static ArchRule onlyKeeperGroupsUseRatis() {
+    return noClasses()
+        .that()
+        .resideOutsideOfPackage("io.kaiku.keepergroup..")
+        .should()
+        .dependOnClassesThat()
+        .resideInAPackage("org.apache.ratis..");
+  }
+
+  /**
+   * A deposed leader of Ratis responds to linearizable reads with stale data. Any use of its {@code
+   * ExitUtils} installs a handler of uncaught exceptions that ends the JVM.
+   */
+  private static ArchRule noRatisReadsOrExits() {
+    return noClasses()
+        .should()
+        .accessTargetWhere(
+            DescribedPredicate.describe(
+                "reads or exits through Ratis",
+                access ->
+                    access
+                        .getTarget()
+                        .getFullName()
+                        .matches(
+                            "org\\.apache\\.ratis\\.(client\\.|[^(]*([rR]ead(Request|Index|After)|ExitUtils)).*")));
   }
 
   private static ArchRule noJavaSerialisation() {

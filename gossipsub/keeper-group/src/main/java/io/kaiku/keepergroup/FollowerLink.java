@@ -1,0 +1,204 @@
+package io.kaiku.keepergroup;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends the requests of one of Ratis's log appenders. While the follower is unreachable or
+ * backlogged, it holds the appender and sends empty probes. The appender would repeat whole
+ * requests, log a stack trace for each failure, and not even pause between snapshots.
+ */
+final class FollowerLink {
+  private static final Logger LOG = LoggerFactory.getLogger(FollowerLink.class);
+  private static final long MIN_PAUSE_MS = 25;
+  private static final long MAX_PAUSE_MS = 400;
+  private static final long WARN_AFTER_MS = 10_000;
+
+  /** Leaves room on the substream for the appender's requests. */
+  private static final int MAX_NOTICES = 8;
+
+  final LogAppender appender;
+
+  private final PeerId peer;
+  private final RaftTransport transport;
+  private final ServerFate fate;
+  private final AtomicLong sentCommit = new AtomicLong(-1);
+  private final Semaphore notices = new Semaphore(MAX_NOTICES);
+
+  /** A heartbeat that follows the last entry sent, or null if the follower is not responding. */
+  private volatile @Nullable AppendEntriesRequestProto notice;
+
+  // Only the appender's thread uses the following fields.
+  private boolean needsProbe;
+  private boolean hasWarned;
+  private long pauseMs = MIN_PAUSE_MS;
+
+  FollowerLink(LogAppender appender, RaftTransport transport, ServerFate fate) {
+    this.appender = appender;
+    this.peer = RaftIds.voterOf(appender.getFollowerId().toByteString()).peer();
+    this.transport = transport;
+    this.fate = fate;
+  }
+
+  long silenceMs() {
+    return appender.getFollower().getLastRpcResponseTime().elapsedTimeMs();
+  }
+
+  long matchIndex() {
+    return appender.getFollower().getMatchIndex();
+  }
+
+  AppendEntriesReplyProto append(AppendEntriesRequestProto request) throws InterruptedException {
+    while (true) {
+      awaitReady(request.getServerRequest(), request.getLeaderTerm());
+      try {
+        CompletableFuture<Bytes> response = send(RaftFrames.encodeAppend(request));
+        onSent(request);
+        return appendReply(response);
+      } catch (IOException e) {
+        onFailure(e);
+      }
+    }
+  }
+
+  InstallSnapshotReplyProto install(InstallSnapshotRequestProto request)
+      throws InterruptedException {
+    try {
+      var reply =
+          OutboundRpc.replyOf(
+              InstallSnapshotReplyProto.parser(),
+              send(List.of(RaftFrames.encode(RaftFrames.SNAPSHOT, request))));
+      if (reply.getResult() == InstallSnapshotResult.NOT_LEADER) {
+        throw deposed(reply.getTerm());
+      }
+      return reply;
+    } catch (IOException e) {
+      onFailure(e);
+      awaitReady(request.getServerRequest(), request.getLeaderTerm());
+      // This reply makes the appender begin the transfer again.
+      return InstallSnapshotReplyProto.newBuilder()
+          .setResult(InstallSnapshotResult.IN_PROGRESS)
+          .build();
+    }
+  }
+
+  /**
+   * Sends a commit index in a heartbeat whose reply is ignored. A heartbeat of the appender would
+   * delay the next entries by a round trip. Thread-safe.
+   */
+  void announceCommit(long commitIndex) {
+    AppendEntriesRequestProto heartbeat = notice;
+    if (heartbeat == null) {
+      return;
+    }
+    long index = Math.min(commitIndex, heartbeat.getPreviousLog().getIndex());
+    if (index > sentCommit.get() && notices.tryAcquire()) {
+      sentCommit.set(index);
+      var unused =
+          transport
+              .call(
+                  peer,
+                  RaftFrames.encodeAppend(heartbeat.toBuilder().setLeaderCommit(index).build()))
+              .whenComplete((response, failure) -> notices.release());
+    }
+  }
+
+  private void onSent(AppendEntriesRequestProto request) {
+    sentCommit.set(request.getLeaderCommit());
+    if (request.getEntriesCount() > 0) {
+      notice =
+          request.toBuilder()
+              .clearEntries()
+              .setPreviousLog(TermIndex.valueOf(request.getEntriesList().getLast()).toProto())
+              .build();
+    }
+  }
+
+  private void awaitReady(RaftRpcRequestProto header, long term) throws InterruptedException {
+    while (needsProbe) {
+      try {
+        appendReply(
+            send(
+                RaftFrames.encodeAppend(
+                    AppendEntriesRequestProto.newBuilder()
+                        .setServerRequest(header)
+                        .setLeaderTerm(term)
+                        .setLeaderCommit(-1)
+                        .setInitializing(true)
+                        .build())));
+        appender.getFollower().updateLastRpcResponseTime();
+      } catch (IOException e) {
+        onFailure(e);
+      }
+    }
+  }
+
+  private CompletableFuture<Bytes> send(List<Bytes> request) throws InterruptedException {
+    if (fate.isStopped() || !appender.isRunning()) {
+      // Ratis logs an error if an appender ends without having been stopped.
+      var unused = appender.stopAsync();
+      throw new InterruptedException();
+    }
+    return transport.call(peer, request);
+  }
+
+  private AppendEntriesReplyProto appendReply(CompletableFuture<Bytes> response)
+      throws IOException, InterruptedException {
+    var reply = OutboundRpc.replyOf(AppendEntriesReplyProto.parser(), response);
+    if (reply.getResult() == AppendResult.NOT_LEADER) {
+      throw deposed(reply.getTerm());
+    }
+    needsProbe = response.join().at(0) == RaftFrames.BACKLOGGED;
+    pauseMs = MIN_PAUSE_MS;
+    if (hasWarned) {
+      hasWarned = false;
+      LOG.info("the keeper {} receives the group's log again", peer);
+    }
+    return reply;
+  }
+
+  /**
+   * Reports a follower's term. The appender would take the server's lock for that, which Ratis
+   * holds for five seconds while it steps down and waits for the appender.
+   */
+  private IOException deposed(long term) {
+    try {
+      appender.getLeaderState().onFollowerTerm(appender.getFollower(), term);
+    } catch (IllegalStateException e) {
+      // The server has already left the term in which it led.
+    }
+    return new IOException("it follows another leader in term " + term);
+  }
+
+  private void onFailure(IOException failure) throws InterruptedException {
+    needsProbe = true;
+    notice = null;
+    if (!hasWarned && silenceMs() > WARN_AFTER_MS && pauseMs > MIN_PAUSE_MS) {
+      hasWarned = true;
+      LOG.warn(
+          "the keeper {} does not receive the group's log: {}; check that it runs and can be"
+              + " reached, or replace it",
+          peer,
+          failure.getMessage());
+    }
+    fate.pause(pauseMs);
+    pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS);
+  }
+}

@@ -1,0 +1,79 @@
+package io.kaiku.keepergroup;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Objects;
+import org.apache.ratis.util.FileUtils;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The layout of a member's directory.
+ *
+ * <pre>
+ * log/identity             see ReplicaIdentity
+ * log/watermark            see Watermark
+ * log/snapshots/INDEX      see SnapshotStore
+ * log/ratis/GROUP/current  Ratis's segments, term and vote
+ * set-aside                the previous log, which is kept only for diagnosis
+ * </pre>
+ */
+record LogDirectory(Path root, LogVolume volume) {
+  LogDirectory {
+    root = root.toAbsolutePath().normalize();
+  }
+
+  Path log() {
+    return root.resolve("log");
+  }
+
+  Path aside() {
+    return root.resolve("set-aside");
+  }
+
+  Path watermark() {
+    return log().resolve("watermark");
+  }
+
+  Path snapshots() {
+    return log().resolve("snapshots");
+  }
+
+  Path ratis() {
+    return log().resolve("ratis");
+  }
+
+  Path storage(ReplicaIdentity identity) {
+    return ratis().resolve(identity.groupId().getUuid().toString());
+  }
+
+  Path segments(ReplicaIdentity identity) {
+    return storage(identity).resolve("current");
+  }
+
+  /** Returns the directory in which Ratis collects the chunks of a snapshot. */
+  Path incoming(ReplicaIdentity identity) {
+    return storage(identity).resolve("tmp");
+  }
+
+  /** Returns the identity of the log, or null if there is no log. */
+  @Nullable ReplicaIdentity identity() throws IOException {
+    return Files.notExists(log()) ? null : ReplicaIdentity.read(log().resolve("identity"));
+  }
+
+  /** Creates an empty log atomically. */
+  void create(ReplicaIdentity identity) throws IOException {
+    Path draft = Files.createDirectories(root.resolve("log.tmp"));
+    volume.sync(Objects.requireNonNull(root.getParent()));
+    volume.sync(Files.write(draft.resolve("identity"), identity.encode()));
+    volume.publish(draft, log());
+  }
+
+  /** Moves the log, if there is one, to the place of the copy that was last set aside. */
+  void setAside() throws IOException {
+    if (!Files.notExists(log())) {
+      FileUtils.deleteFully(aside());
+      volume.publish(log(), aside());
+    }
+  }
+}

@@ -1,0 +1,337 @@
+package io.kaiku.keepergroup;
+
+import io.kaiku.durable.core.group.GroupLog.Leader;
+import io.kaiku.durable.core.group.GroupLog.Voter;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.Message;
+import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
+import org.apache.ratis.protocol.RaftClientReply;
+import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.protocol.RaftGroup;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.protocol.SetConfigurationRequest;
+import org.apache.ratis.protocol.TransferLeadershipRequest;
+import org.apache.ratis.server.DivisionInfo;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.util.JavaUtils;
+import org.apache.ratis.util.LifeCycle;
+import org.apache.ratis.util.function.CheckedSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One run of a Ratis server, from a recovered directory to its first failure. Ratis's methods wait
+ * for its lock, so the keeper's commands pass through a thread of their own.
+ */
+final class LogServer implements LogStateMachine.Observer {
+  private static final Logger LOG = LoggerFactory.getLogger(LogServer.class);
+
+  /** A last resort: the keeper's own limit on uncommitted bytes is lower. */
+  static final int MAX_PROPOSED_BYTES = 48 << 20;
+
+  /** Under load, the next entries carry the commit index within this time. */
+  private static final long COMMIT_NOTICE_MS = 2;
+
+  /** A follower that has responded this recently is spared a snapshot. */
+  private static final long RETAIN_FOR_MS = 10_000;
+
+  final ServerFate fate;
+  final InboundRpc inbound;
+  final LogStateMachine machine;
+
+  private final LogStorage storage;
+  private final LogEvents events;
+  private final OutboundRpc rpc;
+  private final RaftServer server;
+  private final RaftServer.Division division;
+  private final RaftGroupId group;
+  private final ServerWatchdog watchdog;
+  private final ScheduledThreadPoolExecutor commands =
+      new ScheduledThreadPoolExecutor(
+          1,
+          Thread.ofPlatform().daemon().name("kaiku-raft-commands").factory(),
+          new ThreadPoolExecutor.DiscardPolicy());
+  private final ClientId client = ClientId.randomId();
+  private final AtomicLong calls = new AtomicLong();
+  private final Semaphore proposedBytes = new Semaphore(MAX_PROPOSED_BYTES);
+  private final AtomicBoolean changesVoters = new AtomicBoolean();
+  private final AtomicBoolean changesLeader = new AtomicBoolean();
+  private final AtomicBoolean noticeDue = new AtomicBoolean();
+  private final AtomicBoolean roleCheckDue = new AtomicBoolean();
+  private long purgedIndex = -1;
+
+  LogServer(
+      LogStorage storage,
+      RaftProperties properties,
+      RaftTransport transport,
+      LogEvents events,
+      ServerFate fate)
+      throws IOException {
+    ReplicaIdentity identity = storage.identity;
+    this.storage = storage;
+    this.events = events;
+    this.fate = fate;
+    this.group = identity.groupId();
+    this.machine = new LogStateMachine(storage, events, fate, this);
+    this.rpc = new OutboundRpc(transport, storage, fate);
+    this.server =
+        RaftServer.newBuilder()
+            .setServerId(identity.raftId())
+            .setGroup(
+                RaftGroup.valueOf(
+                    group,
+                    identity.isFounder()
+                        ? List.of(RaftIds.peerOf(identity.voter()))
+                        : List.<RaftPeer>of()))
+            .setOption(RaftStorage.StartupOption.RECOVER)
+            .setStateMachine(machine)
+            .setProperties(properties)
+            .setParameters(rpc.asParameters())
+            .setThreadGroup(
+                new ThreadGroup("kaiku-raft") {
+                  @Override
+                  public void uncaughtException(Thread thread, Throwable error) {
+                    fate.fail(error);
+                  }
+                })
+            .build();
+    this.division = server.getDivision(group);
+    this.inbound = new InboundRpc(division, storage, machine.backlog, fate);
+    this.watchdog = new ServerWatchdog(division, rpc, events, fate);
+  }
+
+  /** Starts the server, and applies what is known to be committed without waiting for a leader. */
+  void start(@Nullable SnapshotFile snapshot) throws IOException {
+    if (snapshot != null) {
+      machine.restore(snapshot);
+    }
+    server.start();
+    division.getRaftLog().updateCommitIndex(storage.watermark.bound().committed(), 0, false);
+    inbound.open();
+  }
+
+  long replica() {
+    return storage.identity.voter().replica();
+  }
+
+  boolean hasVoter(PeerId peer) {
+    return division.getRaftConf().getAllPeers().stream()
+        .anyMatch(voter -> RaftIds.belongsTo(voter.getId().toByteString(), peer));
+  }
+
+  void propose(long term, Bytes entry) {
+    int weight = entry.size() + LogEvents.ENTRY_OVERHEAD;
+    if (fate.isStopped() || !proposedBytes.tryAcquire(weight)) {
+      events.onDropped();
+      return;
+    }
+    var unused =
+        submit(() -> append(term, entry))
+            .thenAccept(
+                succeeded -> {
+                  proposedBytes.release(weight);
+                  if (!succeeded) {
+                    events.onDropped();
+                  }
+                });
+  }
+
+  private CompletableFuture<RaftClientReply> append(long term, Bytes entry) throws IOException {
+    var request =
+        RaftClientRequest.newBuilder()
+            .setClientId(client)
+            .setServerId(server.getId())
+            .setGroupId(group)
+            .setCallId(calls.incrementAndGet())
+            .setMessage(Message.valueOf(RaftFrames.wrap(entry)))
+            .setType(RaftClientRequest.writeRequestType())
+            .build();
+    // A leader changes its term only under this lock.
+    synchronized (division) {
+      if (division.getInfo().getCurrentTerm() != term) {
+        throw new IOException("the term has changed");
+      }
+      // The server's own method would pass the request to another thread, and wait for that.
+      return ((RaftClientAsynchronousProtocol) division).submitClientRequestAsync(request);
+    }
+  }
+
+  void setVoters(List<Voter> voters) {
+    List<RaftPeer> peers = voters.stream().map(RaftIds::peerOf).toList();
+    submitOnce(
+        changesVoters,
+        () ->
+            server.setConfigurationAsync(
+                new SetConfigurationRequest(
+                    client, server.getId(), group, calls.incrementAndGet(), peers)));
+  }
+
+  void handOver(RaftPeerId successor) {
+    // Ratis rejects proposals until a hand-over has timed out.
+    if (!changesVoters.get()
+        && watchdog
+            .responsiveVoters()
+            .anyMatch(link -> link.appender.getFollowerId().equals(successor))) {
+      submitOnce(changesLeader, () -> transferTo(successor));
+    }
+  }
+
+  /** Hands over to the most advanced follower, if this member leads, and waits for the result. */
+  void resign() {
+    watchdog
+        .responsiveVoters()
+        .max(Comparator.comparingLong(FollowerLink::matchIndex))
+        .ifPresent(
+            link ->
+                submit(() -> transferTo(link.appender.getFollowerId()))
+                    .completeOnTimeout(
+                        false, division.properties().maxRpcTimeoutMs(), TimeUnit.MILLISECONDS)
+                    .join());
+  }
+
+  /** Without a successor, the leader only steps down. */
+  private CompletableFuture<RaftClientReply> transferTo(@Nullable RaftPeerId successor)
+      throws IOException {
+    return server.transferLeadershipAsync(
+        new TransferLeadershipRequest(
+            client,
+            server.getId(),
+            group,
+            calls.incrementAndGet(),
+            successor,
+            division.properties().maxRpcTimeoutMs()));
+  }
+
+  private void submitOnce(
+      AtomicBoolean isUnderWay,
+      CheckedSupplier<CompletableFuture<RaftClientReply>, IOException> command) {
+    if (division.getInfo().isLeader() && isUnderWay.compareAndSet(false, true)) {
+      var unused = submit(command).thenRun(() -> isUnderWay.set(false));
+    }
+  }
+
+  /** Returns whether a command has succeeded. */
+  private CompletableFuture<Boolean> submit(
+      CheckedSupplier<CompletableFuture<RaftClientReply>, IOException> command) {
+    return CompletableFuture.completedFuture(command)
+        .thenComposeAsync(this::run, commands)
+        .handle(
+            (reply, failure) -> {
+              if (failure == null && reply.isSuccess()) {
+                return true;
+              }
+              LOG.debug(
+                  "Ratis has rejected a command", failure == null ? reply.getException() : failure);
+              return false;
+            });
+  }
+
+  private <R> R run(CheckedSupplier<R, IOException> command) {
+    // A leader that has removed itself closes while it holds its lock, and waits for all commands.
+    if (!watchdog.isVoter(server.getId())) {
+      throw new IllegalStateException("this member is not a voter");
+    }
+    return JavaUtils.callAsUnchecked(command, CompletionException::new);
+  }
+
+  @Override
+  public void onRoleChanged() {
+    if (roleCheckDue.compareAndSet(false, true)) {
+      commands.execute(this::announceLeader);
+    }
+  }
+
+  private void announceLeader() {
+    roleCheckDue.set(false);
+    DivisionInfo info = division.getInfo();
+    Leader leader;
+    synchronized (division) {
+      RaftPeerId id = info.getLeaderId();
+      boolean isKnown = id != null && (!id.equals(server.getId()) || info.isLeaderReady());
+      leader =
+          new Leader(
+              isKnown ? RaftIds.voterOf(id.toByteString()).peer() : null, info.getCurrentTerm());
+    }
+    events.announce(leader, fate::isStopped);
+  }
+
+  @Override
+  public void onApplied() {
+    if (division.getInfo().isLeader() && noticeDue.compareAndSet(false, true)) {
+      var unused = commands.schedule(this::announceCommit, COMMIT_NOTICE_MS, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  private void announceCommit() {
+    noticeDue.set(false);
+    // The index is read first, so a link that still runs afterwards belongs to its term or a later
+    // one.
+    long commitIndex = division.getRaftLog().getLastCommittedIndex();
+    rpc.followers().forEach(link -> link.announceCommit(commitIndex));
+  }
+
+  /** Runs every {@link ServerWatchdog#CHECK_MS}. */
+  void check() {
+    watchdog.checkAlive();
+    if (fate.isStopped()) {
+      return;
+    }
+    if (watchdog.shouldStepDown()) {
+      submitOnce(changesLeader, () -> transferTo(null));
+    }
+    // Ratis has no callback for the loss of a leader.
+    onRoleChanged();
+    purge();
+  }
+
+  /**
+   * Deletes the segments that a snapshot replaces. Until the next one, it spares those that a
+   * follower still needs.
+   */
+  private void purge() {
+    long needed =
+        rpc.followers()
+            .filter(link -> link.silenceMs() < RETAIN_FOR_MS)
+            .mapToLong(FollowerLink::matchIndex)
+            .min()
+            .orElse(Long.MAX_VALUE);
+    long index =
+        Math.max(
+            storage.snapshots.previousIndex(), Math.min(storage.snapshots.index(), needed - 1));
+    if (index > purgedIndex && index <= machine.getLastAppliedTermIndex().getIndex()) {
+      purgedIndex = index;
+      var unused = division.getRaftLog().purge(index);
+    }
+  }
+
+  /** Returns when Ratis has released the files. The server must have been told to stop. */
+  void close() throws IOException {
+    events.reset();
+    commands.shutdown();
+    inbound.drain();
+    server.close();
+    // That returns at once if Ratis has begun to close itself.
+    while (division.getInfo().getLifeCycleState() == LifeCycle.State.CLOSING) {
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(ServerWatchdog.CHECK_MS));
+    }
+  }
+}

@@ -1,0 +1,26 @@
+package io.kaiku.keepergroup;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/** Carries requests and responses between authenticated peers. Thread-safe. */
+interface RaftTransport extends AutoCloseable {
+  /** Handles the requests of other peers. */
+  interface Responder {
+    /** Returns whether a peer may send requests. It must not block. */
+    boolean accepts(PeerId peer);
+
+    /** Returns the response. It may block, and is called by several threads. */
+    Bytes respond(PeerId from, Bytes request);
+  }
+
+  void listen(Responder responder);
+
+  /** Sends the parts of one request without blocking. The future fails if the peer stays silent. */
+  CompletableFuture<Bytes> call(PeerId to, List<Bytes> request);
+
+  @Override
+  void close();
+}

@@ -1,0 +1,167 @@
+package io.kaiku.keepergroup;
+
+import io.kaiku.durable.actor.GroupLogProvider;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.Substream;
+import io.kaiku.node.carrier.ByteBudget;
+import io.kaiku.node.carrier.FrameReader;
+import io.kaiku.node.carrier.FrameWriter;
+import io.kaiku.node.protocol.Registration;
+import io.kaiku.node.protocol.Tools;
+import io.kaiku.node.swarm.Swarm;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+
+/** Carries the requests to each peer on one substream, on which the responses return in order. */
+final class SubstreamTransport implements RaftTransport {
+  private static final int MAX_THREADS = 32;
+  private static final long THREAD_IDLE_SECONDS = 30;
+  private static final FrameReader.Credit CREDIT =
+      new FrameReader.Credit(RaftFrames.MAX_REQUEST_BYTES, 1, RaftFrames.MAX_REQUEST_BYTES);
+
+  private final Swarm swarm;
+  private final Tools tools;
+  private final ByteBudget budget = new ByteBudget(4L * RaftFrames.MAX_REQUEST_BYTES);
+  private final Map<PeerId, RequestLink> outbound = new ConcurrentHashMap<>();
+  private final Map<PeerId, Substream> inbound = new ConcurrentHashMap<>();
+
+  /** Ratis blocks inside monitors, which would pin a virtual thread before Java 24. */
+  private final ExecutorService threads =
+      new ThreadPoolExecutor(
+          0,
+          MAX_THREADS,
+          THREAD_IDLE_SECONDS,
+          TimeUnit.SECONDS,
+          new SynchronousQueue<>(),
+          Thread.ofPlatform().daemon().name("kaiku-raft-responder-", 0).factory());
+
+  private volatile Registration handler = () -> {};
+
+  SubstreamTransport(Swarm swarm, Tools tools) {
+    this.swarm = swarm;
+    this.tools = tools;
+  }
+
+  @Override
+  public void listen(Responder responder) {
+    handler =
+        swarm.handle(List.of(GroupLogProvider.PROTOCOL), substream -> accept(substream, responder));
+  }
+
+  private void accept(Substream substream, Responder responder) {
+    PeerId peer = substream.connection().remotePeer();
+    if (!responder.accepts(peer)) {
+      tools.log().note("raft.refused", peer, () -> "it is not a member of this keeper's group");
+      substream.reset(ErrorCode.GATED);
+      return;
+    }
+    Substream previous = inbound.put(peer, substream);
+    if (previous != null) {
+      previous.reset(ErrorCode.SUPPLANTED);
+    }
+    var unused = substream.closed().thenRun(() -> inbound.remove(peer, substream));
+    new ResponseLink(substream, responder).start();
+  }
+
+  @Override
+  public CompletableFuture<Bytes> call(PeerId to, List<Bytes> request) {
+    if (threads.isShutdown()) {
+      return CompletableFuture.failedFuture(new IOException("the log is closed"));
+    }
+    return outbound
+        .computeIfAbsent(
+            to,
+            peer ->
+                new RequestLink(peer, swarm, tools.alarms(), link -> outbound.remove(peer, link)))
+        .call(request);
+  }
+
+  @Override
+  public void close() {
+    handler.close();
+    threads.shutdown();
+    outbound.values().forEach(link -> link.onError(new IOException("the log is closed")));
+    inbound.values().forEach(substream -> substream.reset(ErrorCode.SHUTDOWN));
+  }
+
+  /** Responds to the requests of one substream, one at a time. */
+  private final class ResponseLink implements FrameReader.Sink {
+    private final Substream substream;
+    private final Responder responder;
+    private final Queue<Bytes> responses = new ConcurrentLinkedQueue<>();
+    private final FrameWriter writer;
+    private final FrameReader reader;
+
+    ResponseLink(Substream substream, Responder responder) {
+      this.substream = substream;
+      this.responder = responder;
+      this.writer = new FrameWriter(substream.outbound(), responses::poll);
+      this.reader = new FrameReader(CREDIT, budget, this);
+    }
+
+    void start() {
+      writer.start();
+      substream.inbound().subscribe(reader);
+      var unused = substream.closed().thenRun(reader::cancel);
+    }
+
+    @Override
+    public void onFrame(Bytes request) {
+      try {
+        threads.execute(() -> respond(request));
+      } catch (RejectedExecutionException e) {
+        abort(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
+        reader.release(request.size());
+      }
+    }
+
+    private void respond(Bytes request) {
+      try {
+        responses.add(
+            Varint.delimited(responder.respond(substream.connection().remotePeer(), request)));
+        writer.wake();
+        if (responses.size() > RequestLink.MAX_CALLS) {
+          abort(ErrorCode.PROTOCOL_VIOLATION);
+        }
+      } catch (RuntimeException | Error e) {
+        abort(ErrorCode.NO_ERROR);
+        throw e;
+      } finally {
+        reader.release(request.size());
+      }
+    }
+
+    /** Stops reading at once, because a later response would be matched with the wrong request. */
+    private void abort(ErrorCode code) {
+      reader.cancel();
+      substream.reset(code);
+    }
+
+    @Override
+    public void onComplete() {
+      abort(ErrorCode.NO_ERROR);
+    }
+
+    @Override
+    public void onError(Throwable cause) {
+      abort(
+          cause instanceof MalformedException
+              ? ErrorCode.PROTOCOL_VIOLATION
+              : ErrorCode.RESOURCE_LIMIT_EXCEEDED);
+    }
+  }
+}

@@ -1,0 +1,204 @@
+package io.kaiku.keepergroup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.group.GroupLog;
+import io.kaiku.durable.core.group.GroupLog.Leader;
+import io.kaiku.durable.core.group.GroupLog.Snapshot;
+import io.kaiku.durable.core.group.GroupLog.Voter;
+import io.kaiku.harness.Wait;
+import io.kaiku.keepergroup.TestGroup.Member;
+import io.kaiku.kernel.bytes.Bytes;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.apache.ratis.util.FileUtils;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+
+@Execution(ExecutionMode.CONCURRENT)
+class GroupLogTest {
+  private static final Bytes TABLES = Bytes.utf8("tables".repeat(200_000));
+
+  private TestGroup group;
+
+  @BeforeEach
+  void start(@TempDir Path root) {
+    group = new TestGroup(root, TestGroup.FAST);
+    group.start();
+  }
+
+  @AfterEach
+  void stop() {
+    group.close();
+  }
+
+  @Test
+  void replacesALeaderThatIsCutOffWhileItProposes() {
+    Member old = group.leader();
+    old.isCutOff = true;
+    long term = old.leader.term();
+    Wait.until(
+        "the leader steps down",
+        () -> {
+          old.log.propose(term, Bytes.utf8("lost"));
+          return !old.leads();
+        });
+    group.leader().log.propose(term, Bytes.utf8("of an old term"));
+    long index = group.commit("kept");
+    old.isCutOff = false;
+
+    old.awaitEntry(index);
+    assertThat(old.entries.values()).containsOnly(Bytes.utf8("kept"));
+    assertThat(old.drops).hasPositiveValue();
+  }
+
+  @Test
+  void handsOverAndTakesRemovedMembersBack() {
+    Member successor = group.without(group.leader()).getFirst();
+    Voter removed = successor.voter();
+    Wait.until(
+        "the successor leads",
+        () -> {
+          group.leader().log.handOver(removed);
+          return successor.leads();
+        });
+    assertThat(successor.voters).hasSize(3);
+
+    TestKeeper.setVoters(group.members, group.without(successor));
+    Wait.until("the former leader has a new copy", () -> !successor.voter().equals(removed));
+    TestKeeper.setVoters(group.members, group.members);
+
+    Member follower = group.without(group.leader()).getFirst();
+    TestKeeper.setVoters(group.members, group.without(follower));
+    Wait.until("the follower has lost its leader", () -> follower.leader.peer() == null);
+    long index = group.commit("missed");
+    TestKeeper.setVoters(group.members, group.members);
+    follower.awaitEntry(index);
+  }
+
+  @Test
+  void rejoinsOnceAfterLosingEntries() throws IOException {
+    Member founder = group.members.getFirst();
+    long index = group.commit("first");
+    founder.awaitEntry(index);
+    Voter damaged = founder.voter();
+    founder.log.close();
+    for (SegmentFile segment :
+        SegmentFile.list(founder.directory.segments(founder.directory.identity()))) {
+      FileUtils.truncateFile(segment.path().toFile(), 20);
+    }
+
+    founder.open(true);
+    Voter fresh = founder.voter();
+    founder.log.close();
+    founder.open(true);
+
+    assertThat(founder.voter()).isEqualTo(fresh).isNotEqualTo(damaged);
+    assertThat(founder.directory.identity().isFounder()).isFalse();
+    assertThat(founder.directory.aside()).isNotEmptyDirectory();
+    saveSnapshot(group.without(founder), index);
+    TestKeeper.setVoters(group.members, group.members);
+    founder.awaitEntry(group.commit("second"));
+    assertThat(founder.snapshot).isEqualTo(new Snapshot(index, TABLES));
+  }
+
+  @Test
+  void replacesTheUncommittedEntriesOfADeposedLeaderByASnapshot() throws IOException {
+    Member old = group.leader();
+    Voter voter = old.voter();
+    old.isCutOff = true;
+    for (int i = 0; i < 30; i++) {
+      old.log.propose(old.leader.term(), Bytes.utf8("lost"));
+    }
+    long first = group.commit("first");
+    long second = group.commit("second");
+    long third = group.commit("third");
+    saveSnapshot(group.without(old), first);
+    saveSnapshot(group.without(old), second);
+    for (Member other : group.without(old)) {
+      Path segments = other.directory.segments(other.directory.identity());
+      Wait.until(
+          "the log is purged",
+          () -> segments.toFile().list((parent, name) -> name.startsWith("log_0-")).length == 0);
+    }
+    old.isCutOff = false;
+
+    old.awaitEntry(third);
+    assertThat(old.snapshot).isEqualTo(new Snapshot(second, TABLES));
+    assertThat(old.voter()).isEqualTo(voter);
+    assertThat(old.volume.synced).containsSequence(LogStorage.INCOMING_FILE, "snapshots");
+    assertThat(
+            SegmentFile.list(old.directory.segments(old.directory.identity())).getFirst().first())
+        .isEqualTo(second + 1);
+  }
+
+  @Test
+  void keepsItsLogThroughAFullDisk() {
+    Member full = group.leader();
+    Voter voter = full.voter();
+    full.volume.isFull = true;
+    // The first entry fills its segment, so the second needs a new one.
+    group.commit("x".repeat(5_000));
+    long index = group.commit("second");
+    Wait.until("the log fails", () -> full.log.failure().isPresent());
+    assertThat(full.log.failure().orElseThrow()).contains("No space left", "enlarge the disk");
+
+    full.volume.isFull = false;
+
+    full.awaitEntry(index);
+    Wait.until("the failure ends", () -> full.log.failure().isEmpty());
+    assertThat(full.voter()).isEqualTo(voter);
+  }
+
+  @Test
+  void neitherSkipsNorHoardsEntriesForAKeeperThatDoesNotPoll() {
+    Member slow = group.without(group.leader()).getFirst();
+    slow.isStalled = true;
+    Bytes entry = Bytes.wrap(new byte[GroupLog.MAX_ENTRY_BYTES]);
+    List<Long> indexes = Stream.generate(() -> group.commit(entry)).limit(12).toList();
+    assertThat(slow.receivedBytes).hasValueLessThan(9L * entry.size());
+
+    slow.isStalled = false;
+    slow.wake();
+
+    slow.awaitEntry(indexes.getLast());
+    assertThat(slow.entries.keySet()).containsAll(indexes);
+  }
+
+  @Test
+  void stepsDownIfItsKeeperDoesNotLearnThatItLeads() {
+    Member other = group.leader();
+    Member stalled = group.without(other).getFirst();
+    stalled.isStalled = true;
+    Wait.until(
+        "the stalled member leads",
+        () -> {
+          group.members.forEach(member -> member.log.handOver(stalled.voter()));
+          return stalled.id.equals(other.leader.peer());
+        });
+    Leader useless = other.leader;
+
+    Wait.until("its term ends", () -> !other.leader.equals(useless));
+  }
+
+  private static void saveSnapshot(List<Member> members, long index) {
+    for (Member member : members) {
+      member.awaitEntry(index);
+      member.log.saveSnapshot(index, TABLES);
+    }
+    Wait.until(
+        "the snapshots are saved",
+        () ->
+            members.stream()
+                .allMatch(
+                    member ->
+                        Files.exists(member.directory.snapshots().resolve(Long.toString(index)))));
+  }
+}
