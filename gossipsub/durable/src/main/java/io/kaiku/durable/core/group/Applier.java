@@ -7,6 +7,7 @@ import io.kaiku.durable.core.order.Ruling;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.bytes.Bytes;
@@ -201,6 +202,8 @@ final class Applier implements Sequencer.Output {
     membership.revision = sequencer.revision();
     if (context.system.exists() || !sequencer.entries().isEmpty()) {
       membership.roster = sequencer.roster();
+      membership.deleted =
+          context.catalogue.deletedIn(sequencer).stream().map(TopicEntry::id).toList();
       membership.hasStoppedCleanly = false;
       if (membership.isMember()) {
         membership.mark = sequencer.mark();

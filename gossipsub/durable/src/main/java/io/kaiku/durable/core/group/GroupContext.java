@@ -102,7 +102,9 @@ final class GroupContext implements GroupView {
     Sequencer checkpoint = system.readSequencer();
     Map<String, TopicEntry> stored =
         StoredCatalogue.read(
-            store, checkpoint == null ? Collections.emptyMap() : checkpoint.entries());
+            store,
+            checkpoint == null ? Collections.emptyMap() : checkpoint.entries(),
+            membership.deleted);
     stored
         .values()
         .forEach(entry -> membership.revision = Math.max(membership.revision, entry.version()));

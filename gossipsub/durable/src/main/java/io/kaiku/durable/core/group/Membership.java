@@ -8,6 +8,7 @@ import io.kaiku.durable.proto.LogWire;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.proto.ProtoBytes;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** What a keeper with a catalogue stores about itself. */
@@ -44,6 +45,11 @@ final class Membership {
   /** Why it must no longer serve its ordered topics; empty if it may. */
   String divergence = "";
 
+  /**
+   * The IDs of the topics that its revision no longer has, so that a crash leaves no half of one.
+   */
+  List<Long> deleted = List.of();
+
   boolean isMember() {
     return !group.isEmpty();
   }
@@ -60,7 +66,8 @@ final class Membership {
             .setMark(mark.toWire())
             .setStoppedCleanly(hasStoppedCleanly)
             .setReplaced(isReplaced)
-            .setDivergence(divergence);
+            .setDivergence(divergence)
+            .addAllDeleted(deleted);
     if (roster != null) {
       wire.setRoster(roster.toWire());
     }
@@ -82,6 +89,7 @@ final class Membership {
     membership.hasStoppedCleanly = wire.getStoppedCleanly();
     membership.isReplaced = wire.getReplaced();
     membership.divergence = wire.getDivergence();
+    membership.deleted = List.copyOf(wire.getDeletedList());
     return membership;
   }
 }

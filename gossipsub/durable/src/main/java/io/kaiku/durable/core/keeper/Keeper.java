@@ -72,6 +72,8 @@ public final class Keeper
   /** The most rounds that the scrub makes up for, because an idle topic has few ticks. */
   private static final long MAX_SCRUB_ROUNDS = 60;
 
+  private static final long MIN_IDLE_ROUNDS = 5;
+
   final KeeperContext context;
   final StreamIndex streams;
   final Appender appender;
@@ -104,6 +106,7 @@ public final class Keeper
 
   private long expiryDueMs;
   private long forgetDueMs;
+  private long scrubDueMs = Long.MIN_VALUE;
 
   /** Starts the timers. It must be the first input. */
   public record Start() {}
@@ -497,15 +500,24 @@ public final class Keeper
       expiryDueMs = context.nowMs + EXPIRY_MS;
       expiry.run();
       streams.save();
-      var unused =
-          context.store.scrub(
-              Math.max(
-                  MIN_SCRUB_BYTES, rounds * context.store.bytes() / (SCRUB_PASS_MS / EXPIRY_MS)));
+      scrub(rounds);
     }
     if (context.nowMs >= forgetDueMs) {
       forgetDueMs = context.nowMs + context.manifest.retention().maxAgeMs() / 4;
       streams.forgetOld();
       subscriptions.forgetOld();
+    }
+  }
+
+  /**
+   * A step reads at least one batch, so an idle topic rests after a pass until it is used again, or
+   * for a day.
+   */
+  private void scrub(long rounds) {
+    if (rounds < MIN_IDLE_ROUNDS || context.nowMs >= scrubDueMs) {
+      long bytes =
+          Math.max(MIN_SCRUB_BYTES, rounds * context.store.bytes() / (SCRUB_PASS_MS / EXPIRY_MS));
+      scrubDueMs = context.store.scrub(bytes) ? context.nowMs + SCRUB_PASS_MS : scrubDueMs;
     }
   }
 

@@ -1,7 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.order.Sequencer;
-import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
@@ -40,15 +39,20 @@ public final class StoredCatalogue {
    * Returns the latest entry of each stored topic, and repairs its other copies.
    *
    * @param checkpointed older entries, which count for the topics that have records of them
+   * @param deleted the IDs of topics whose deletion it completes
    */
   public static Map<String, TopicEntry> read(
-      EventStore store, Map<String, TopicEntry> checkpointed) {
+      EventStore store, Map<String, TopicEntry> checkpointed, List<Long> deleted) {
     Map<String, TopicEntry> latest = new TreeMap<>();
     Map<String, TopicEntry> copies = new HashMap<>();
     BinaryOperator<TopicEntry> later =
         BinaryOperator.maxBy(Comparator.comparingLong(TopicEntry::version));
     for (String topic : store.topics()) {
-      TopicEntry own = topic.equals(Envelope.GROUP) ? null : StoredTopic.read(store, topic).entry();
+      TopicEntry own = StoredTopic.read(store, topic).entry();
+      if (own != null && deleted.contains(own.id())) {
+        store.delete(topic);
+        continue;
+      }
       if (own != null) {
         copies.put(topic, own);
         latest.merge(own.name(), own, later);
@@ -93,12 +97,7 @@ public final class StoredCatalogue {
    * a crash, another call continues.
    */
   public void follow(Sequencer sequencer) {
-    for (TopicEntry own : List.copyOf(entries.values())) {
-      TopicEntry wanted = sequencer.entries().get(own.name());
-      if (wanted == null || wanted.id() != own.id()) {
-        delete(own);
-      }
-    }
+    deletedIn(sequencer).forEach(this::delete);
     for (TopicEntry wanted : sequencer.entries().values()) {
       TopicEntry own = entries.get(wanted.name());
       if (own == null || own.version() != wanted.version()) {
@@ -112,6 +111,17 @@ public final class StoredCatalogue {
       }
       open(wanted, sequencer.roster());
     }
+  }
+
+  /** Returns its topics that a catalogue no longer has. */
+  public List<TopicEntry> deletedIn(Sequencer sequencer) {
+    return entries.values().stream()
+        .filter(
+            own -> {
+              TopicEntry wanted = sequencer.entries().get(own.name());
+              return wanted == null || wanted.id() != own.id();
+            })
+        .toList();
   }
 
   /** Takes over the ends of all streams, after entries have been skipped. */
