@@ -119,9 +119,7 @@ final class Applier implements Sequencer.Output {
 
   void apply(Sequencer sequencer, long index, LogEntry entry) {
     sequencer.apply(index, entry, this);
-    for (LogCommand command : entry.commands()) {
-      context.checkpoints.onEntry(LogEntry.sizeOf(command));
-    }
+    context.checkpoints.onEntry(entry);
     settle();
     if (entry.commands().stream().anyMatch(LogCommand.Checkpoint.class::isInstance)) {
       context.checkpoints.onCheckpoint(sequencer);

@@ -188,7 +188,10 @@ final class CatalogueServer {
   private static CatalogueReply denied(PeerId peer) {
     return CatalogueReply.of(
         CatalogueReply.Outcome.DENIED,
-        "the peer " + peer + " is not among the keepers' kaiku.durable.catalogue.managers");
+        "the peer "
+            + peer
+            + " may not manage these keepers; they need kaiku.durable.catalogue.enabled = on, and"
+            + " that peer in kaiku.durable.catalogue.managers");
   }
 
   private void reply(Caller caller, CatalogueReply reply) {

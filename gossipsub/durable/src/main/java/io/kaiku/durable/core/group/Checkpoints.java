@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.group;
 
 import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.order.LogEntry;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.KeptBatch;
@@ -9,6 +10,9 @@ import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.id.PeerId;
+import java.util.Collection;
+import java.util.Objects;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -20,6 +24,11 @@ import org.jspecify.annotations.Nullable;
 final class Checkpoints {
   private static final int MAX_UNCONFIRMED = 4;
   private static final long RETRY_MS = 5_000;
+
+  /**
+   * What a small entry counts, because the log needs heap for each entry until its next snapshot.
+   */
+  private static final long MIN_ENTRY_BYTES = 2 << 10;
 
   private final GroupContext context;
   private Pulse.Synced synced = Pulse.Synced.NONE;
@@ -80,8 +89,8 @@ final class Checkpoints {
             || ageMs - takenAgeMs >= limits.checkpointMs());
   }
 
-  void onEntry(long size) {
-    bytes += size;
+  void onEntry(LogEntry entry) {
+    bytes += Math.max(MIN_ENTRY_BYTES, entry.commands().stream().mapToLong(LogEntry::sizeOf).sum());
   }
 
   void onRecord(long timeMs) {
@@ -154,16 +163,25 @@ final class Checkpoints {
     return true;
   }
 
+  /**
+   * The roster can lag behind the voters, and the voters go back while a reopened log repeats its
+   * entries.
+   */
   private boolean isMajority(Predicate<Pulse.Synced> condition) {
-    int votes = 0;
-    for (GroupLog.Voter voter : context.voters) {
-      Pulse pulse = context.hears(voter.peer()) ? context.pulseOf(voter.peer()) : null;
-      if (voter.peer().equals(context.self)
-          ? condition.test(synced)
-          : pulse != null && condition.test(pulse.synced())) {
-        votes++;
-      }
+    return isMajority(Objects.requireNonNull(context.roster()).members().keySet(), condition)
+        && isMajority(context.voters.stream().map(GroupLog.Voter::peer).toList(), condition);
+  }
+
+  private boolean isMajority(Collection<PeerId> keepers, Predicate<Pulse.Synced> condition) {
+    return keepers.stream().map(this::voteOf).filter(condition).count() > keepers.size() / 2;
+  }
+
+  private Pulse.Synced voteOf(PeerId keeper) {
+    if (keeper.equals(context.self)) {
+      return synced;
     }
-    return votes > context.voters.size() / 2;
+    return context.hears(keeper)
+        ? Objects.requireNonNull(context.pulseOf(keeper)).synced()
+        : Pulse.Synced.NONE;
   }
 }
