@@ -15,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Collects the status of a topic from all its keepers, including the retired ones. */
 public final class Inspection
@@ -50,8 +51,16 @@ public final class Inspection
 
   /** The responses. A keeper that is in neither map has not responded. */
   public record Reports(
-      Manifest manifest, Map<PeerId, KeeperStatus> reports, Map<PeerId, Refusal> refusals)
-      implements Result {}
+      Manifest manifest,
+      Map<PeerId, KeeperStatus> reports,
+      Map<PeerId, Refusal> refusals,
+      @Nullable PeerId leader)
+      implements Result {
+    /** Returns the highest offset that a keeper has reported, or 0. */
+    public long lastOffset() {
+      return reports.values().stream().mapToLong(KeeperStatus::lastOffset).max().orElse(0);
+    }
+  }
 
   /** No keeper has responded, or this peer is not allowed to ask. */
   public record Failed(String cause, boolean isDenied) implements Result {}
@@ -112,8 +121,9 @@ public final class Inspection
     if (manifest == null) {
       return new Failed(view.explain(nowMs), false);
     }
+    KeeperView.Route route = view.route(nowMs);
     return reports.isEmpty() && refusals.containsValue(Refusal.DENIED)
         ? new Failed("the keepers refuse, because " + Refusal.DENIED.text(), true)
-        : new Reports(manifest, reports, refusals);
+        : new Reports(manifest, reports, refusals, route == null ? null : route.leader().peer());
   }
 }

@@ -1,6 +1,5 @@
 package io.kaiku.durable.core.keeper;
 
-import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
@@ -402,11 +401,10 @@ public final class Keeper
       return Refusal.DENIED;
     }
     if (message instanceof Locate request && request.start().offset() > 0) {
-      TopicTables tables = context.group == null ? null : context.group.tablesOf(context.topic);
-      if (tables == null || context.isPostbox) {
+      if (context.group == null || context.isPostbox) {
         return Refusal.NO_OFFSETS;
       }
-      return request.start().offset() > tables.lastOffset(0) + 1 ? Refusal.BEYOND_END : null;
+      return request.start().offset() > streams.lastOffset() + 1 ? Refusal.BEYOND_END : null;
     }
     if ((message instanceof Heartbeat || message instanceof Define || message instanceof Intervene)
         && !manifest.isKeeper(context.self)) {
@@ -594,7 +592,8 @@ public final class Keeper
         count(streams::unavailable),
         count(streams::underReplicated),
         subscriptions.status(),
-        health);
+        health,
+        streams.lastOffset());
   }
 
   private KeeperStatus.Health health() {

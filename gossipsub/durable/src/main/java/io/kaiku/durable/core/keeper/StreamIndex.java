@@ -125,6 +125,11 @@ final class StreamIndex {
     return streamsOf(author).stream().mapToLong(id -> context.store.held(id).count()).sum();
   }
 
+  long lastOffset() {
+    TopicTables tables = tables();
+    return tables == null ? 0 : tables.lastOffset(0);
+  }
+
   private @Nullable TopicTables tables() {
     return context.group == null ? null : context.group.tablesOf(context.topic);
   }

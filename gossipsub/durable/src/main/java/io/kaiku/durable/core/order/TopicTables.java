@@ -90,13 +90,15 @@ public final class TopicTables {
    * duplicate.
    */
   public String idOf(Batch.Entry event) {
-    return event.attributes().size() <= TopicSpec.ID_HEADER.length()
-            || entry.spec().deduplicationMs() == 0
-            || DeadLetterRecord.isDeadLetters(name)
+    if (event.attributes().size() <= TopicSpec.ID_HEADER.length()
+        || entry.spec().deduplicationMs() == 0
+        || DeadLetterRecord.isDeadLetters(name)) {
+      return "";
+    }
+    Map<String, String> headers = EventAttributes.decode(event.attributes()).headers();
+    return headers.containsKey(TopicSpec.REPUBLISHED_HEADER)
         ? ""
-        : EventAttributes.decode(event.attributes())
-            .headers()
-            .getOrDefault(TopicSpec.ID_HEADER, "");
+        : headers.getOrDefault(TopicSpec.ID_HEADER, "");
   }
 
   /** Decides on a batch without changing anything. */

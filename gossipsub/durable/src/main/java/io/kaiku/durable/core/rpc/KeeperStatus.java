@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param unavailable those of them that no keeper has announced; their streams wait
  * @param underReplicated the events of this keeper that do not meet the acknowledgement rule now. A
  *     retired keeper may be wiped when it is up to date and there are none.
+ * @param lastOffset the offset of the newest event, or 0 if there is none or the topic is a postbox
  */
 public record KeeperStatus(
     long version,
@@ -32,14 +33,15 @@ public record KeeperStatus(
     long unavailable,
     long underReplicated,
     List<Subscription> subscriptions,
-    Health health) {
+    Health health,
+    long lastOffset) {
   /** The most subscriptions that a keeper reports. */
   public static final int MAX_SUBSCRIPTIONS = 2_048;
 
   /** Returns the status of a keeper whose numbers are not known. */
   public static KeeperStatus unknown(long version, @Nullable Refusal refusal) {
     return new KeeperStatus(
-        version, false, refusal, 0, 0, 0, 0, 0, 0, 0, List.of(), new Health(List.of(), 0, 0));
+        version, false, refusal, 0, 0, 0, 0, 0, 0, 0, List.of(), new Health(List.of(), 0, 0), 0);
   }
 
   /** Returns a copy with other details of each subscription. */
@@ -68,7 +70,8 @@ public record KeeperStatus(
         unavailable,
         underReplicated,
         changed,
-        health);
+        health,
+        lastOffset);
   }
 
   /**

@@ -24,6 +24,11 @@ public record TopicSpec(
   /** The header that carries the ID of an event. */
   public static final String ID_HEADER = "kaiku-event-id";
 
+  /**
+   * The header of a dead letter that is published again. It keeps its ID, but is not a duplicate.
+   */
+  public static final String REPUBLISHED_HEADER = "kaiku-republished";
+
   /** The shortest retention. */
   public static final long MIN_AGE_MS = 3_600_000;
 

@@ -143,7 +143,8 @@ public final class ValueDecoder {
                     number(one.getOldestMs()),
                     one.getStreams(),
                     new FailureDecoder(topic).details(one.getDetails()))),
-        health(wire.getHealth()));
+        health(wire.getHealth()),
+        number(wire.getLastOffset()));
   }
 
   private static KeeperStatus.Health health(Wire.Health health) {

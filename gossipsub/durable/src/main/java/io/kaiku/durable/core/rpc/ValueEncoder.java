@@ -173,6 +173,7 @@ public final class ValueEncoder {
             .setBehind(status.behind())
             .setUnavailable(status.unavailable())
             .setUnderReplicated(status.underReplicated())
+            .setLastOffset(status.lastOffset())
             .setHealth(health(status.health()));
     for (KeeperStatus.Subscription subscription : status.subscriptions()) {
       wire.addSubscriptions(
