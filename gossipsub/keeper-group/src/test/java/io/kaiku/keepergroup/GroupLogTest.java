@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 import org.apache.ratis.util.FileUtils;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -60,6 +61,7 @@ class GroupLogTest {
   }
 
   @Test
+  @Tag("long")
   void handsOverAndTakesRemovedMembersBack() {
     Member successor = group.without(group.leader()).getFirst();
     Voter removed = successor.voter();
@@ -140,6 +142,7 @@ class GroupLogTest {
   }
 
   @Test
+  @Tag("long")
   void keepsItsLogThroughAFullDisk() {
     Member full = group.leader();
     Voter voter = full.voter();
@@ -173,6 +176,7 @@ class GroupLogTest {
   }
 
   @Test
+  @Tag("long")
   void stepsDownIfItsKeeperDoesNotLearnThatItLeads() {
     Member other = group.leader();
     Member stalled = group.without(other).getFirst();
@@ -188,7 +192,7 @@ class GroupLogTest {
     Wait.until("its term ends", () -> !other.leader.equals(useless));
   }
 
-  private static void saveSnapshot(List<Member> members, long index) {
+  static void saveSnapshot(List<Member> members, long index) {
     for (Member member : members) {
       member.awaitEntry(index);
       member.log.saveSnapshot(index, TABLES);
