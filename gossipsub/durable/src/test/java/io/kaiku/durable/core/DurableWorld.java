@@ -6,12 +6,17 @@ import io.kaiku.durable.core.client.Intervention;
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionChange.Kind;
+import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.InterventionState;
 import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.StartPoint;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
@@ -21,9 +26,13 @@ import io.kaiku.simkit.DurableHistoryChecker.Event;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.SimNetwork;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
@@ -31,6 +40,7 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** A simulated durable topic with its keepers, publishers and members. */
 final class DurableWorld {
@@ -39,8 +49,9 @@ final class DurableWorld {
   static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
   static final Manifest.Retention WEEK =
       new Manifest.Retention(7 * 86_400_000L, Long.MAX_VALUE, false);
+  static final TopicSpec SPEC = specOf(WEEK, Manifest.Access.OPEN);
 
-  final SimNetwork<Object, DurableMessage, Object, Object> net;
+  final SimNetwork<Object, Envelope, Object, Object> net;
   final RandomGenerator random;
   final DurableHistoryChecker checker = new DurableHistoryChecker();
   final List<SimProcess<?, ?, ?>> processes = new ArrayList<>();
@@ -51,30 +62,71 @@ final class DurableWorld {
   /** The memory that each client can borrow. */
   int maxBorrowedBytes = 16 << 20;
 
-  /**
-   * Starts keepers in different data centres. Several of them need two copies in two data centres.
-   */
-  DurableWorld(long seed, int keeperCount, Manifest.Retention retention, Manifest.Access access) {
+  /** The limits with which keepers start. Checkpoints are frequent. */
+  CatalogueConfig.Limits limits =
+      new CatalogueConfig.Limits(16 << 10, 5_000, 4_096, 100_000, 10_000);
+
+  long leaseDelayMs = DurableMessage.Leases.DURATION_MS;
+
+  /** Whether keepers also keep the dead letters of a topic that is ordered by publisher. */
+  boolean keepsDeadLetters;
+
+  /** Whether the logs lose, delay and repeat some proposals. */
+  boolean disturbsProposals;
+
+  boolean encodesMessages = true;
+
+  private final Map<String, DurableHistoryChecker> otherCheckers = new HashMap<>();
+  private @Nullable SimOperator operator;
+
+  /** Creates a world without processes. */
+  DurableWorld(long seed) {
     this.random = new SplittableRandom(seed);
     this.net = SimNetwork.seeded(seed, (id, own) -> processOf(id).spawn(own));
-    net.latency(
-        (from, to, own) ->
-            processes.get(from).dataCentre.equals(processes.get(to).dataCentre)
-                ? own.nextInt(1, 3)
-                : own.nextInt(20, 60));
-    for (int i = 0; i < keeperCount; i++) {
-      keepers.add(new SimKeeper(this, DATA_CENTRES.get(i % 3)));
-    }
-    int copies = Math.min(2, keeperCount);
-    var manifest = new Manifest(1, placesOf(keepers), List.of(), copies, copies, retention, access);
-    for (SimKeeper keeper : keepers) {
-      keeper.manifest = manifest;
-      keeper.start();
-    }
+    net.latency((from, to, own) -> latencyMs(processes.get(from), processes.get(to), own));
+  }
+
+  /** Starts the keepers of a topic that is ordered by publisher. */
+  DurableWorld(long seed, int keeperCount, Manifest.Retention retention, Manifest.Access access) {
+    this(seed);
+    startKeepers(keeperCount, SimKeeper.Order.PUBLISHER, retention, access);
   }
 
   DurableWorld(long seed, int keeperCount) {
     this(seed, keeperCount, WEEK, Manifest.Access.OPEN);
+  }
+
+  /** Starts a lone keeper or a group with an ordered topic. */
+  static DurableWorld ordered(long seed, int keeperCount) {
+    return new DurableWorld(seed).startOrdered(keeperCount, SPEC);
+  }
+
+  /** Starts a lone keeper or a group, and creates the topic at run time. */
+  DurableWorld startOrdered(int keeperCount, TopicSpec spec) {
+    startKeepers(keeperCount, SimKeeper.Order.UNLISTED, WEEK, Manifest.Access.OPEN);
+    if (keeperCount > 1) {
+      operator().found(keepers);
+    }
+    operator().declare(TOPIC, spec);
+    checker.requireTopicOrder();
+    return this;
+  }
+
+  /**
+   * Starts keepers in different data centres. Several of them need two copies in two data centres.
+   */
+  void startKeepers(
+      int count, SimKeeper.Order order, Manifest.Retention retention, Manifest.Access access) {
+    for (int i = 0; i < count; i++) {
+      keepers.add(new SimKeeper(this, DATA_CENTRES.get(i % 3)));
+    }
+    int copies = Math.min(2, count);
+    var manifest = new Manifest(1, placesOf(keepers), List.of(), copies, copies, retention, access);
+    for (SimKeeper keeper : keepers) {
+      keeper.manifest = manifest;
+      keeper.order = order;
+      keeper.start();
+    }
   }
 
   static SequencedMap<PeerId, String> placesOf(List<SimKeeper> keepers) {
@@ -83,8 +135,73 @@ final class DurableWorld {
     return places;
   }
 
-  private SimProcess<?, ?, ?> processOf(PeerId id) {
-    return processes.stream().filter(process -> process.id.equals(id)).findFirst().orElseThrow();
+  static long latencyMs(SimProcess<?, ?, ?> from, SimProcess<?, ?, ?> to, RandomGenerator random) {
+    return from.dataCentre.equals(to.dataCentre) ? random.nextInt(1, 3) : random.nextInt(20, 60);
+  }
+
+  static TopicSpec specOf(Manifest.Retention retention, Manifest.Access access) {
+    return new TopicSpec(retention, access, 0, 0, Math.min(retention.maxAgeMs(), 600_000), 0);
+  }
+
+  SimProcess<?, ?, ?> processOf(PeerId id) {
+    for (SimProcess<?, ?, ?> process : processes) {
+      if (process.id.equals(id)) {
+        return process;
+      }
+    }
+    throw new AssertionError("unknown peer " + id);
+  }
+
+  DurableHistoryChecker checkerOf(String topic) {
+    return topic.equals(TOPIC)
+        ? checker
+        : otherCheckers.computeIfAbsent(topic, same -> new DurableHistoryChecker());
+  }
+
+  /** Returns the only manager of the catalogue. */
+  SimOperator operator() {
+    operator = operator == null ? new SimOperator(this) : operator;
+    return operator;
+  }
+
+  <T> T any(List<T> choices) {
+    return choices.get(random.nextInt(choices.size()));
+  }
+
+  List<SimKeeper> running() {
+    return keepers.stream().filter(SimKeeper::isAlive).toList();
+  }
+
+  /** Returns the running member that leads in the highest term. */
+  Optional<SimKeeper> leader() {
+    return running().stream()
+        .filter(
+            keeper ->
+                keeper.log != null && keeper.log.leads() && keeper.groupStatus().roster() != null)
+        .max(Comparator.comparingLong(keeper -> keeper.logFiles.term));
+  }
+
+  SimKeeper awaitLeader() {
+    runUntil("there is a leader", () -> leader().isPresent());
+    return leader().orElseThrow();
+  }
+
+  List<SimKeeper> followers() {
+    SimKeeper leader = awaitLeader();
+    return keepers.stream().filter(keeper -> !keeper.equals(leader)).toList();
+  }
+
+  /**
+   * Starts a keeper that waits to be added to a group. The settings of all keepers then list it.
+   */
+  SimKeeper addKeeper(String dataCentre) {
+    var added = new SimKeeper(this, dataCentre);
+    keepers.add(added);
+    added.order = SimKeeper.Order.UNLISTED;
+    var manifest = new Manifest(1, placesOf(keepers), List.of(), 1, 1, WEEK, Manifest.Access.OPEN);
+    keepers.forEach(keeper -> keeper.manifest = manifest);
+    added.start();
+    return added;
   }
 
   List<PeerId> seeds() {
@@ -96,7 +213,12 @@ final class DurableWorld {
   }
 
   SimPublisher addPublisher() {
+    return addPublisher(publisher -> {});
+  }
+
+  SimPublisher addPublisher(Consumer<SimPublisher> setUp) {
     publishers.add(new SimPublisher(this, DATA_CENTRES.get(publishers.size() % 3)));
+    setUp.accept(publishers.getLast());
     publishers.getLast().start();
     return publishers.getLast();
   }
@@ -136,7 +258,16 @@ final class DurableWorld {
                 + description
                 + ": "
                 + checker.verdict()
-                + keepers.stream().map(SimKeeper::status).toList());
+                + running().stream()
+                    .map(
+                        keeper ->
+                            "\n"
+                                + keeper.name()
+                                + " "
+                                + keeper.status()
+                                + " "
+                                + keeper.groupStatus())
+                    .toList());
       }
       run(50);
     }
@@ -207,7 +338,56 @@ final class DurableWorld {
       seen = client.events.size();
     }
     client.kill();
-    return eventsOf(client.events);
+    return read(client.events);
+  }
+
+  /** Starts a replay that ends. */
+  SimClient<Replay.Demand, Replay.Timer, Replay.Event> startReplay(String topic, StartPoint start) {
+    return new SimClient<>(
+        this,
+        topic,
+        (config, own) -> new Replay(config, start, false),
+        new Replay.Demand(Long.MAX_VALUE));
+  }
+
+  /** Runs until a replay has completed or failed, and returns all its output. */
+  List<Replay.Event> finish(SimClient<?, ?, Replay.Event> replay) {
+    runUntil(
+        "a replay has ended",
+        () ->
+            !replay.events.isEmpty()
+                && (replay.events.getLast() instanceof Replay.Completed
+                    || replay.events.getLast() instanceof Replay.Failed));
+    replay.kill();
+    return replay.events;
+  }
+
+  /** Replays up to the end, which it must reach. */
+  List<Event> replayToEnd(String topic, StartPoint start) {
+    List<Replay.Event> events = finish(startReplay(topic, start));
+    assertThat(events.getLast()).isEqualTo(new Replay.Completed());
+    return read(events);
+  }
+
+  Verdict verdictOfReplay() {
+    return checker.verdictOf(replayToEnd(TOPIC, StartPoint.atTime(SubscriptionChange.BEGINNING)));
+  }
+
+  /** Returns the events of a replay, and passes their places to the checker. */
+  List<Event> read(List<Replay.Event> replay) {
+    for (Replay.Event event : replay) {
+      if (event instanceof Replay.Events(KeptBatch batch, int from)) {
+        String stream = batch.stream().toString();
+        for (int index = from; index < batch.count(); index++) {
+          checkerOf(batch.stream().topic())
+              .read(
+                  SimPublisher.eventAt(batch.signed(), index),
+                  stream,
+                  LogStream.offsetOf(batch.stream(), batch.first() + index));
+        }
+      }
+    }
+    return eventsOf(replay);
   }
 
   static List<Event> eventsOf(List<Replay.Event> replay) {
@@ -224,7 +404,7 @@ final class DurableWorld {
 
   /** Cuts all power, and then checks a replay from each keeper while it runs alone. */
   void assertEachKeeperHasEverything() {
-    List<SimKeeper> running = keepers.stream().filter(SimKeeper::isAlive).toList();
+    List<SimKeeper> running = running();
     run(2_000);
     processes.forEach(SimProcess::kill);
     for (SimKeeper keeper : running) {

@@ -210,8 +210,8 @@ class KnownFailuresSimTest {
     var pages = new AtomicInteger();
     var appends = new AtomicInteger();
     world.net.loss(
-        (message, own) ->
-            switch (message) {
+        (envelope, own) ->
+            switch (envelope.message()) {
               case Append append when !append.batches().isEmpty() -> appends.incrementAndGet() <= 3;
               // The notice that the event is stable.
               case Append append -> true;

@@ -2,6 +2,7 @@ package io.kaiku.durable.core;
 
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.kernel.machine.Machine;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,15 +19,24 @@ final class SimClient<C, T, E> extends SimProcess<C, T, E> {
       DurableWorld world,
       BiFunction<ClientConfig, RandomGenerator, Machine<C, DurableMessage, T, E>> factory,
       C command) {
+    this(world, DurableWorld.TOPIC, factory, command);
+  }
+
+  SimClient(
+      DurableWorld world,
+      String topic,
+      BiFunction<ClientConfig, RandomGenerator, Machine<C, DurableMessage, T, E>> factory,
+      C command) {
     super(world, "eu");
+    this.topic = topic;
     this.factory = factory;
     this.command = command;
     start();
   }
 
   @Override
-  Machine<C, DurableMessage, T, E> create(RandomGenerator random) {
-    return factory.apply(config(), random);
+  Machine<C, Envelope, T, E> create(RandomGenerator random) {
+    return onTopic(factory.apply(config(), random));
   }
 
   @Override

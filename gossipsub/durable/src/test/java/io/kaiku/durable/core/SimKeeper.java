@@ -1,32 +1,50 @@
 package io.kaiku.durable.core;
 
+import io.kaiku.durable.core.group.CatalogueConfig;
+import io.kaiku.durable.core.group.GroupLog;
+import io.kaiku.durable.core.group.KeeperPeer;
+import io.kaiku.durable.core.group.StoppedKeeper;
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.log.LogStore;
-import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.simkit.SimDisk;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /** A keeper with the real log store on a simulated disk. */
-final class SimKeeper extends SimProcess<Keeper.Start, Keeper.Timer, KeeperEvent> {
+final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, KeeperHost.Event> {
   private static final LogStore.Options SMALL = new LogStore.Options(8 << 10, 64 << 10, 1 << 20);
 
   final List<KeeperEvent> events = new ArrayList<>();
   SimDisk disk;
+  @Nullable SimLogFiles logFiles;
+  @Nullable SimGroupLog log;
+  Order order = Order.PUBLISHER;
+  boolean hasFailed;
 
   /** The manifest of its next start. */
   Manifest manifest;
@@ -37,7 +55,21 @@ final class SimKeeper extends SimProcess<Keeper.Start, Keeper.Timer, KeeperEvent
   /** A planted bug: batches are acknowledged before the sync. */
   boolean acknowledgesAtOnce;
 
-  private Keeper keeper;
+  /** Whether its log replicates and votes, but reports nothing. */
+  boolean isLogStalled;
+
+  /** Whether it believes that it leads until it hears of another leader. */
+  boolean clingsToLead;
+
+  private KeeperPeer keeper;
+  private EventStore store;
+
+  /** What its settings say about the topic. */
+  enum Order {
+    PUBLISHER,
+    TOPIC,
+    UNLISTED
+  }
 
   SimKeeper(DurableWorld world, String dataCentre) {
     super(world, dataCentre);
@@ -45,36 +77,67 @@ final class SimKeeper extends SimProcess<Keeper.Start, Keeper.Timer, KeeperEvent
   }
 
   @Override
-  Machine<Keeper.Start, DurableMessage, Keeper.Timer, KeeperEvent> create(RandomGenerator random) {
-    var config =
-        new Keeper.Config(
-            DurableWorld.TOPIC,
-            id,
-            manifest,
-            succession,
-            DurableMessage.Leases.DURATION_MS,
-            DurableWorld::isSigned,
-            this::clockMs);
-    keeper = new Keeper(config, LogStore.open(disk, random, SMALL), random, world.net.nowMs());
+  Machine<KeeperPeer.Command, Envelope, KeeperHost.Timer, KeeperHost.Event> create(
+      RandomGenerator random) {
+    log = null;
+    hasFailed = false;
+    List<Keeper.Config> topics = new ArrayList<>();
+    if (order != Order.UNLISTED) {
+      topics.add(configOf(topic, manifest));
+      if (world.keepsDeadLetters) {
+        topics.add(configOf(DeadLetterRecord.topicFor(topic), manifest.forDeadLetters()));
+      }
+    }
+    store = LogStore.open(disk, random, SMALL);
+    keeper = new KeeperPeer(topics, catalogueConfig(), store, random, world.net.nowMs());
     return (in, nowMs, out) -> {
       keeper.handle(in, nowMs, out);
-      if (acknowledgesAtOnce && in instanceof In.Received(PeerId from, Append append)) {
-        out.send(
-            from,
+      if (acknowledgesAtOnce
+          && in instanceof In.Received(PeerId from, Envelope(String name, Append append))) {
+        var ack =
             new Ack(
-                append.epoch(), 1, id.bytes().slice(0, 16), Ranges.of(1, Batch.MAX_NUMBER), null));
+                append.epoch(), 1, id.bytes().slice(0, 16), Ranges.of(1, Batch.MAX_NUMBER), null);
+        out.send(from, new Envelope(name, ack));
       }
     };
   }
 
-  @Override
-  Keeper.Start startCommand() {
-    return new Keeper.Start();
+  private Keeper.Config configOf(String name, Manifest rules) {
+    return new Keeper.Config(
+        name, id, rules, succession, world.leaseDelayMs, DurableWorld::isSigned, this::clockMs);
+  }
+
+  private CatalogueConfig catalogueConfig() {
+    SortedMap<String, CatalogueConfig.Configured> configured = new TreeMap<>();
+    if (order != Order.UNLISTED) {
+      TopicSpec spec =
+          DurableWorld.specOf(manifest.retention(), manifest.access())
+              .withSettingsVersion(manifest.version());
+      configured.put(topic, new CatalogueConfig.Configured(spec, order == Order.TOPIC));
+    }
+    return new CatalogueConfig(
+        id,
+        dataCentre,
+        manifest.keepers().keySet().stream().filter(other -> !other.equals(id)).toList(),
+        configured,
+        List.of(),
+        peer -> peer.equals(world.operator().id),
+        this::configOf,
+        this::clockMs,
+        (group, founds, appliedIndex) -> log = new SimGroupLog(this, group, founds, appliedIndex),
+        "",
+        world.limits);
   }
 
   @Override
-  void onEvent(KeeperEvent event) {
-    events.add(event);
+  KeeperPeer.Command startCommand() {
+    return KeeperPeer.Command.START;
+  }
+
+  @Override
+  void onEvent(KeeperHost.Event event) {
+    events.add(event.event());
+    hasFailed |= event.event() instanceof KeeperEvent.Failed;
   }
 
   @Override
@@ -83,7 +146,22 @@ final class SimKeeper extends SimProcess<Keeper.Start, Keeper.Timer, KeeperEvent
   }
 
   KeeperStatus status() {
-    return keeper.status();
+    return keeper.keeps(topic) ? keeper.status(topic) : KeeperStatus.unknown(0, Refusal.NOT_KEPT);
+  }
+
+  KeeperPeer machine() {
+    return keeper;
+  }
+
+  GroupStatus groupStatus() {
+    return keeper.groupStatus();
+  }
+
+  List<String> losses() {
+    return events.stream()
+        .filter(KeeperEvent.Loss.class::isInstance)
+        .map(event -> ((KeeperEvent.Loss) event).text())
+        .toList();
   }
 
   List<String> warnings() {
@@ -95,11 +173,50 @@ final class SimKeeper extends SimProcess<Keeper.Start, Keeper.Timer, KeeperEvent
 
   /** Stops the keeper, changes its store, and starts it. */
   void restartAfter(Consumer<TopicStore> change) {
-    kill();
-    try (var store = LogStore.open(disk, world.random, SMALL)) {
-      change.accept(store.topic(DurableWorld.TOPIC));
-    }
+    changeStore(stopped -> change.accept(stopped.topic(topic)));
     start();
+  }
+
+  /** Kills the keeper, and changes its store. */
+  void changeStore(Consumer<EventStore> change) {
+    kill();
+    try (var stopped = LogStore.open(disk, world.random, SMALL)) {
+      change.accept(stopped);
+    }
+  }
+
+  /** Stops the keeper cleanly. */
+  void stop() {
+    if (isAlive()) {
+      try {
+        keeper.close();
+        store.close();
+      } finally {
+        kill();
+      }
+    }
+  }
+
+  /** Stops the keeper, and replaces its volume with a backup. */
+  void restore(SimDisk backup) {
+    wipe();
+    disk = backup.copy();
+    changeStore(StoppedKeeper::markAsCopy);
+  }
+
+  /** Stops a member, and makes it a lone keeper. */
+  void force() {
+    List<GroupLog.Event> entries = logFiles == null ? List.of() : logFiles.events();
+    changeStore(
+        stopped -> {
+          try {
+            StoppedKeeper.force(
+                stopped, entries.iterator(), world.random, clockMs(world.net.nowMs()));
+          } catch (MalformedException e) {
+            throw new AssertionError(e);
+          }
+        });
+    logFiles = null;
   }
 
   void giveUp() {
@@ -114,6 +231,7 @@ final class SimKeeper extends SimProcess<Keeper.Start, Keeper.Timer, KeeperEvent
   void wipe() {
     kill();
     disk = new SimDisk(world.random);
+    logFiles = null;
   }
 
   void restart(Manifest next) {

@@ -7,7 +7,7 @@ import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.client.TrialLock;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
-import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.StartPoint;
@@ -63,7 +63,7 @@ final class SimMember
   }
 
   @Override
-  Machine<SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer, MemberEvent> create(
+  Machine<SubscriptionMember.Command, Envelope, SubscriptionMember.Timer, MemberEvent> create(
       RandomGenerator random) {
     ready = false;
     stopped = false;
@@ -71,11 +71,12 @@ final class SimMember
     timerMs = Long.MAX_VALUE;
     var member = new SubscriptionMember(config(), options, random, TrialLock.UNSHARED);
     queue = member.queue();
-    return (in, nowMs, out) -> {
-      member.prepare(in);
-      member.handle(in, nowMs, out);
-      dispatch();
-    };
+    return onTopic(
+        (in, nowMs, out) -> {
+          member.prepare(in);
+          member.handle(in, nowMs, out);
+          dispatch();
+        });
   }
 
   @Override
@@ -161,7 +162,7 @@ final class SimMember
       missed += job.missed();
       later(0, () -> finish(task, true));
     } else if (!task.storesDeadLetter()) {
-      world.checker.started(name(), job.bucket(), job.token());
+      checker().started(name(), job.bucket(), job.token());
 
       later(world.random.nextInt(minHandlerMs, maxHandlerMs), () -> call(task));
     } else if (commitsBeforeDeadLetter) {
@@ -203,6 +204,8 @@ final class SimMember
 
   private void complete(MemberJob job, List<Event> log) {
     log.add(SimPublisher.eventOf(job.event().entry()));
-    world.checker.completed(log.getLast(), job.key());
+    EventRef place = job.event().ref();
+    checker().read(log.getLast(), place.stream().toString(), place.offset());
+    checker().completed(log.getLast(), job.key());
   }
 }

@@ -3,12 +3,14 @@ package io.kaiku.durable.core;
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.simkit.DurableHistoryChecker;
 import io.kaiku.simkit.SimPeer;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -27,8 +29,14 @@ abstract class SimProcess<C, T, E> {
   private static final int PART_BYTES = 4 << 10;
 
   final DurableWorld world;
+  final int index;
   final PeerId id;
   final String dataCentre;
+
+  /** The topic that it uses, or that the tests observe. */
+  String topic = DurableWorld.TOPIC;
+
+  long sentBytes;
   long clockErrorMs;
   int borrowedBytes;
   Predicate<PeerId> mutedTo = peer -> false;
@@ -39,33 +47,34 @@ abstract class SimProcess<C, T, E> {
   /** Alters what it sends, to plant a bug. */
   UnaryOperator<DurableMessage> tamper = message -> message;
 
-  private final Deque<In<C, DurableMessage, T>> inbox = new ArrayDeque<>();
-  private final Outbox<DurableMessage, T, E> effects = new Outbox<>();
+  private final Deque<In<C, Envelope, T>> inbox = new ArrayDeque<>();
+  private final Outbox<Envelope, T, E> effects = new Outbox<>();
   private boolean frozen;
   private int incarnation;
 
   /** Resumes a frozen process. */
   private record Thaw() {}
 
-  private record Injected(In<?, DurableMessage, ?> in) {}
+  private record Injected(In<?, Envelope, ?> in) {}
 
-  private record Delayed(PeerId to, DurableMessage message) {}
+  private record Delayed(PeerId to, Envelope message) {}
 
   SimProcess(DurableWorld world, String dataCentre) {
     this.world = world;
-    this.id = SimPeer.numbered(world.processes.size());
+    this.index = world.processes.size();
+    this.id = SimPeer.numbered(index);
     this.dataCentre = dataCentre;
     world.processes.add(this);
   }
 
-  abstract Machine<C, DurableMessage, T, E> create(RandomGenerator random);
+  abstract Machine<C, Envelope, T, E> create(RandomGenerator random);
 
   abstract void onEvent(E event);
 
   abstract C startCommand();
 
-  SimPeer<Object, DurableMessage, Object, Object> peer() {
-    return world.net.peer(world.processes.indexOf(this));
+  SimPeer<Object, Envelope, Object, Object> peer() {
+    return world.net.peer(index);
   }
 
   boolean isAlive() {
@@ -74,11 +83,15 @@ abstract class SimProcess<C, T, E> {
 
   /** Returns a name that differs for each start. */
   String name() {
-    return "p" + world.processes.indexOf(this) + "." + incarnation;
+    return "p" + index + "." + incarnation;
   }
 
   long clockMs(long nowMs) {
     return DurableWorld.EPOCH_MS + nowMs + clockErrorMs;
+  }
+
+  DurableHistoryChecker checker() {
+    return world.checkerOf(topic);
   }
 
   long newId() {
@@ -87,7 +100,7 @@ abstract class SimProcess<C, T, E> {
 
   ClientConfig config() {
     return new ClientConfig(
-        DurableWorld.TOPIC,
+        topic,
         newId(),
         dataCentre,
         world::seeds,
@@ -101,9 +114,34 @@ abstract class SimProcess<C, T, E> {
         });
   }
 
+  /** Returns a machine that runs a client of the topic. */
+  @SuppressWarnings("unchecked") // The other inputs contain no message.
+  Machine<C, Envelope, T, E> onTopic(Machine<C, DurableMessage, T, E> client) {
+    var own = new Outbox<DurableMessage, T, E>();
+    return (in, nowMs, out) -> {
+      client.handle(
+          in instanceof In.Received(PeerId from, Envelope envelope)
+              ? new In.Received<>(from, envelope.message())
+              : (In<C, DurableMessage, T>) (In<C, ?, T>) in,
+          nowMs,
+          own);
+      own.drain(
+          effect -> {
+            switch (effect) {
+              case Out.Send(PeerId to, DurableMessage message) ->
+                  out.send(to, new Envelope(topic, message));
+              case Out.After(long afterMs, T timer) -> out.after(afterMs, timer);
+              case Out.Dial(PeerId peer) -> out.dial(peer);
+              case Out.Emit(E event) -> out.emit(event);
+              default -> throw new AssertionError(effect);
+            }
+          });
+    };
+  }
+
   /** Delivers a message at once, without the network. */
   void receive(PeerId from, DurableMessage message) {
-    world.net.command(peer(), new Injected(new In.Received<>(from, message)));
+    world.net.command(peer(), new Injected(new In.Received<>(from, new Envelope(topic, message))));
   }
 
   void command(C command) {
@@ -123,7 +161,7 @@ abstract class SimProcess<C, T, E> {
   }
 
   void start() {
-    if (world.net.peers().size() == world.processes.indexOf(this)) {
+    if (world.net.peers().size() == index) {
       world.net.add();
     } else if (isAlive()) {
       return;
@@ -141,6 +179,10 @@ abstract class SimProcess<C, T, E> {
     frozen = true;
   }
 
+  boolean isFrozen() {
+    return frozen;
+  }
+
   void thaw() {
     frozen = false;
     if (isAlive()) {
@@ -149,18 +191,18 @@ abstract class SimProcess<C, T, E> {
   }
 
   @SuppressWarnings("unchecked") // The network gives each machine only its own commands and timers.
-  Machine<Object, DurableMessage, Object, Object> spawn(RandomGenerator random) {
+  Machine<Object, Envelope, Object, Object> spawn(RandomGenerator random) {
     incarnation++;
     inbox.clear();
     frozen = false;
-    Machine<C, DurableMessage, T, E> machine = create(random);
+    Machine<C, Envelope, T, E> machine = create(random);
     return (in, nowMs, out) -> {
       if (in instanceof In.Fired(Delayed delayed)) {
         out.send(delayed.to, delayed.message);
       } else if (in instanceof In.Do(Injected injected)) {
-        inbox.add((In<C, DurableMessage, T>) injected.in);
+        inbox.add((In<C, Envelope, T>) injected.in);
       } else if (!(in instanceof In.Do(Object command) && command instanceof Thaw)) {
-        inbox.add((In<C, DurableMessage, T>) in);
+        inbox.add((In<C, Envelope, T>) in);
       }
       while (!frozen && !inbox.isEmpty()) {
         machine.handle(inbox.remove(), nowMs, effects);
@@ -169,15 +211,14 @@ abstract class SimProcess<C, T, E> {
     };
   }
 
-  private void perform(
-      Out<DurableMessage, T, E> effect, Outbox<DurableMessage, Object, Object> out) {
+  private void perform(Out<Envelope, T, E> effect, Outbox<Envelope, Object, Object> out) {
     switch (effect) {
-      case Out.Send(PeerId to, DurableMessage message) -> {
+      case Out.Send(PeerId to, Envelope(String name, DurableMessage message)) -> {
         long delay = delayMs.applyAsLong(message);
         if (delay > 0) {
-          out.after(delay, new Delayed(to, message));
+          out.after(delay, new Delayed(to, new Envelope(name, message)));
         } else if (!mutedTo.test(to)) {
-          new Envelope(DurableWorld.TOPIC, tamper.apply(message))
+          new Envelope(name, tamper.apply(message))
               .split(PART_BYTES)
               .forEach(part -> out.send(to, overTheWire(part)));
         }
@@ -195,9 +236,14 @@ abstract class SimProcess<C, T, E> {
     return 0;
   }
 
-  private static DurableMessage overTheWire(Envelope message) {
+  private Envelope overTheWire(Envelope message) {
+    if (!world.encodesMessages) {
+      return message;
+    }
+    Bytes encoded = message.encode();
+    sentBytes += encoded.size();
     try {
-      return Objects.requireNonNull(Envelope.decode(message.encode())).message();
+      return Objects.requireNonNull(Envelope.decode(encoded));
     } catch (MalformedException e) {
       throw new AssertionError(message.toString(), e);
     }

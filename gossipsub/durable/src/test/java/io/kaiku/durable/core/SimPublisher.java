@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.DurablePublisher;
 import io.kaiku.durable.core.client.OpenStream;
-import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.core.rpc.Receipt;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -30,6 +32,7 @@ final class SimPublisher
   /** The events of this start that have no result. */
   final Set<Long> open = new HashSet<>();
 
+  final List<Receipt> receipts = new ArrayList<>();
   long stored;
   @Nullable Mailbox mailbox;
 
@@ -37,6 +40,7 @@ final class SimPublisher
   @Nullable OpenStream idle;
 
   @Nullable OpenStream resumed;
+  int keys = 40;
   int paddingBytes;
   long published;
 
@@ -45,16 +49,17 @@ final class SimPublisher
   }
 
   @Override
-  Machine<DurablePublisher.Command, DurableMessage, DurablePublisher.Timer, DurablePublisher.Event>
+  Machine<DurablePublisher.Command, Envelope, DurablePublisher.Timer, DurablePublisher.Event>
       create(RandomGenerator random) {
     open.clear();
-    return new DurablePublisher(
-        config(),
-        new MessageAuthor(
-            id.bytes(), Bytes.EMPTY, signed -> DurableWorld.sign(id.bytes(), signed), 1),
-        mailbox,
-        resumed,
-        random);
+    return onTopic(
+        new DurablePublisher(
+            config(),
+            new MessageAuthor(
+                id.bytes(), Bytes.EMPTY, signed -> DurableWorld.sign(id.bytes(), signed), 1),
+            mailbox,
+            resumed,
+            random));
   }
 
   @Override
@@ -64,19 +69,36 @@ final class SimPublisher
 
   void publish(int events) {
     for (int i = 0; i < events && isAlive(); i++) {
-      publish(world.random.nextInt(8) == 0 ? "" : "k" + world.random.nextInt(40), "");
+      publish(world.random.nextInt(8) == 0 ? "" : "k" + world.random.nextInt(keys), "");
     }
   }
 
   void publish(String key, String subject) {
-    world.checker.published(new Event(name(), ++published));
+    checker().published(new Event(name(), ++published));
+    send(new EventAttributes(key, subject, Map.of()));
+  }
+
+  /** Publishes an event with the ID of an earlier one, or given null, with a new ID. */
+  Event publishWithIdOf(@Nullable Event first) {
+    var event = new Event(name(), ++published);
+    if (first == null) {
+      checker().published(event);
+    } else {
+      checker().published(event, first);
+    }
+    Event owner = first == null ? event : first;
+    send(
+        new EventAttributes(
+            "k" + owner.number() % keys, "", Map.of(TopicSpec.ID_HEADER, owner.toString())));
+    return event;
+  }
+
+  private void send(EventAttributes attributes) {
     open.add(published);
     Bytes payload = Bytes.utf8(name() + " " + published + " " + "x".repeat(paddingBytes));
     command(
         new DurablePublisher.Publish(
-            published,
-            List.of(new Batch.Entry(new EventAttributes(key, subject, Map.of()).encode(), payload)),
-            Batch.MAX_BYTES));
+            published, List.of(new Batch.Entry(attributes.encode(), payload)), Batch.MAX_BYTES));
   }
 
   static Event eventAt(Batch batch, int index) {
@@ -94,16 +116,23 @@ final class SimPublisher
       case DurablePublisher.InTransit(List<Long> tokens) ->
           assertThat(tokens).allMatch(open::contains);
       case DurablePublisher.Idle report -> idle = report.stream();
-      case DurablePublisher.Stored(Batch batch, List<Long> tokens, var receipt) -> {
+      case DurablePublisher.Stored(Batch batch, List<Long> tokens, Receipt receipt) -> {
+        receipts.add(receipt);
         stored += batch.count();
         close(tokens);
         IntStream.range(0, batch.count())
-            .forEach(index -> world.checker.acknowledged(eventAt(batch, index)));
+            .forEach(
+                index ->
+                    checker()
+                        .acknowledged(
+                            eventAt(batch, index),
+                            receipt.offsetOf(index),
+                            receipt.isDuplicate(index)));
       }
       case DurablePublisher.NotStored(List<Long> tokens, String cause, boolean isDenied) -> {
         close(tokens);
         notStored.add(cause);
-        tokens.forEach(token -> world.checker.refused(new Event(name(), token)));
+        tokens.forEach(token -> checker().refused(new Event(name(), token)));
       }
       case DurablePublisher.OutcomeUnknown(List<Long> tokens, String cause) -> {
         close(tokens);
