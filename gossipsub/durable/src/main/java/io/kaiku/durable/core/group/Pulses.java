@@ -13,6 +13,7 @@ import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -69,6 +70,12 @@ final class Pulses {
     others.remove(context.self);
     if (context.log != null) {
       context.log.allow(others);
+      if (!others.isEmpty() && Collections.disjoint(others, context.config.others())) {
+        context.warn(
+            Envelope.GROUP,
+            "its settings list no other keeper of its group, so it could not rejoin if it lost its"
+                + " store; list them in kaiku.durable.topic.keepers");
+      }
     }
     for (PeerId keeper : others) {
       if (context.pulseOf(keeper) == null) {
@@ -147,6 +154,15 @@ final class Pulses {
     } else if (!isAnswer && isSameGroup && context.leading() != null && !context.isFellow(from)) {
       dismiss(from, Pulse.Verdict.REMOVED);
     }
+    if (context.isLone()
+        && pulse.verdict() == Pulse.Verdict.WANTED
+        && !pulse.group().equals(membership.formerGroup)) {
+      context.warn(
+          Envelope.GROUP,
+          "it runs alone, but another peer claims it for a keeper group; if it belongs to one, list"
+              + " that group's keepers in kaiku.durable.topic.keepers, and start it with an empty"
+              + " store");
+    }
     if (!pulse.status().peer().equals(from)
         || !(context.isFellow(from) || context.config.others().contains(from))) {
       return;
@@ -192,6 +208,18 @@ final class Pulses {
             pulse,
             context.nowMs,
             unordered.stream().filter(name -> !context.topics.has(name)).toList()));
+    for (String name : unordered) {
+      if (context.config.configured().containsKey(name)
+          && !context.topics.has(name)
+          && !context.unordered.topics().contains(name)) {
+        context.warn(
+            name,
+            "it does not keep the topic, because the keeper "
+                + from
+                + " has it ordered by publisher; set order = publisher until the topic is"
+                + " converted");
+      }
+    }
     if (context.hears(from)) {
       context.topics.onNews(from, continues ? pulse.topics().changed() : context.topics.names());
     }
