@@ -82,7 +82,9 @@ public final class KeeperPeer
     /** Starts the timers. It must be the first input. */
     START,
     /** Reports that the {@link GroupLog} has events. */
-    WAKE
+    WAKE,
+    /** Makes it hand over whenever it leads, because it is about to stop. It goes on serving. */
+    RESIGN
   }
 
   /**
@@ -168,6 +170,7 @@ public final class KeeperPeer
   private void dispatch(In<Command, Envelope, KeeperHost.Timer> in) {
     switch (in) {
       case In.Do(Command command) when command == Command.WAKE -> round();
+      case In.Do(Command command) when command == Command.RESIGN -> reconfiguration.resign();
       case In.Do(Command start) -> {
         stepUnordered(new In.Do<>(new Keeper.Start()));
         tick();

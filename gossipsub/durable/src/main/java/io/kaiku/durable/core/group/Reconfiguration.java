@@ -35,6 +35,7 @@ final class Reconfiguration {
   private long retryMs = Long.MIN_VALUE;
   private long handOverMs = Long.MAX_VALUE;
   private long handOverIndex;
+  private boolean hasResigned;
 
   /** What the group waits for, and what the leader does about it. */
   private record Step(String text, Consumer<GroupLog> action) {
@@ -61,6 +62,12 @@ final class Reconfiguration {
     return context.leader == null || context.sequencer == null || context.voters.isEmpty()
         ? "the group waits for a leader, which needs a majority of its keepers"
         : next(roster).text;
+  }
+
+  void resign() {
+    hasResigned = true;
+    handOverMs = Long.MAX_VALUE;
+    tick();
   }
 
   void tick() {
@@ -215,37 +222,51 @@ final class Reconfiguration {
     return place.isEmpty() || place.equals(roster.plan().keepers().get(keeper));
   }
 
-  /** Hands over if this keeper cannot store, is to leave, or is not where the leader should be. */
+  /**
+   * Hands over if this keeper cannot store, is to stop or to leave, or is not where the leader
+   * should be.
+   */
   private void handOver(Sequencer sequencer, GroupLog log) {
     Roster roster = sequencer.roster();
-    boolean isUnfit =
-        !context.problem().isEmpty() || context.storedRevision != sequencer.revision();
-    boolean mustGo = isUnfit || !roster.plan().keepers().containsKey(context.self);
-    GroupLog.Voter successor =
-        !mustGo && isLeaderInPlace(roster)
-            ? null
-            : context.voters.stream()
-                .filter(
-                    voter ->
-                        voter.equals(voterOf(voter.peer()))
-                            && roster.plan().keepers().containsKey(voter.peer())
-                            && lagOf(voter.peer(), roster) == null
-                            && (mustGo || isPreferred(voter.peer(), roster)))
-                .max(Comparator.comparing(voter -> isPreferred(voter.peer(), roster)))
-                .orElse(null);
-    if (successor == null) {
+    boolean isUrgent =
+        hasResigned
+            || !context.problem().isEmpty()
+            || context.storedRevision != sequencer.revision();
+    boolean mustGo = isUrgent || !roster.plan().keepers().containsKey(context.self);
+    GroupLog.Voter successor = mustGo || !isLeaderInPlace(roster) ? successor(roster) : null;
+    if (successor == null
+        || !(isUrgent || lagOf(successor.peer(), roster) == null)
+        || !(mustGo || isPreferred(successor.peer(), roster))) {
       handOverMs = Long.MAX_VALUE;
     } else if (handOverMs == Long.MAX_VALUE || context.nowMs >= handOverMs) {
       // A hand-over pauses the group until the successor has the whole log, so it must be keeping
       // up.
-      if (isUnfit
-          || (context.nowMs >= handOverMs
-              && Objects.requireNonNull(context.statusOf(successor.peer())).mark().index()
-                  >= handOverIndex)) {
+      if (isUrgent
+          || (context.nowMs >= handOverMs && statusOf(successor).mark().index() >= handOverIndex)) {
         log.handOver(successor);
       }
-      handOverMs = context.nowMs + HAND_OVER_MS;
+      handOverMs = context.nowMs + (isUrgent ? RETRY_MS : HAND_OVER_MS);
       handOverIndex = sequencer.mark().index();
     }
+  }
+
+  /** Returns the best of the other voters that work and are to stay, or null. */
+  private GroupLog.@Nullable Voter successor(Roster roster) {
+    return context.voters.stream()
+        .filter(
+            voter ->
+                voter.equals(voterOf(voter.peer()))
+                    && roster.plan().keepers().containsKey(voter.peer())
+                    && statusOf(voter).problem().isEmpty())
+        .max(
+            Comparator.<GroupLog.Voter, Boolean>comparing(
+                    voter -> lagOf(voter.peer(), roster) == null)
+                .thenComparing(voter -> isPreferred(voter.peer(), roster))
+                .thenComparingLong(voter -> statusOf(voter).mark().index()))
+        .orElse(null);
+  }
+
+  private GroupStatus.Member statusOf(GroupLog.Voter present) {
+    return Objects.requireNonNull(context.statusOf(present.peer()));
   }
 }
