@@ -9,8 +9,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,7 +21,8 @@ import java.util.regex.Pattern;
  * <p>A keeper only appends to its files, creates them and deletes them. A snapshot is therefore a
  * descriptor for each file, which outlives its deletion, and a size. The sizes of the segments are
  * taken last, so that the state never refers to a batch or a dead letter that the snapshot lacks.
- * The result is a state that a crash could have left.
+ * The keeper's system topic is taken whole before all others, because its checkpoints refer to
+ * their batches.
  *
  * <p>To let the store's own recovery run on it, this class acts as a full disk: no file can be
  * created. Deleting and truncating affect only the view. Writes are discarded, since recovery only
@@ -33,6 +32,13 @@ public final class FileSnapshot implements Disk {
   private static final String MARKER = "kaiku-store.";
   private static final Pattern ROOT_FILE = Pattern.compile(Pattern.quote(MARKER) + "[12]");
   private static final Pattern TOPIC_DIRECTORY = Pattern.compile(".*-[0-9a-f]{40}");
+  private static final String SEGMENT = ".segment";
+
+  /**
+   * Only the directory of the topic with the empty name begins like this, and so it sorts first.
+   */
+  private static final String UNNAMED_TOPIC = "-";
+
   private static final int MAX_ATTEMPTS = 1_000;
 
   private final Path root;
@@ -72,46 +78,80 @@ public final class FileSnapshot implements Disk {
           return snapshot;
         }
       }
-      throw new IOException("its files keep changing");
+      throw new IOException("its topics keep changing");
     } catch (IOException | RuntimeException e) {
       snapshot.close();
       throw e;
     }
   }
 
-  /** Returns false if a file was created or deleted meanwhile. */
+  /**
+   * Returns false if a topic was created or deleted meanwhile, or lost its newest segment. Each
+   * directory is taken on its own, because among thousands some file is always being replaced.
+   */
   private boolean tryTake() throws IOException {
-    List<String> files = listFiles();
+    close();
+    channels.clear();
     takenSizes.clear();
-    for (String file : files) {
-      FileChannel channel = channels.get(file);
-      if (channel == null) {
-        try {
-          channel = FileChannel.open(root.resolve(file));
-        } catch (NoSuchFileException deleted) {
+    List<String> entries = namesIn(root);
+    List<String> topics = entries.stream().filter(TOPIC_DIRECTORY.asMatchPredicate()).toList();
+    try {
+      takenSizes.putAll(measure(entries.stream().filter(ROOT_FILE.asMatchPredicate()).toList()));
+      Map<String, List<String>> segments = new TreeMap<>();
+      for (String topic : topics) {
+        segments.put(
+            topic, takeFiles(topic, "").stream().filter(file -> file.endsWith(SEGMENT)).toList());
+      }
+      segments.keySet().removeIf(topic -> topic.startsWith(UNNAMED_TOPIC));
+      for (var topic : segments.entrySet()) {
+        List<String> earlier = topic.getValue();
+        List<String> current = takeFiles(topic.getKey(), SEGMENT);
+        if (!earlier.isEmpty() && !current.contains(earlier.getLast())) {
           return false;
         }
-        channels.put(file, channel);
       }
-      takenSizes.put(file, channel.size());
+    } catch (NoSuchFileException deletedTopic) {
+      return false;
     }
     sizes.clear();
     sizes.putAll(takenSizes);
-    return files.equals(listFiles());
+    return entries.equals(namesIn(root));
   }
 
-  /** Returns the paths of the files, with the segments last. It omits the lock and the reserve. */
-  private List<String> listFiles() throws IOException {
-    List<String> files = new ArrayList<>();
-    for (String entry : namesIn(root)) {
-      if (ROOT_FILE.matcher(entry).matches()) {
-        files.add(entry);
-      } else if (TOPIC_DIRECTORY.matcher(entry).matches()) {
-        namesIn(root.resolve(entry)).forEach(file -> files.add(entry + "/" + file));
+  /** Takes and returns those files of a topic that have a suffix, while none comes or goes. */
+  private List<String> takeFiles(String topic, String suffix) throws IOException {
+    for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      List<String> files = filesOf(topic, suffix);
+      try {
+        Map<String, Long> measured = measure(files);
+        if (files.equals(filesOf(topic, suffix))) {
+          takenSizes.putAll(measured);
+          return files;
+        }
+      } catch (NoSuchFileException deleted) {
+        // The next attempt lists the directory again.
       }
     }
-    files.sort(Comparator.comparing(file -> file.endsWith(".segment")));
-    return files;
+    throw new IOException("the files in " + topic + " keep changing");
+  }
+
+  /** Opens files unless they are open, and returns their sizes. */
+  private Map<String, Long> measure(List<String> files) throws IOException {
+    Map<String, Long> measured = new HashMap<>();
+    for (String file : files) {
+      if (!channels.containsKey(file)) {
+        channels.put(file, FileChannel.open(root.resolve(file)));
+      }
+      measured.put(file, channel(file).size());
+    }
+    return measured;
+  }
+
+  private List<String> filesOf(String topic, String suffix) throws IOException {
+    return namesIn(root.resolve(topic)).stream()
+        .filter(file -> file.endsWith(suffix))
+        .map(file -> topic + "/" + file)
+        .toList();
   }
 
   private static List<String> namesIn(Path directory) throws IOException {

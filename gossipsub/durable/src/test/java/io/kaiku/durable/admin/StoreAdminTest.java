@@ -29,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -181,6 +182,36 @@ class StoreAdminTest {
         stop.set(true);
         writer.join();
       }
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void copiesManyTopicsWhoseFilesKeepChanging() {
+    var stop = new AtomicBoolean();
+    try (LogStore store = open(source)) {
+      for (int i = 0; i < 500; i++) {
+        store.topic("t" + i).put(NEWEST, NEWEST);
+      }
+      Runnable compactions =
+          () -> {
+            for (int i = 0; !stop.get(); i++) {
+              store.topic("t" + i / 5 % 500).put(NEWEST, Batches.noise(i, 1_000));
+            }
+          };
+      var writer = CompletableFuture.runAsync(compactions, task -> Thread.ofPlatform().start(task));
+      try {
+        assertIntact(admin().copy(source.toString(), target.toString()));
+      } finally {
+        stop.set(true);
+        writer.join();
+      }
+    }
+    try (LogStore copy = open(target)) {
+      assertThat(copy.version()).isEqualTo(1);
+      assertThat(copy.topics())
+          .hasSize(500)
+          .allMatch(name -> copy.topic(name).state().containsKey(NEWEST));
     }
   }
 
