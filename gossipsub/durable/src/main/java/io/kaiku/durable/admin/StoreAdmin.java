@@ -1,8 +1,12 @@
 package io.kaiku.durable.admin;
 
+import io.kaiku.durable.core.group.StoppedKeeper;
+import io.kaiku.durable.core.keeper.StoredTopic;
 import io.kaiku.durable.core.keeper.TopicAudit;
 import io.kaiku.durable.core.log.FileAudit;
 import io.kaiku.durable.core.log.LogStore;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
@@ -19,18 +23,19 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.DoubleConsumer;
+import java.util.stream.Stream;
 
 /**
- * Lists, verifies and copies stores. A store is named by its directory, by the data directory that
- * contains it, or by a JDBC URL. A log store is read from a {@link FileSnapshot}, and so is never
- * changed. All methods block, and throw {@link StoreException}.
+ * Lists, verifies and copies stores, and removes their topics. A store is named by its directory,
+ * by the data directory that contains it, or by a JDBC URL. A log store is read from a {@link
+ * FileSnapshot}, so only a removal changes it. All methods block, and throw {@link StoreException}.
  */
 public final class StoreAdmin {
   /**
    * What a store holds.
    *
    * @param damagedFiles the damaged files other than segments, relative to the store, or the
-   *     damaged tables
+   *     damaged tables. Damage to the checkpoints of the catalogue has an entry too.
    */
   public record Report(List<TopicAudit.Result> topics, List<String> damagedFiles) {}
 
@@ -79,6 +84,8 @@ public final class StoreAdmin {
   /**
    * Copies all that is intact in a store to a new one, and verifies the copy. Until then, keepers
    * refuse the copy. The keeper of a log store may be running; that of a database must be stopped.
+   * A copy has no group's log, so a member that starts from it rejoins its group, and a lone keeper
+   * begins new streams.
    *
    * @return the report on the source
    */
@@ -88,13 +95,42 @@ public final class StoreAdmin {
     if (!location.isDatabase()) {
       return auditSnapshot(location, copying);
     }
-    try (EventStore source = location.open()) {
-      return new Report(
-          audit(source, copying).stream().map(audit -> audit.result(false)).toList(),
+    try (EventStore source = location.openExisting()) {
+      var audit = new StoreAudit(source);
+      copying.accept(source);
+      return audit.report(
           source.topics().stream()
               .flatMap(name -> source.topic(name).damagedState().stream())
               .distinct()
-              .toList());
+              .toList(),
+          false);
+    }
+  }
+
+  /**
+   * Deletes a topic that is ordered by publisher, and its dead letters, from the store of a stopped
+   * keeper.
+   *
+   * @return the names of what it has deleted
+   */
+  public static List<String> remove(String store, String topic) {
+    var location = new StoreLocation(store);
+    try (EventStore events = location.openExisting()) {
+      List<String> names =
+          Stream.of(DeadLetterRecord.topicFor(topic), topic)
+              .filter(events.topics()::contains)
+              .toList();
+      if (names.isEmpty() || topic.equals(Envelope.GROUP)) {
+        throw location.failure("has no topic '" + topic + "'");
+      }
+      if (names.stream().anyMatch(name -> StoredTopic.read(events, name).entry() != null)) {
+        throw location.failure(
+            "has the topic "
+                + topic
+                + " in its catalogue; delete it with kaiku topics delete while the keeper runs");
+      }
+      names.forEach(events::delete);
+      return names.reversed();
     }
   }
 
@@ -102,25 +138,19 @@ public final class StoreAdmin {
     try (var snapshot = FileSnapshot.take(location.existingDirectory())) {
       List<FileAudit.Damage> files = FileAudit.run(snapshot);
       try (var source = LogStore.open(snapshot, new SecureRandom(), StoreLocation.OPTIONS)) {
-        List<TopicAudit> audits = audit(source, reader);
+        var audit = new StoreAudit(source);
+        reader.accept(source);
         boolean beingWritten = snapshot.hasGrown();
-        return new Report(
-            audits.stream().map(audit -> audit.result(beingWritten)).toList(),
+        return audit.report(
             files.stream()
                 .filter(damage -> !(beingWritten && damage.onlyAtEnd()))
                 .map(FileAudit.Damage::file)
-                .toList());
+                .toList(),
+            beingWritten);
       }
     } catch (IOException e) {
       throw location.unreadable(e);
     }
-  }
-
-  private static List<TopicAudit> audit(EventStore source, Consumer<EventStore> reader) {
-    List<TopicAudit> audits =
-        source.topics().stream().map(name -> new TopicAudit(name, source.topic(name))).toList();
-    reader.accept(source);
-    return audits;
   }
 
   private void copy(EventStore source, StoreLocation from, StoreLocation to) {
@@ -154,6 +184,7 @@ public final class StoreAdmin {
                   "does not return what was written to topic " + name + "; check its disk");
             }
           });
+      StoppedKeeper.markAsCopy(target);
       written.keySet().forEach(name -> TopicAudit.markIncomplete(target.topic(name), false));
     }
   }

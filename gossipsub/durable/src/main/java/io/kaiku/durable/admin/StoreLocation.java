@@ -65,10 +65,24 @@ final class StoreLocation {
     if (!isDatabase()) {
       return LogStore.open(FileDisk.open(directory()), new SecureRandom(), OPTIONS);
     }
+    return database().open();
+  }
+
+  /** Locks and opens the store for writing, and throws if there is none. */
+  EventStore openExisting() {
+    if (isDatabase()) {
+      return database().open();
+    }
+    // The keeper's options keep its reserve, which a change may need on a full disk.
+    return LogStore.open(
+        FileDisk.open(existingDirectory()), new SecureRandom(), LogStore.Options.DEFAULT);
+  }
+
+  private StoreSettings database() {
     if (text.toLowerCase(Locale.ROOT).contains("password=")) {
       throw failure("has a password in its URL, which other users can see; put it in ~/.pgpass");
     }
-    return new StoreSettings(Optional.empty(), text, "", "").open();
+    return new StoreSettings(Optional.empty(), text, "", "");
   }
 
   StoreException failure(String problem) {

@@ -5,6 +5,7 @@ import static io.kaiku.durable.core.store.Batches.readAll;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.durable.admin.ScriptedKeeper;
 import io.kaiku.durable.admin.StoreAdmin;
 import io.kaiku.durable.core.keeper.TopicAudit;
 import io.kaiku.durable.core.log.Disks;
@@ -52,6 +53,38 @@ class PostgresCopyTest {
     try (EventStore store = open(second.resolve("events"))) {
       assertThat(readAll(store.topic("orders"))).isEqualTo(batches);
       assertThat(store.topic("orders").state()).hasSize(1).containsEntry(value, value);
+    }
+  }
+
+  @Test
+  void anOrderedTopicContinuesInADatabaseAndBack(@TempDir Path database, @TempDir Path directory)
+      throws Exception {
+    Path first = directory.resolve("first");
+    Path second = directory.resolve("second");
+    try (var keeper = new ScriptedKeeper(ScriptedKeeper.open(first), 1)) {
+      keeper.declare("orders");
+      keeper.publish("orders", "a");
+    }
+
+    var server = new PostgresServer(database);
+    try {
+      var source = server.dataSource("public");
+      String url = source.getUrl() + "&user=kaiku";
+      new StoreAdmin(done -> {}).copy(first.toString(), url);
+      EventStore store = PostgresStore.open(source::getConnection);
+      assertThat(store.version()).isEqualTo(2);
+      try (var keeper = new ScriptedKeeper(store, 2)) {
+        keeper.publish("orders", "a", "b");
+      }
+      assertThat(StoreAdmin.remove(url, ScriptedKeeper.LEGACY)).hasSize(2);
+      assertThat(new StoreAdmin(done -> {}).copy(url, second.toString()).topics()).hasSize(2);
+    } finally {
+      server.stop();
+    }
+
+    try (var keeper = new ScriptedKeeper(ScriptedKeeper.open(second), 3)) {
+      keeper.publish("orders", "b", "c");
+      assertThat(keeper.events("orders")).containsExactly("1/1 a", "2/3 b", "3/5 c");
     }
   }
 

@@ -1,7 +1,10 @@
 package io.kaiku.durable.core.group;
 
 import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Mark;
@@ -11,12 +14,15 @@ import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Out;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -32,6 +38,19 @@ public final class StoppedKeeper {
   private static final long REVISION_STEP = 1 << 20;
 
   private StoppedKeeper() {}
+
+  /**
+   * The result of {@link #force}.
+   *
+   * @param lastOffsets the last offset of each topic that is not a postbox
+   * @param losses describes what is known to be missing
+   */
+  public record Forced(SortedMap<String, Long> lastOffsets, List<String> losses) {}
+
+  /** Returns the tables of the latest checkpoint that is whole, or null. */
+  public static @Nullable Sequencer checkpointOf(EventStore store) {
+    return new SystemTopic(store).readSequencer();
+  }
 
   /** Returns the ID of the keeper's group, or nothing if it is not a member of one. */
   public static Bytes groupOf(EventStore store) {
@@ -74,13 +93,14 @@ public final class StoppedKeeper {
    * Makes a member a lone keeper with all that its store and its log have. Events that only the
    * other members had are lost.
    *
-   * @param log its latest snapshot and all later entries, committed or not; it may be empty
-   * @return the last offset of each topic that is not a postbox
+   * @param log passes on its latest snapshot and all later entries, committed or not, if it has any
    * @throws IllegalArgumentException if it is not a member of a group
    */
-  public static SortedMap<String, Long> force(
-      EventStore store, Iterator<GroupLog.Event> log, RandomGenerator random, long clockMs)
-      throws MalformedException {
+  public static Forced force(
+      EventStore store,
+      Consumer<Consumer<GroupLog.Event>> log,
+      RandomGenerator random,
+      long clockMs) {
     Roster roster = rosterOf(store);
     if (groupOf(store).isEmpty() || roster == null) {
       throw new IllegalArgumentException("the store does not belong to a member of a keeper group");
@@ -107,20 +127,38 @@ public final class StoppedKeeper {
             topic ->
                 offsets.put(
                     topic, Objects.requireNonNull(sequencer.tablesOf(topic)).lastOffset(0)));
-    return offsets;
+    return new Forced(offsets, lossesOf(context));
   }
 
-  private static void applyAll(GroupContext context, Iterator<GroupLog.Event> log)
+  /** Forces a member whose log is in memory. */
+  public static Forced force(
+      EventStore store, Iterator<GroupLog.Event> log, RandomGenerator random, long clockMs)
       throws MalformedException {
-    var applier = new Applier(context, (batch, ruling) -> {});
-    while (log.hasNext() && applier.canApply()) {
-      GroupLog.Event event = log.next();
-      if (event instanceof GroupLog.Snapshot snapshot) {
-        applier.onSnapshot(snapshot);
-      } else if (event instanceof GroupLog.Committed committed) {
-        var unused = applier.onCommitted(committed);
+    return force(store, log::forEachRemaining, random, clockMs);
+  }
+
+  private static List<String> lossesOf(GroupContext context) {
+    List<String> losses = new ArrayList<>();
+    if (context.stop != null) {
+      losses.add("the log does not fit the store, so not all of it was applied");
+    }
+    for (var effect : context.out.effects()) {
+      if (effect instanceof Out.Emit(KeeperHost.Event(String topic, KeeperEvent.Loss(String text)))
+          && !topic.equals(Envelope.GROUP)) {
+        losses.add("topic " + topic + ": " + text);
       }
     }
+    return losses;
+  }
+
+  private static void applyAll(GroupContext context, Consumer<Consumer<GroupLog.Event>> log) {
+    var applier = new Applier(context, (batch, ruling) -> {});
+    log.accept(
+        event -> {
+          if (applier.canApply()) {
+            apply(event, applier);
+          }
+        });
     if (context.stop == null && (!applier.canApply() || context.topics.unwrittenBytes() > 0)) {
       throw new StoreException.Full(
           "there is no space for the events of the log; free some, and try again", null);
@@ -128,6 +166,19 @@ public final class StoppedKeeper {
     context.topics.syncAll();
     if (context.sequencer != null && context.stop == null && context.storedRevision > 0) {
       context.system.checkpoint(context.sequencer.encode());
+    }
+  }
+
+  private static void apply(GroupLog.Event event, Applier applier) {
+    try {
+      if (event instanceof GroupLog.Snapshot snapshot) {
+        applier.onSnapshot(snapshot);
+      } else if (event instanceof GroupLog.Committed committed) {
+        var unused = applier.onCommitted(committed);
+      }
+    } catch (MalformedException e) {
+      throw new StoreException.Failed(
+          "the group's log is intact but cannot be decoded: " + e.getMessage(), e);
     }
   }
 

@@ -1,5 +1,8 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.order.StreamEnd;
+import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
@@ -13,6 +16,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Compares the batches of a stored topic with what its keeper has recorded about them. */
 public final class TopicAudit {
@@ -26,12 +30,14 @@ public final class TopicAudit {
   /**
    * What a store holds of a topic.
    *
+   * @param events includes the duplicates, which readers skip
    * @param behind the number of acknowledged events that this keeper lacks, of several keepers
    * @param damaged the events of each stream that are damaged or missing. They are empty if the
    *     damage hides which events it has affected.
    */
   public record Result(
       String name,
+      boolean isOrdered,
       long events,
       long bytes,
       int streams,
@@ -95,8 +101,10 @@ public final class TopicAudit {
    *
    * @param beingWritten whether a damaged record that hides no known event may be a write in
    *     progress
+   * @param isMember whether the keeper is a member of a group, which has other copies
+   * @param checkpoint the store's tables, which say where the closed streams end
    */
-  public Result result(boolean beingWritten) {
+  public Result result(boolean beingWritten, boolean isMember, @Nullable Sequencer checkpoint) {
     SortedMap<StreamId, Ranges> damaged = new TreeMap<>();
     List<StreamId> suspect = store.takeDamaged();
     if (!beingWritten) {
@@ -110,14 +118,17 @@ public final class TopicAudit {
     }
     var streams = new TreeSet<>(listed.keySet());
     streams.addAll(stable.keySet());
-    boolean isOnlyKeeper = saved.manifest == null || saved.manifest.keepers().size() == 1;
+    boolean isOrdered = saved.entry != null && saved.entry.isOrdered();
+    TopicTables tables = checkpoint == null ? null : checkpoint.tablesOf(name);
+    boolean isOnlyKeeper =
+        isOrdered ? !isMember : saved.manifest == null || saved.manifest.keepers().size() == 1;
     long events = 0;
     long behind = 0;
     for (StreamId stream : streams) {
-      Ranges expired = gone.getOrDefault(stream, Ranges.EMPTY);
+      Ranges unneeded = gone.getOrDefault(stream, Ranges.EMPTY).union(beyondEnd(stream, tables));
       Ranges held = store.held(stream);
-      Ranges lacking = stable.getOrDefault(stream, Ranges.EMPTY).minus(expired).minus(held);
-      Ranges lost = listed.getOrDefault(stream, Ranges.EMPTY).minus(expired).minus(held);
+      Ranges lacking = stable.getOrDefault(stream, Ranges.EMPTY).minus(unneeded).minus(held);
+      Ranges lost = listed.getOrDefault(stream, Ranges.EMPTY).minus(unneeded).minus(held);
       if (isOnlyKeeper || damaged.containsKey(stream)) {
         lost = lost.union(lacking);
       } else if (suspect.contains(stream)) {
@@ -127,11 +138,20 @@ public final class TopicAudit {
       if (!lost.isEmpty()) {
         damaged.put(stream, lost);
       }
-      events += held.minus(expired).count();
+      events += held.minus(unneeded).count();
       behind += lacking.minus(lost).count();
     }
     int subscriptions =
         (int) saved.definitions.stream().filter(definition -> !definition.deleted()).count();
-    return new Result(name, events, store.bytes(), streams.size(), subscriptions, behind, damaged);
+    return new Result(
+        name, isOrdered, events, store.bytes(), streams.size(), subscriptions, behind, damaged);
+  }
+
+  /** Returns the stored events after the end of a closed stream, which were never acknowledged. */
+  private Ranges beyondEnd(StreamId stream, @Nullable TopicTables tables) {
+    StreamEnd end = tables == null ? null : tables.endOf(stream);
+    return end == null || end.isOpen()
+        ? Ranges.EMPTY
+        : listed.getOrDefault(stream, Ranges.EMPTY).minus(Ranges.of(1, end.last()));
   }
 }

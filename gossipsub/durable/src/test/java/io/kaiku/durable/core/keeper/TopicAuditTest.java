@@ -36,7 +36,7 @@ class TopicAuditTest {
       SavedState.putStream(topic, new StreamState(STREAM, Ranges.EMPTY, Ranges.of(1, 3), 10, 100));
       appendEvents(topic, STREAM, 3, 7);
 
-      TopicAudit.Result result = new TopicAudit("orders", topic).result(false);
+      TopicAudit.Result result = new TopicAudit("orders", topic).result(false, false, null);
 
       assertThat(result.events()).isEqualTo(4);
       assertThat(result.behind()).isEqualTo(behind);

@@ -1,0 +1,197 @@
+package io.kaiku.durable.admin;
+
+import io.kaiku.durable.actor.GroupLogProvider;
+import io.kaiku.durable.core.group.GroupLog;
+import io.kaiku.durable.core.group.StoppedKeeper;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.durable.core.store.StoreException;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.text.TextReader;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * Changes the part that a stopped keeper has in a keeper group. A store is named as in {@link
+ * StoreAdmin}, and its lock also keeps the keeper away from the group's log. All methods block, and
+ * throw {@link StoreException}.
+ */
+public final class GroupAdmin {
+  /** The smallest group that still has a majority when one member discards its log. */
+  private static final int MIN_KEEPERS_TO_REJOIN = 3;
+
+  private GroupAdmin() {}
+
+  /**
+   * The result of {@link #force}.
+   *
+   * @param lastOffsets the last offset of each ordered topic that is not a postbox
+   * @param formerKeepers the members of the group that the keeper has left
+   * @param logEntries the number of entries that were read from its log
+   * @param warnings what may have been lost, and what the operator must do next
+   */
+  public record Recovery(
+      SortedMap<String, Long> lastOffsets,
+      List<PeerId> formerKeepers,
+      long logEntries,
+      List<String> warnings) {}
+
+  /**
+   * Lets a keeper found a group at its next start, and creates its store if there is none.
+   *
+   * @return false if the keeper is already a member of a group, and so stays unchanged
+   */
+  public static boolean found(String store, PeerId self, GroupPlan plan) {
+    var location = new StoreLocation(store);
+    try (EventStore events = location.open()) {
+      if (!StoppedKeeper.groupOf(events).isEmpty()) {
+        return false;
+      }
+      StoppedKeeper.found(events, self, plan, new SecureRandom(), System.currentTimeMillis());
+      return true;
+    } catch (IllegalArgumentException e) {
+      throw location.failure("cannot found a group: " + e.getMessage());
+    }
+  }
+
+  /**
+   * Makes a member whose group has lost its majority a lone keeper, with all that its store and its
+   * log have. The log is then set aside.
+   */
+  public static Recovery force(String store, Path log) {
+    return force(store, log, GroupAdmin::provider, System.currentTimeMillis());
+  }
+
+  static Recovery force(String store, Path log, Supplier<GroupLogProvider> provider, long clockMs) {
+    var location = new StoreLocation(store);
+    try (EventStore events = location.openExisting()) {
+      Bytes group = StoppedKeeper.groupOf(events);
+      Roster roster = StoppedKeeper.rosterOf(events);
+      if (group.isEmpty() || roster == null) {
+        throw location.failure("does not belong to a member of a keeper group");
+      }
+      var source = new SurvivingLog(provider.get(), log, group);
+      StoppedKeeper.Forced forced =
+          StoppedKeeper.force(events, source::read, new SecureRandom(), clockMs);
+      source.setAside();
+      List<String> warnings = new ArrayList<>(source.warnings);
+      warnings.addAll(forced.losses());
+      warnings.add(
+          "acknowledged events that only the other keepers had are lost, and their offsets will be"
+              + " given to new events; keep those keepers' data if you need the events, and start"
+              + " them only with empty stores");
+      return new Recovery(
+          forced.lastOffsets(),
+          List.copyOf(roster.members().keySet()),
+          source.entries,
+          List.copyOf(warnings));
+    }
+  }
+
+  /**
+   * Prepares a keeper whose volume has been restored or rolled back. A member sets its log aside,
+   * so that its leader adds it anew. A lone keeper begins new streams at its next start.
+   *
+   * @return whether the keeper is a member of a group
+   */
+  public static boolean rejoin(String store, Path log) {
+    return rejoin(store, log, GroupAdmin::provider);
+  }
+
+  static boolean rejoin(String store, Path log, Supplier<GroupLogProvider> provider) {
+    var location = new StoreLocation(store);
+    try (EventStore events = location.openExisting()) {
+      boolean isMember = !StoppedKeeper.groupOf(events).isEmpty();
+      Roster roster = StoppedKeeper.rosterOf(events);
+      if (isMember
+          && roster != null
+          && Math.max(roster.members().size(), roster.plan().keepers().size())
+              < MIN_KEEPERS_TO_REJOIN) {
+        throw location.failure(
+            "belongs to a group of fewer than three keepers, which has no majority without this"
+                + " keeper's log; run kaiku group force on the keeper with the latest data");
+      }
+      // This comes first, because a founder without a log would found its group again.
+      StoppedKeeper.markAsCopy(events);
+      if (isMember) {
+        provider.get().setAside(log);
+      }
+      return isMember;
+    } catch (IOException e) {
+      throw new StoreException.Failed(cannotSetAside(log, e), e);
+    }
+  }
+
+  private static String cannotSetAside(Path log, IOException cause) {
+    return "the group's log in " + log + " cannot be set aside: " + TextReader.describe(cause);
+  }
+
+  private static GroupLogProvider provider() {
+    return GroupLogProvider.find()
+        .orElseThrow(
+            () ->
+                new StoreException.Failed(
+                    "the log of a keeper group needs the dependency kaiku-keeper-group", null));
+  }
+
+  /** The log of a forced member. Its faults are warnings, because there may be no better copy. */
+  private static final class SurvivingLog {
+    final List<String> warnings = new ArrayList<>();
+    long entries;
+
+    private final GroupLogProvider provider;
+    private final Path directory;
+    private final Bytes group;
+    private boolean exists;
+
+    SurvivingLog(GroupLogProvider provider, Path directory, Bytes group) {
+      this.provider = provider;
+      this.directory = directory;
+      this.group = group;
+    }
+
+    void read(Consumer<GroupLog.Event> consumer) {
+      try {
+        provider.read(
+            directory,
+            group,
+            event -> {
+              exists = true;
+              entries += event instanceof GroupLog.Committed ? 1 : 0;
+              consumer.accept(event);
+            });
+        if (!exists) {
+          warnings.add(directory + " holds no log of the group, so only the store was used");
+        }
+      } catch (IOException e) {
+        warnings.add(
+            "the group's log in "
+                + directory
+                + " cannot be read after "
+                + entries
+                + " entries ("
+                + TextReader.describe(e)
+                + "); later events are lost unless the store has them");
+      }
+    }
+
+    /** A directory without this group's log may be that of another keeper, and stays as it is. */
+    void setAside() {
+      try {
+        if (exists) {
+          provider.setAside(directory);
+        }
+      } catch (IOException e) {
+        warnings.add(cannotSetAside(directory, e) + "; the keeper no longer needs it");
+      }
+    }
+  }
+}
