@@ -83,6 +83,11 @@ public record ClientConfig(
       return null;
     }
 
+    /** Returns whether a seed can have the topic only if a manager has created it there. */
+    default boolean isCatalogueOnly(PeerId seed) {
+      return false;
+    }
+
     /** Receives the report of an accepted keeper. */
     default void onEnforcement(PeerId keeper, Enforcement enforcement) {}
   }

@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.client;
 
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
@@ -24,6 +25,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,7 +36,15 @@ final class KeeperView {
   /** How long a client waits for the first response of a keeper before it reports a problem. */
   static final long PATIENCE_MS = 10_000;
 
+  /**
+   * How long a request waits for a topic that {@linkplain #isAbsent is absent}, which may be new.
+   */
+  static final long ABSENCE_MS = 2_000;
+
   private static final long PROBE_MS = 1_000;
+
+  /** The interval for the keepers of other catalogues, while those of the topic serve it. */
+  private static final long BYSTANDER_PROBE_MS = 30_000;
 
   /** How long a keeper counts as reachable after its last response. */
   private static final long SILENCE_MS = 3_500;
@@ -135,11 +145,39 @@ final class KeeperView {
       seeds = config.seeds().get();
       contacts.keySet().removeIf(peer -> !isTrusted(peer));
       Set<PeerId> targets = new LinkedHashSet<>(keepers());
-      targets.addAll(seeds);
+      seeds.stream().filter(seed -> !isBystander(seed, nowMs)).forEach(targets::add);
       targets.forEach(keeper -> probe(keeper, nowMs, out));
       probeDueMs = targets.isEmpty() ? nowMs : nowMs + PROBE_MS;
       followReplacement(nowMs);
     }
+  }
+
+  private boolean isBystander(PeerId seed, long nowMs) {
+    Contact contact = contacts.get(seed);
+    return contact != null
+        && contact.refusal == Refusal.NOT_KEPT
+        && nowMs - contact.heardMs < BYSTANDER_PROBE_MS
+        && nearest(nowMs) != null
+        && config.trust().isCatalogueOnly(seed);
+  }
+
+  /**
+   * Returns whether only catalogues could have the topic, and all their keepers report that they do
+   * not.
+   */
+  boolean isAbsent(long nowMs) {
+    return !seeds.isEmpty()
+        && Stream.concat(seeds.stream(), keepers().stream())
+            .allMatch(
+                keeper ->
+                    refusalOf(keeper, nowMs) == Refusal.NOT_KEPT
+                        && config.trust().isCatalogueOnly(keeper))
+        && config.trust().explainIgnored() == null;
+  }
+
+  /** Returns by how much a request should shorten its {@link #PATIENCE_MS}. */
+  long impatienceMs(long nowMs) {
+    return isAbsent(nowMs) ? PATIENCE_MS - ABSENCE_MS : 0;
   }
 
   /** Moves to another keeper of the topic if a lone one has gone, as a new client would. */
@@ -299,6 +337,7 @@ final class KeeperView {
       if (refusal != null
           && refusal != Refusal.DISK_FULL
           && refusal != Refusal.STORE_FAILED
+          && refusal != Refusal.NOT_KEPT
           && refusal != Refusal.RETIRED) {
         return List.copyOf(keepers());
       }
@@ -306,7 +345,11 @@ final class KeeperView {
         return List.of();
       }
     }
-    return keepers().stream().filter(keeper -> refusalOf(keeper, nowMs) != null).toList();
+    // An ordered topic may have been created since a keeper's last response.
+    return keepers().stream()
+        .filter(keeper -> refusalOf(keeper, nowMs) != null)
+        .filter(keeper -> !isOrdered() || refusalOf(keeper, nowMs) != Refusal.NOT_KEPT)
+        .toList();
   }
 
   /**
@@ -391,6 +434,11 @@ final class KeeperView {
           + keepers()
           + "; stop one of them, or list all keepers in one manifest";
     }
+    if (isAbsent(nowMs)) {
+      return "the topic "
+          + DeadLetterRecord.originOf(config.topic())
+          + " does not exist; create it first, or correct its name";
+    }
     if (manifest == null && seeds.isEmpty()) {
       return "no peer of the network is known to keep the topic";
     }
@@ -405,6 +453,9 @@ final class KeeperView {
       return " is unreachable";
     }
     Refusal refusal = contactOf(keeper).refusal;
+    if (refusal == Refusal.NOT_KEPT && config.trust().isCatalogueOnly(keeper)) {
+      return " has no topic of this name";
+    }
     if (refusal != null) {
       return " refuses, because " + refusal.text();
     }

@@ -14,6 +14,13 @@ public interface DeclaredAccess {
   /** Returns the lists, or null until the application has given the topic its rules. */
   Manifest.@Nullable Access lists();
 
+  /**
+   * Returns the lists of a manifest, with the restrictions that the keeper's settings add to them.
+   */
+  default Manifest.Access restrict(Manifest.Access manifest) {
+    return manifest;
+  }
+
   /** Receives the lists of an earlier run, which the keeper enforces until there are new ones. */
   default void onRestored(Manifest.Access earlier) {}
 }

@@ -89,7 +89,7 @@ final class KeeperAccess {
   }
 
   private void apply(Manifest.Access declared) {
-    context.access = configured.orElse(declared);
+    context.access = declaration.restrict(configured).orElse(declared);
     readersDigest = Enforcement.digestOf(context.access.readers());
     List<PeerId> publishers = context.access.publishers();
     Set<PeerId> authors = new HashSet<>(authorsOf(streams));

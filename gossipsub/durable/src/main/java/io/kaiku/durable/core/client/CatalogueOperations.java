@@ -1,0 +1,300 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.client.CatalogueSession.Operation;
+import io.kaiku.durable.core.rpc.CatalogueReply;
+import io.kaiku.durable.core.rpc.CatalogueReply.Outcome;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.GroupStatus;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+
+/**
+ * The operations on the topic of a {@link CatalogueSession}. They go to the group that has the
+ * topic. A new topic goes to the group with the longest prefix of its name.
+ */
+public final class CatalogueOperations {
+  /** Ends the list of a keeper that keeps inventing topics. */
+  private static final int MAX_LISTED = 65_536;
+
+  private CatalogueOperations() {}
+
+  /** Creates the topic unless it exists. The result is empty if it is ordered by publisher. */
+  public static Operation<Optional<TopicEntry>> declare(TopicSpec spec) {
+    return session ->
+        locate(
+            session,
+            (member, found) -> completeWithAny(session, found),
+            () -> create(session, spec));
+  }
+
+  private static void create(CatalogueSession<Optional<TopicEntry>> session, TopicSpec spec) {
+    List<GroupStatus> groups = candidates(session);
+    if (groups.isEmpty()) {
+      session.fail(
+          Outcome.REFUSED,
+          "the keepers create only topics whose names begin with one of "
+              + catalogues(session).stream()
+                  .flatMap(group -> group.prefixes().stream())
+                  .sorted()
+                  .toList());
+    } else if (groups.size() > 1
+        && matchOf(groups.get(0), session.topic) == matchOf(groups.get(1), session.topic)) {
+      session.fail(
+          Outcome.REFUSED,
+          "the independent keepers "
+              + GroupSurvey.authorOf(groups.get(0))
+              + " and "
+              + GroupSurvey.authorOf(groups.get(1))
+              + " could both create the topic "
+              + session.topic
+              + "; give them different kaiku.durable.catalogue.prefixes, or make them one group");
+    } else {
+      session.askGroup(
+          GroupSurvey.authorOf(groups.getFirst()),
+          CatalogueRequest.declare(session.topic, spec),
+          reply -> completeWithAny(session, reply));
+    }
+  }
+
+  /** Finds the topic. The result is empty if it is ordered by publisher. */
+  public static Operation<Optional<TopicEntry>> find() {
+    return session ->
+        locate(
+            session,
+            (member, found) -> completeWithAny(session, found),
+            () -> failAsAbsent(session));
+  }
+
+  /** Changes the topic. If another change comes first, the operator is applied again. */
+  public static Operation<TopicEntry> change(UnaryOperator<TopicSpec> change) {
+    return session ->
+        locate(
+            session,
+            (member, found) ->
+                requireEntry(session, found, entry -> change(session, member, entry, change)),
+            () -> failAsAbsent(session));
+  }
+
+  private static void change(
+      CatalogueSession<TopicEntry> session,
+      PeerId member,
+      TopicEntry entry,
+      UnaryOperator<TopicSpec> change) {
+    session.askGroup(
+        member,
+        CatalogueRequest.change(session.topic, entry.version(), change.apply(entry.spec())),
+        reply -> {
+          if (session.shouldRepeat(reply)) {
+            change(change).begin(session);
+          } else {
+            requireEntry(session, reply, session::complete);
+          }
+        });
+  }
+
+  /** Deletes the topic. The result tells whether it existed. */
+  public static Operation<Boolean> delete() {
+    return session -> delete(session, 0);
+  }
+
+  /**
+   * Deletes the topic with an ID, or with 0 any, so that a repetition spares a later topic of that
+   * name.
+   */
+  private static void delete(CatalogueSession<Boolean> session, long id) {
+    locate(
+        session,
+        (member, found) ->
+            requireEntry(
+                session,
+                found,
+                entry -> {
+                  if (id == 0 || entry.id() == id) {
+                    delete(session, member, entry);
+                  } else {
+                    session.complete(true);
+                  }
+                }),
+        () -> session.complete(id != 0));
+  }
+
+  private static void delete(CatalogueSession<Boolean> session, PeerId member, TopicEntry entry) {
+    session.askGroup(
+        member,
+        CatalogueRequest.delete(session.topic, entry.version()),
+        reply -> {
+          if (session.shouldRepeat(reply)) {
+            delete(session, entry.id());
+          } else if (session.requireDone(reply)) {
+            session.complete(true);
+          }
+        });
+  }
+
+  /** Converts the topic, and waits until it is ordered; see {@link CatalogueRequest#convert}. */
+  public static Operation<TopicEntry> convert(boolean isForced) {
+    return session ->
+        locate(
+            session,
+            (member, found) -> convert(session, member, isForced),
+            () -> failAsAbsent(session));
+  }
+
+  private static void convert(
+      CatalogueSession<TopicEntry> session, PeerId member, boolean isForced) {
+    session.askGroup(
+        member,
+        CatalogueRequest.convert(session.topic, isForced),
+        reply -> {
+          if (reply.outcome() == Outcome.IN_PROGRESS) {
+            session.poll(reply.text(), () -> convert(session, member, isForced));
+          } else {
+            requireEntry(session, reply, session::complete);
+          }
+        });
+  }
+
+  /** Lists the topics of all catalogues by name. It fails rather than leave a catalogue out. */
+  public static Operation<List<TopicEntry>> list() {
+    return session ->
+        session.await(
+            session.survey::isComplete,
+            () -> list(session, membersOf(catalogues(session)), "", new ArrayList<>()));
+  }
+
+  private static void list(
+      CatalogueSession<List<TopicEntry>> session,
+      List<PeerId> groups,
+      String after,
+      List<TopicEntry> all) {
+    if (groups.isEmpty()) {
+      session.complete(all.stream().sorted(Comparator.comparing(TopicEntry::name)).toList());
+    } else if (all.size() > MAX_LISTED) {
+      session.fail(Outcome.REFUSED, "the keepers report more than " + MAX_LISTED + " topics");
+    } else {
+      session.askGroup(
+          groups.getFirst(),
+          CatalogueRequest.list(after),
+          page -> {
+            if (!page.topics().isEmpty()) {
+              all.addAll(page.topics());
+              list(session, groups, all.getLast().name(), all);
+            } else if (session.requireDone(page)) {
+              list(session, groups.subList(1, groups.size()), "", all);
+            }
+          });
+    }
+  }
+
+  /** Continues with a keeper of the topic and its reply to {@link CatalogueRequest#find}. */
+  private static void locate(
+      CatalogueSession<?> session, BiConsumer<PeerId, CatalogueReply> ifFound, Runnable ifAbsent) {
+    GroupSurvey survey = session.survey;
+    Runnable searchAll =
+        () ->
+            session.await(
+                () -> knowsCandidates(session),
+                () -> search(session, membersOf(candidates(session)), ifFound, ifAbsent));
+    session.await(
+        () -> survey.holder() != null || knowsCandidates(session),
+        () -> {
+          PeerId holder = survey.holder();
+          if (holder != null && survey.keepsWithoutCatalogue(holder)) {
+            ifFound.accept(
+                holder,
+                CatalogueReply.of(
+                    Outcome.UNORDERED,
+                    "the topic "
+                        + session.topic
+                        + " is ordered by publisher, and so is managed in the settings of its"
+                        + " keepers"));
+          } else {
+            search(session, Stream.ofNullable(holder).toList(), ifFound, searchAll);
+          }
+        });
+  }
+
+  private static void search(
+      CatalogueSession<?> session,
+      List<PeerId> groups,
+      BiConsumer<PeerId, CatalogueReply> ifFound,
+      Runnable ifAbsent) {
+    if (groups.isEmpty()) {
+      ifAbsent.run();
+      return;
+    }
+    session.askGroup(
+        groups.getFirst(),
+        CatalogueRequest.find(session.topic),
+        reply -> {
+          if (reply.outcome() == Outcome.NOT_FOUND) {
+            search(session, groups.subList(1, groups.size()), ifFound, ifAbsent);
+          } else {
+            ifFound.accept(groups.getFirst(), reply);
+          }
+        });
+  }
+
+  /**
+   * A silent keeper may have the topic, unless a prefix assigns the name to one that has answered.
+   */
+  private static boolean knowsCandidates(CatalogueSession<?> session) {
+    List<GroupStatus> groups = catalogues(session);
+    return session.survey.isComplete()
+        ? !groups.isEmpty()
+        : (session.isGraceOver()
+            && groups.stream().anyMatch(group -> matchOf(group, session.topic) > 0));
+  }
+
+  private static List<GroupStatus> catalogues(CatalogueSession<?> session) {
+    return session.survey.groups().stream().filter(GroupSurvey::hasCatalogue).toList();
+  }
+
+  /** Returns the catalogues that could create the topic, beginning with the best match. */
+  private static List<GroupStatus> candidates(CatalogueSession<?> session) {
+    return catalogues(session).stream()
+        .filter(group -> matchOf(group, session.topic) >= 0)
+        .sorted(Comparator.comparingInt(group -> -matchOf(group, session.topic)))
+        .toList();
+  }
+
+  /** Returns the length of the longest prefix of a name that a group has, or -1. */
+  private static int matchOf(GroupStatus group, String name) {
+    return group.prefixes().stream()
+        .filter(name::startsWith)
+        .mapToInt(String::length)
+        .max()
+        .orElse(group.prefixes().isEmpty() ? 0 : -1);
+  }
+
+  private static List<PeerId> membersOf(List<GroupStatus> groups) {
+    return groups.stream().map(GroupSurvey::authorOf).toList();
+  }
+
+  private static void completeWithAny(
+      CatalogueSession<Optional<TopicEntry>> session, CatalogueReply reply) {
+    if (reply.outcome() == Outcome.UNORDERED) {
+      session.complete(Optional.empty());
+    } else {
+      requireEntry(session, reply, entry -> session.complete(Optional.of(entry)));
+    }
+  }
+
+  private static void requireEntry(
+      CatalogueSession<?> session, CatalogueReply reply, Consumer<TopicEntry> next) {
+    session.require(reply, reply.topics().stream().findFirst(), next);
+  }
+
+  private static void failAsAbsent(CatalogueSession<?> session) {
+    session.fail(Outcome.NOT_FOUND, "the topic " + session.topic + " does not exist");
+  }
+}
