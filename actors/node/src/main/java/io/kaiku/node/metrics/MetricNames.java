@@ -235,6 +235,53 @@ public final class MetricNames {
    */
   public static final String KEEPER_CLOCK_LEAD = "kaiku.keeper.clock.lead";
 
+  /**
+   * Counter of the events that a keeper has acknowledged as duplicates; tags {@code peer, topic}.
+   */
+  public static final String KEEPER_DUPLICATES = "kaiku.keeper.duplicates";
+
+  /**
+   * Gauge of how often a keeper has reported missing acknowledged events since its start; tag
+   * {@code peer}.
+   */
+  public static final String KEEPER_LOSSES = "kaiku.keeper.losses";
+
+  /** Gauge that is 1 while a keeper cannot serve its ordered topics; tag {@code peer}. */
+  public static final String KEEPER_HALTED = "kaiku.keeper.halted";
+
+  /** Gauge that is 1 if a keeper knows a leader of its group, or is alone; tag {@code peer}. */
+  public static final String KEEPER_GROUP_HAS_LEADER = "kaiku.keeper.group.has.leader";
+
+  /** Gauge that is 1 if a keeper leads its group, or is alone; tag {@code peer}. */
+  public static final String KEEPER_GROUP_IS_LEADER = "kaiku.keeper.group.is.leader";
+
+  /**
+   * Gauge of the term of the last known leader, which rises with each change of the leader; tag
+   * {@code peer}.
+   */
+  public static final String KEEPER_GROUP_TERM = "kaiku.keeper.group.term";
+
+  /** Gauge of the voting members of a keeper group; tag {@code peer}. */
+  public static final String KEEPER_GROUP_MEMBERS = "kaiku.keeper.group.members";
+
+  /** Gauge of the working members that a keeper hears, including itself; tag {@code peer}. */
+  public static final String KEEPER_GROUP_PRESENT = "kaiku.keeper.group.present";
+
+  /** Gauge of the keepers that a group should have; tag {@code peer}. */
+  public static final String KEEPER_GROUP_PLANNED = "kaiku.keeper.group.planned";
+
+  /**
+   * Gauge of the log entries that another member has applied, and this keeper has not; tag {@code
+   * peer}.
+   */
+  public static final String KEEPER_GROUP_LAG = "kaiku.keeper.group.lag";
+
+  /**
+   * Gauge of the topics of which a member has yet to copy events or subscriptions; tag {@code
+   * peer}.
+   */
+  public static final String KEEPER_GROUP_LAGGING_TOPICS = "kaiku.keeper.group.lagging.topics";
+
   /** Histogram of the duration of the syncs with which keepers acknowledge events. */
   public static final String KEEPER_SYNC = "kaiku.keeper.sync";
 

@@ -112,6 +112,14 @@ public final class Metrics {
         : numbers -> {};
   }
 
+  /** Like {@link #gaugesOfSeconds}, for numbers of bytes. */
+  public static Consumer<Map<String, Double>> gaugesOfBytes(
+      String name, Map<String, String> tags, String tag) {
+    return KAMON
+        ? KamonMetrics.gauges(name, MeasurementUnit.information().bytes(), tags, tag)
+        : numbers -> {};
+  }
+
   /** Like {@link #gaugesOfSeconds}, for numbers without a unit. */
   public static Consumer<Map<String, Double>> gauges(
       String name, Map<String, String> tags, String tag) {

@@ -4,6 +4,7 @@ import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.MailboxCipher;
 import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
 import io.kaiku.kernel.bytes.Bytes;
@@ -11,6 +12,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.node.protocol.ProtocolContext;
+import java.util.List;
 import java.util.random.RandomGenerator;
 
 /** A publisher, a reader or a request of one durable topic. */
@@ -35,6 +37,16 @@ abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
   abstract Machine<C, DurableMessage, T, E> createMachine(
       ClientConfig config, RandomGenerator random);
 
+  List<PeerId> seeds(ProtocolContext context) {
+    return module.finder.locate(topic, context);
+  }
+
+  /** Handles the report of a keeper of the topic. */
+  void onEnforcement(PeerId keeper, Enforcement enforcement) {
+    module.known.add(topic);
+    module.lists().onEnforcement(topic, keeper, enforcement);
+  }
+
   long newId(RandomGenerator random) {
     return random.nextLong(1, Long.MAX_VALUE);
   }
@@ -54,14 +66,14 @@ abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
             topic,
             id,
             module.dataCentre,
-            () -> module.finder.locate(topic, context),
+            () -> seeds(context),
             new MessageVerifier()::verify,
             nowMs -> System.currentTimeMillis(),
             () ->
                 Mailbox.isPostbox(topic)
                     ? new MailboxCipher(context.self().identity(), topic).signedKey()
                     : Bytes.EMPTY,
-            module.finder.trustFor(topic),
+            module.finder.trustFor(topic, this::onEnforcement),
             memory);
     Machine<C, DurableMessage, T, E> machine = createMachine(config, random);
     module.routes.put(id, this);

@@ -3,6 +3,7 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
@@ -78,7 +79,7 @@ final class DeadLetterWriter {
   private static final class Result extends CompletableFuture<Optional<DurableFailure>>
       implements TopicPublisher.Outcome {
     @Override
-    public void onStored(Batch batch, int index) {
+    public void onStored(Batch batch, int index, Receipt receipt) {
       complete(Optional.empty());
     }
 

@@ -1,11 +1,14 @@
 package io.kaiku.durable.actor;
 
+import io.kaiku.durable.core.rpc.CatalogueReply;
+
 /** An operation on a durable topic has failed. */
 public final class DurableFailure extends RuntimeException {
   private static final long serialVersionUID = 1;
 
   private final Kind kind;
   private final boolean isDenied;
+  private final boolean isRefused;
 
   /** What the failure means for the caller. */
   public enum Kind {
@@ -15,7 +18,7 @@ public final class DurableFailure extends RuntimeException {
     OUTCOME_UNKNOWN,
     /** The keepers refuse a reader or a request, or do not respond. */
     UNAVAILABLE,
-    /** The subscription does not exist. */
+    /** The subscription or the topic does not exist. */
     NOT_FOUND,
     /** The peer has stopped. */
     STOPPED
@@ -26,9 +29,27 @@ public final class DurableFailure extends RuntimeException {
   }
 
   DurableFailure(Kind kind, String cause, boolean isDenied) {
+    this(kind, cause, isDenied, false);
+  }
+
+  private DurableFailure(Kind kind, String cause, boolean isDenied, boolean isRefused) {
     super(cause, null, false, false);
+    this.isRefused = isRefused;
     this.kind = kind;
     this.isDenied = isDenied;
+  }
+
+  static DurableFailure of(CatalogueReply.Outcome outcome, String cause) {
+    return new DurableFailure(
+        outcome == CatalogueReply.Outcome.NOT_FOUND ? Kind.NOT_FOUND : Kind.UNAVAILABLE,
+        cause,
+        outcome == CatalogueReply.Outcome.DENIED,
+        outcome == CatalogueReply.Outcome.REFUSED || outcome == CatalogueReply.Outcome.UNORDERED);
+  }
+
+  static DurableFailure interrupted() {
+    return new DurableFailure(
+        Kind.UNAVAILABLE, "the request was interrupted, and may have taken effect");
   }
 
   static DurableFailure stopped() {
@@ -37,6 +58,14 @@ public final class DurableFailure extends RuntimeException {
 
   public Kind kind() {
     return kind;
+  }
+
+  /**
+   * Returns whether a catalogue cannot carry out the request as it is, so that repeating it is
+   * useless.
+   */
+  public boolean isRefused() {
+    return isRefused;
   }
 
   /** Returns whether an access list of the topic is the cause. */

@@ -5,24 +5,24 @@ import io.kaiku.durable.core.client.Intervention;
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionMember;
-import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.InterventionState;
 import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.file.FileSnapshot;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishWindow;
-import io.kaiku.gossipsub.core.rpc.MessageVerifier;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.PeerConfig;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
@@ -38,6 +38,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.Behavior;
@@ -52,6 +53,12 @@ import org.slf4j.LoggerFactory;
 public final class DurableModule implements ProtocolModule<DurableModule.Command> {
   static final String PROTOCOL = Envelope.PROTOCOL;
 
+  /** The service of the keepers that create topics at run time. */
+  public static final String CATALOGUE_SERVICE = "/kaiku/catalogue";
+
+  /** The service of all keepers that may have ordered topics. */
+  static final String ORDER_SERVICE = "/kaiku/ordering-keeper";
+
   /** Runs callbacks and handlers, each on a thread of its own. */
   static final Executor CALLBACKS = task -> Thread.ofVirtual().name("kaiku-callback").start(task);
 
@@ -60,6 +67,8 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   final String dataCentre;
   final KeeperFinder finder;
+  final CatalogueMirror mirror;
+  final KnownTopics known = new KnownTopics(this);
   final SuspendedStreams suspended = new SuspendedStreams();
   final WindowBudget budget = new WindowBudget(Runtime.getRuntime().maxMemory());
   final PublisherMetrics publisherMetrics;
@@ -77,6 +86,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   private final PeerId self;
   private final List<String> kept;
   private final TopicLists lists;
+  private final KeeperSetup setup;
 
   /** Each topic has its own, so that keepers that are full or unreachable block no other topic. */
   private final Map<String, PublishWindow> windows = new ConcurrentHashMap<>();
@@ -118,6 +128,8 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     this.kept = settings.keptBy(self);
     this.lists = new TopicLists(settings, kept);
     this.finder = new KeeperFinder(settings, announcements, kept, lists, self);
+    this.setup = new KeeperSetup(settings, self, dataCentre, lists);
+    this.mirror = new CatalogueMirror(lists, kept);
   }
 
   /**
@@ -134,7 +146,43 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
         + Sha256.of(Bytes.utf8(DeadLetterRecord.originOf(topic))).slice(0, 16).hex();
   }
 
-  /** Returns the topics that this peer keeps, without those of their dead letters. */
+  /** Returns the services that this peer must announce. */
+  public List<String> services() {
+    List<String> services = new ArrayList<>();
+    kept.forEach(topic -> services.add(serviceOf(topic)));
+    // Clients must still find the stored topics of a catalogue that has been turned off.
+    boolean hasCatalogue = settings.catalogue.enabled() || !kept.containsAll(mirror.names());
+    if (hasCatalogue || settings.allowsOrder(kept) || !mirror.names().isEmpty()) {
+      services.add(ORDER_SERVICE);
+    }
+    if (hasCatalogue) {
+      services.add(CATALOGUE_SERVICE);
+    }
+    return services;
+  }
+
+  public CatalogueClient catalogue() {
+    return new CatalogueClient(this, settings);
+  }
+
+  public KnownTopics knownTopics() {
+    return known;
+  }
+
+  /** Returns whether this peer keeps a topic by its settings or in its catalogue. */
+  public boolean keeps(String topic) {
+    return kept.contains(topic) || mirror.manifestOf(topic).isPresent();
+  }
+
+  /**
+   * Reports each ordered topic that this peer keeps, and from then on each that is created, changed
+   * or deleted. There is one observer, which must not block.
+   */
+  public void observeTopics(Consumer<String> observer) {
+    mirror.observe(observer);
+  }
+
+  /** Returns the topics that this peer keeps by its settings, without their dead letters. */
   public List<String> keptTopics() {
     return kept;
   }
@@ -153,9 +201,31 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     return lists;
   }
 
+  /** Returns whether this peer has topics in its settings, or a catalogue. */
+  public boolean isKeeper() {
+    return !kept.isEmpty() || settings.catalogue.enabled();
+  }
+
   /** Returns whether a peer is listed as a keeper of a topic, or announces that it is one. */
   public boolean isKeeper(String topic, PeerId peer) {
-    return finder.isKeeper(topic, peer);
+    return finder.isKeeper(topic, peer)
+        || mirror.manifestOf(topic).filter(manifest -> manifest.isKeeper(peer)).isPresent();
+  }
+
+  /**
+   * Returns why this keeper cannot serve its ordered topics. Waiting for a group or a leader is no
+   * such reason.
+   */
+  public Optional<String> keeperProblem() {
+    return Optional.ofNullable(keeper).flatMap(KeeperActor::problem);
+  }
+
+  /**
+   * Hands the lead of this keeper's group over, before the network stops. The stage never fails.
+   */
+  public CompletionStage<?> resign() {
+    KeeperActor current = keeper;
+    return current == null ? CompletableFuture.completedFuture(true) : current.resign();
   }
 
   /** Returns why the store has failed, if it has. */
@@ -164,14 +234,20 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   }
 
   /**
-   * Opens and recovers the store, if this peer keeps a topic. It blocks, and must precede the start
+   * Opens and recovers the store, if this peer is a keeper. It blocks, and must precede the start
    * of the peer. {@link #close} must follow.
    *
    * @throws IllegalArgumentException if the store or a manifest is unusable
    */
-  public void open() {
+  public void open(PeerConfig node) {
+    CatalogueSettings catalogue = settings.catalogue;
+    if (!catalogue.enabled()
+        && !kept.isEmpty()
+        && (catalogue.rule() != CatalogueSettings.Rule.AUTO || !catalogue.prefixes().isEmpty())) {
+      LOG.warn("no peer may manage this keeper, because kaiku.durable.catalogue.enabled is off");
+    }
     configuredTopics().distinct().forEach(lists::warnOfGaps);
-    if (kept.isEmpty()) {
+    if (!isKeeper()) {
       settings
           .store
           .directory()
@@ -180,32 +256,20 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
               store ->
                   LOG.warn(
                       "the event store in {} is not in use, because this peer keeps no topic; name"
-                          + " its topics with --keep or kaiku.durable.keep",
+                          + " its topics with --keep or kaiku.durable.keep, or set"
+                          + " kaiku.durable.catalogue.enabled = on",
                       store));
       return;
     }
-    for (String path : settings.unusedBy(kept)) {
+    // The access lists of a topic that is not kept apply once a manager creates it.
+    for (String path : catalogue.enabled() ? List.<String>of() : settings.unusedBy(kept)) {
       LOG.warn(
           "{} configures a topic that this keeper does not keep; correct its name, or add it to"
               + " --keep or kaiku.durable.keep",
           path);
     }
-    var verifier = new MessageVerifier();
-    List<Keeper.Config> topics = new ArrayList<>();
-    for (String topic : kept) {
-      Stream.of(topic, DeadLetterRecord.topicFor(topic))
-          .forEach(
-              name ->
-                  topics.add(
-                      settings
-                          .of(topic)
-                          .keeperConfig(
-                              name, self, dataCentre, lists.configuredFor(topic), verifier::verify)
-                          .withDeclared(lists.declaredFor(name))));
-    }
-
     try {
-      keeper = new KeeperActor(topics, settings.store, finder);
+      keeper = new KeeperActor(setup, new Managers(settings, lists, node), mirror, finder);
     } catch (StoreException e) {
       throw new UnusableFileException(
           "kaiku.durable", "this peer cannot keep its topics", String.valueOf(e.getMessage()), e);
@@ -220,8 +284,8 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   /** Returns this peer's publisher for a recipient in a postbox. */
   public TopicPublisher publisher(String topic, PeerId recipient, PubSub pubSub) {
     var destination = new Destination(topic, Mailbox.of(recipient));
-    TopicPublisher known = publishers.get(destination);
-    return known != null ? known : addPublisher(destination, pubSub);
+    TopicPublisher running = publishers.get(destination);
+    return running != null ? running : addPublisher(destination, pubSub);
   }
 
   synchronized TopicPublisher addPublisher(Destination destination, PubSub pubSub) {
@@ -250,7 +314,12 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   /** Starts a replay; see {@link Replay#Replay}. */
   public TopicReplay replay(String topic, long startMs, boolean follows) {
-    return start(new TopicReplay(this, topic, startMs, follows));
+    return replay(topic, StartPoint.atTime(startMs), follows);
+  }
+
+  /** Starts a replay; see {@link Replay#Replay}. */
+  public TopicReplay replay(String topic, StartPoint start, boolean follows) {
+    return start(new TopicReplay(this, topic, start, follows));
   }
 
   /** Creates, resets or deletes a subscription. The stage completes in an actor. */
@@ -341,7 +410,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   }
 
   /** Starts a client, or throws {@link DurableFailure}. */
-  private synchronized <K extends Client<?, ?, ?>> K start(K client) {
+  synchronized <K extends Client<?, ?, ?>> K start(K client) {
     requireRoom(client.topic, client instanceof TopicPublisher);
     exportLimits();
     clients.add(client);
@@ -408,13 +477,13 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   @Override
   public List<String> protocols() {
-    return List.of(PROTOCOL);
+    return setup.canJoinGroup() ? List.of(PROTOCOL, GroupLogProvider.PROTOCOL) : List.of(PROTOCOL);
   }
 
   /** A peer that uses no durable topic accepts none of their messages. */
   @Override
   public boolean isWithheldAtFirst() {
-    return kept.isEmpty();
+    return !isKeeper();
   }
 
   @Override

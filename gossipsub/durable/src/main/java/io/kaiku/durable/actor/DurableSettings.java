@@ -3,7 +3,7 @@ package io.kaiku.durable.actor;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
-import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.id.PeerId;
 import java.nio.file.Path;
@@ -17,19 +17,23 @@ import java.util.stream.Stream;
 /** The settings under {@code kaiku.durable}; {@code reference.conf} describes them. */
 public final class DurableSettings {
   /** The most bytes in the name of a kept topic, which leaves room for that of its dead letters. */
-  public static final int MAX_NAME_BYTES = 200;
+  public static final int MAX_NAME_BYTES = TopicEntry.MAX_NAME_BYTES;
 
   private static final int MAX_KEPT = 128;
 
   final StoreSettings store;
+  final Optional<Path> groupLog;
+  final CatalogueSettings catalogue;
+  final ManifestSettings defaults;
   private final List<String> keep;
-  private final ManifestSettings defaults;
   private final Map<String, ManifestSettings> topics = new TreeMap<>();
 
   /** Parses and checks the settings. An invalid one causes an {@link IllegalArgumentException}. */
   public DurableSettings(Config durable, Optional<Path> dataDirectory) {
     Config defaultTopic = durable.getConfig("topic");
     store = StoreSettings.parse(durable, dataDirectory);
+    groupLog = StoreSettings.groupLogOf(durable, dataDirectory);
+    catalogue = CatalogueSettings.parse(durable.getConfig("catalogue"));
     keep = durable.getStringList("keep");
     keep.forEach(DurableSettings::checkName);
     defaults = ManifestSettings.parse("kaiku.durable.topic", defaultTopic);
@@ -47,16 +51,9 @@ public final class DurableSettings {
 
   /** Throws {@link IllegalArgumentException} unless a durable topic can have a name. */
   public static void checkName(String topic) {
-    if (topic.isEmpty() || Bytes.utf8(topic).size() > MAX_NAME_BYTES) {
-      throw new IllegalArgumentException(
-          "the name of a durable topic must have 1 to " + MAX_NAME_BYTES + " bytes");
-    }
-    if (DeadLetterRecord.isDeadLetters(topic)) {
-      throw new IllegalArgumentException(
-          "the name "
-              + topic
-              + " is reserved for the dead letters of "
-              + DeadLetterRecord.originOf(topic));
+    String objection = TopicEntry.objectionTo(topic);
+    if (objection != null) {
+      throw new IllegalArgumentException(objection);
     }
   }
 
@@ -96,6 +93,29 @@ public final class DurableSettings {
   /** Returns the settings of a topic, which its dead letters share. */
   ManifestSettings of(String topic) {
     return topics.getOrDefault(DeadLetterRecord.originOf(topic), defaults);
+  }
+
+  /** Returns the defaults, and the settings of single topics. */
+  Stream<ManifestSettings> all() {
+    return Stream.concat(Stream.of(defaults), topics.values().stream());
+  }
+
+  /**
+   * Returns whether a keeper of some topics has opted into ordered topics, and so may join a group.
+   */
+  boolean allowsOrder(List<String> kept) {
+    return catalogue.enabled() || kept.stream().map(this::of).anyMatch(ManifestSettings::isOrdered);
+  }
+
+  /** Returns the other keepers of a peer's topics and of its catalogue. */
+  List<PeerId> fellowsOf(PeerId self) {
+    return Stream.concat(
+            Stream.of(defaults).filter(topic -> catalogue.enabled()),
+            keptBy(self).stream().map(this::of))
+        .flatMap(topic -> topic.keepers().keySet().stream())
+        .filter(keeper -> !keeper.equals(self))
+        .distinct()
+        .toList();
   }
 
   /** Returns the topics that a peer keeps, without those of their dead letters. */

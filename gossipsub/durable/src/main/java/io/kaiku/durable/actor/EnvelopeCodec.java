@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes the messages of durable topics for a link. Batches wait behind all other messages, so
- * that a transfer does not delay leases and acknowledgements.
+ * that a transfer does not delay leases and acknowledgements. Pulses go first, so that the polls of
+ * thousands of topics do not make a member look absent.
  */
 final class EnvelopeCodec implements CompressingCodec<Envelope> {
   /** Requests are repeated, so an older message is of no use. */
@@ -47,6 +48,7 @@ final class EnvelopeCodec implements CompressingCodec<Envelope> {
       return List.of();
     }
     return envelope.message() instanceof DurableMessage.Append
+            || envelope.message() instanceof DurableMessage.Forwarded
         ? List.of(encoded)
         : Envelope.splitAfterBatches(encoded);
   }
@@ -59,7 +61,14 @@ final class EnvelopeCodec implements CompressingCodec<Envelope> {
 
   @Override
   public LinkCodec.Frame encode(Envelope envelope, String protocol) {
-    boolean isBulk = !envelope.batches().isEmpty();
-    return new LinkCodec.Frame(envelope.encodeDelimited(), isBulk ? 1 : 0, TTL_MS, null, false);
+    return new LinkCodec.Frame(
+        envelope.encodeDelimited(), priorityOf(envelope), TTL_MS, null, false);
+  }
+
+  private static int priorityOf(Envelope envelope) {
+    if (envelope.message() instanceof DurableMessage.Announce) {
+      return 0;
+    }
+    return envelope.batches().isEmpty() ? 1 : 2;
   }
 }

@@ -1,174 +1,172 @@
 package io.kaiku.durable.actor;
 
+import io.kaiku.durable.core.group.CatalogueConfig;
+import io.kaiku.durable.core.group.KeeperPeer;
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Forwarded;
 import io.kaiku.durable.core.rpc.Envelope;
-import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.GroupStatus;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.store.StoreException;
-import io.kaiku.durable.postgres.PostgresStore;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
-import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.protocol.ProtocolContext;
-import io.kaiku.node.protocol.Tools;
 import java.security.SecureRandom;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the keepers of this peer on a dispatcher that may block, logs their events and samples their
- * metrics. When a failed store has been reopened, it replaces the keepers.
+ * Runs the {@link KeeperPeer} of this peer on a dispatcher that may block. It opens a new one after
+ * a crash, and when a failed store has been reopened.
  */
 final class KeeperActor
-    extends ChildActor<Keeper.Start, Envelope, KeeperHost.Timer, KeeperHost.Event> {
+    extends ChildActor<KeeperPeer.Command, Envelope, KeeperHost.Timer, KeeperHost.Event> {
   private static final Logger LOG = LoggerFactory.getLogger(KeeperActor.class);
-  private static final long LOCATE_MS = 1_000;
+  private static final long UPKEEP_MS = 1_000;
   private static final long DISK_SAMPLE_MS = 10_000;
-
-  /** The time in which all topics are sampled once, if that is cheap. */
-  private static final long SAMPLE_ROUND_MS = 5_000;
-
-  /** A sample reads indexes, so a pause of this many times its duration follows, up to a limit. */
-  private static final long SAMPLE_PAUSE_FACTOR = 50;
-
-  private static final long MAX_SAMPLE_PAUSE_MS = 60_000;
+  private static final long HAND_OVER_TIMEOUT_MS = 3_000;
+  private static final long HAND_OVER_POLL_MS = 20;
 
   private final List<Keeper.Config> topics;
+  private final CatalogueConfig catalogue;
+  private final Managers managers;
+  private final CatalogueMirror mirror;
   private final StoreSupervisor store;
-  private final RollbackDetector rollbacks = new RollbackDetector();
-  private final KeeperFinder finder;
+  private final KeeperConnections connections;
+  private final KeeperSampler metrics;
+  private final GroupMetrics groupMetrics;
   private final Optional<DiskMonitor> disk;
-  private final LogThrottle fullLog = new LogThrottle();
-  private final Map<String, KeeperMetrics> metrics = new HashMap<>();
+  private final RollbackDetector rollbacks = new RollbackDetector();
+  private final KeeperLog log = new KeeperLog();
   private final LongConsumer syncTimes = Metrics.timer(MetricNames.KEEPER_SYNC, Map.of());
 
-  /** The pending timers of the current host. Those of a replaced host are ignored. */
+  /** The pending timers of the current keeper. Those of a replaced keeper are ignored. */
   private final Set<KeeperHost.Timer> timers = Collections.newSetFromMap(new IdentityHashMap<>());
 
-  private KeeperHost host;
+  private KeeperPeer keeper;
 
-  /** Whether the host has crashed in a step, and cannot be replaced until the store is back. */
-  private boolean hostCrashed;
+  /**
+   * Whether the keeper takes no more inputs, because it has crashed in a step or has been closed.
+   */
+  private boolean isEnded;
 
   private @Nullable ProtocolContext context;
+  private volatile @Nullable String problem;
+  private volatile boolean isMember;
 
   /**
    * Opens the topics on the calling thread, so that a store or a manifest that is unusable fails
    * the start.
    */
-  KeeperActor(List<Keeper.Config> topics, StoreSettings settings, KeeperFinder finder) {
-    this.topics = topics;
-    this.store =
-        new StoreSupervisor(
-            settings,
-            topics.stream().map(Keeper.Config::topic).toList(),
-            () -> actor().execute(this::resume));
-    this.finder = finder;
+  KeeperActor(KeeperSetup setup, Managers managers, CatalogueMirror mirror, KeeperFinder finder) {
+    this.topics = setup.topics();
+    this.catalogue =
+        setup.catalogue(
+            this::isManager,
+            this::context,
+            () -> actor().execute(() -> command(KeeperPeer.Command.WAKE)));
+    this.managers = managers;
+    this.mirror = mirror;
+    this.connections =
+        new KeeperConnections(
+            finder,
+            setup.kept,
+            setup.settings.allowsOrder(setup.kept) ? catalogue.others() : List.of());
+    StoreSettings settings = setup.settings.store;
+    this.store = new StoreSupervisor(settings, () -> actor().execute(this::resume));
     try {
-      reportDamagedState();
-      this.host = open();
-      warnIfServerIsShared();
+      KeeperLog.reportDamagedState(store.current());
+      if (!catalogue.others().isEmpty()) {
+        KeeperLog.warnIfServerIsShared(store.current());
+      }
+      this.keeper = open();
     } catch (RuntimeException | Error e) {
       store.close();
       throw e;
     }
-    for (Keeper.Config config : topics) {
-      metrics.put(
-          config.topic(), new KeeperMetrics(config.withManifest(host.manifest(config.topic()))));
-    }
+    this.metrics = new KeeperSampler(setup.self, topics);
+    this.groupMetrics = new GroupMetrics(setup.self, setup.settings.allowsOrder(setup.kept));
     this.disk =
         settings
             .directory()
             .filter(unused -> settings.url().isEmpty())
-            .map(directory -> new DiskMonitor(directory, topics.getFirst().self()));
+            .map(directory -> new DiskMonitor(directory, setup.self));
   }
 
-  private void warnIfServerIsShared() {
-    if (topics.stream().anyMatch(config -> config.manifest().keepers().size() > 1)
-        && store.current() instanceof PostgresStore database
-        && database.sharesServer()) {
-      LOG.warn(
-          "another keeper uses the same PostgreSQL server. If both keep one topic, they count as"
-              + " two copies but are lost together; give each a server of its own");
-    }
+  private KeeperPeer open() {
+    var opened =
+        new KeeperPeer(topics, catalogue, store.current(), new SecureRandom(), monotonicMs());
+    mirror.updateAll(opened);
+    problem = opened.problem().orElse(null);
+    return opened;
   }
 
-  private KeeperHost open() {
-    return new KeeperHost(topics, store.current(), new SecureRandom(), monotonicMs());
+  private void replaceKeeper() {
+    keeper.abort();
+    keeper = open();
+    isEnded = false;
+    timers.clear();
   }
 
-  private void reportDamagedState() {
-    for (Keeper.Config config : topics) {
-      store
-          .current()
-          .topic(config.topic())
-          .damagedState()
-          .ifPresent(
-              place ->
-                  LOG.warn(
-                      "the state of topic {} in {} was damaged or incomplete, and only its intact"
-                          + " part is kept. Unless another keeper has the rest, subscriptions may"
-                          + " repeat events or be missing; if the keeper has not crashed, check the"
-                          + " disk",
-                      config.topic(),
-                      place));
-    }
+  private ProtocolContext context() {
+    return Objects.requireNonNull(context);
   }
 
-  /** Starts new keepers if the store has been reopened. */
+  private boolean isManager(PeerId peer) {
+    return managers.includes(peer, keeper.groupStatus().roster(), context());
+  }
+
+  /** Starts a new keeper if the store has been reopened. */
   private void resume() {
     if (!store.takeReopened()) {
       return;
     }
     try {
-      reportDamagedState();
+      KeeperLog.reportDamagedState(store.current());
       for (String topic : rollbacks.topicsRolledBackIn(store.current())) {
-        Objects.requireNonNull(context).tools().counters().count("store.damaged");
-        LOG.error(
-            "the reopened store lacks acknowledged events of topic {}, which are lost unless"
-                + " another keeper has them; let the store fail over only to a synchronous standby",
-            topic);
+        KeeperLog.reportRollback(topic, context().tools());
+        groupMetrics.onLoss();
       }
-      host = open();
+      replaceKeeper();
     } catch (RuntimeException e) {
       onStoreFailed(String.valueOf(e.getMessage()));
       return;
     }
-    hostCrashed = false;
-    timers.clear();
-    startHost();
+    startKeeper();
   }
 
-  private void startHost() {
-    command(new Keeper.Start());
+  private void startKeeper() {
+    command(KeeperPeer.Command.START);
     actor().execute(store::onResumed);
   }
 
   private void onStoreFailed(String cause) {
     if (store.onFailed(cause)) {
-      Objects.requireNonNull(context).tools().counters().count("store.failed");
+      context().tools().counters().count("store.failed");
     }
   }
 
@@ -178,14 +176,13 @@ final class KeeperActor
   }
 
   @Override
-  Machine<Keeper.Start, Envelope, KeeperHost.Timer, KeeperHost.Event> createMachine(
+  Machine<KeeperPeer.Command, Envelope, KeeperHost.Timer, KeeperHost.Event> createMachine(
       ProtocolContext current) {
     if (context != null) {
-      timers.clear();
+      isEnded = true;
       try {
-        host = open();
-      } catch (StoreException.Failed e) {
-        hostCrashed = true;
+        replaceKeeper();
+      } catch (StoreException e) {
         onStoreFailed(String.valueOf(e.getMessage()));
       }
     }
@@ -193,57 +190,108 @@ final class KeeperActor
     return (in, nowMs, out) -> step(in, out);
   }
 
-  private void step(
-      In<Keeper.Start, Envelope, KeeperHost.Timer> in,
+  private synchronized void step(
+      In<KeeperPeer.Command, Envelope, KeeperHost.Timer> in,
       Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out) {
-    if (hostCrashed || (in instanceof In.Fired(KeeperHost.Timer timer) && !timers.remove(timer))) {
+    if (isEnded || (in instanceof In.Fired(KeeperHost.Timer timer) && !timers.remove(timer))) {
       return;
     }
     long startNanos = System.nanoTime();
-    host.handle(in, monotonicMs(), out);
-    recordSync(out, startNanos);
+    try {
+      keeper.handle(in, monotonicMs(), out);
+    } catch (RuntimeException | Error e) {
+      isEnded = true;
+      keeper.abort();
+      throw e;
+    }
+    boolean hasAcknowledged = false;
     for (var effect : out.effects()) {
-      if (effect instanceof Out.After(long delayMs, KeeperHost.Timer timer)) {
-        timers.add(timer);
+      switch (effect) {
+        case Out.After(long delayMs, KeeperHost.Timer timer) -> timers.add(timer);
+        case Out.Send(PeerId to, Envelope(String topic, DurableMessage message)) ->
+            hasAcknowledged |= recordIfAcknowledgement(to, topic, message);
+        case Out.Emit(KeeperHost.Event(String topic, KeeperEvent.Changed())) -> onChanged(topic);
+        default -> {}
       }
     }
-    if (in instanceof In.Fired(KeeperHost.Timer timer)) {
+    // Most other syncs have nothing to write.
+    if (hasAcknowledged) {
+      syncTimes.accept(System.nanoTime() - startNanos);
+    }
+    if (in instanceof In.Fired(KeeperHost.Timer timer) && !timer.topic().equals(Envelope.GROUP)) {
       rollbacks.forgetDeleted(timer.topic(), store.current());
     }
   }
 
-  /** Measures a step that has acknowledged events. Most other syncs have nothing to write. */
-  private void recordSync(
-      Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out, long startNanos) {
-    boolean hasAcknowledged = false;
-    for (var effect : out.effects()) {
-      if (effect instanceof Out.Send(PeerId to, Envelope(String topic, Ack ack))
-          && ack.refusal() == null) {
-        metricsOf(topic).onAcknowledged(ack.events().count());
-        rollbacks.onAcknowledged(new StreamId(topic, to, ack.epoch()), ack.events().highest());
-        hasAcknowledged = true;
-      }
+  /**
+   * Returns whether a message acknowledges events that this keeper has just synced to its store.
+   */
+  private boolean recordIfAcknowledgement(PeerId to, String topic, DurableMessage message) {
+    if (message instanceof Forwarded(PeerId client, DurableMessage inner)) {
+      return recordIfAcknowledgement(client, topic, inner);
     }
-    if (hasAcknowledged) {
-      syncTimes.accept(System.nanoTime() - startNanos);
+    if (!(message instanceof Ack ack
+        && ack.refusal() == null
+        && ack.store().equals(store.id)
+        && keeper.keeps(topic))) {
+      return false;
+    }
+    metrics.onAcknowledged(topic, ack);
+    var stream = new StreamId(topic, to, ack.epoch());
+    if (!keeper.manifest(topic).isOrdered()) {
+      rollbacks.onAcknowledged(stream, ack.events().highest());
+      return true;
+    }
+    // A member has the events in its log, and writes them again if its store lacks them.
+    if (!isMember && !ack.receipts().isEmpty()) {
+      rollbacks.onOrdered(stream, ack.receipts().getLast().offset());
+    }
+    return !isMember;
+  }
+
+  private void onChanged(String topic) {
+    mirror.update(topic, keeper);
+    rollbacks.forget(topic);
+    if (!keeper.keeps(topic)) {
+      metrics.onDeleted(topic);
+    } else if (!keeper.manifest(topic).access().equals(Manifest.Access.OPEN)) {
+      managers.onRestrictedTopic(DeadLetterRecord.originOf(topic));
     }
   }
 
-  /** Samples the topics in turn, so that no request waits for more than one of them. */
-  private void sample(int index) {
-    String topic = topics.get(index).topic();
-    long startMs = monotonicMs();
-    try {
-      metricsOf(topic).update(host.status(topic));
-    } catch (StoreException.Failed e) {
-      // The store throws it again in the keeper's next step, which reports it.
+  @Override
+  void onStart() {
+    upkeep();
+    startKeeper();
+    // The store may have been reopened while no actor was running.
+    actor().execute(this::resume);
+    disk.ifPresent(this::sampleDisk);
+    if (Metrics.isEnabled()) {
+      sampleTopics();
     }
-    long pauseMs =
-        Math.clamp(
-            SAMPLE_PAUSE_FACTOR * (monotonicMs() - startMs),
-            SAMPLE_ROUND_MS / topics.size(),
-            MAX_SAMPLE_PAUSE_MS);
-    schedule(pauseMs, () -> sample((index + 1) % topics.size()));
+  }
+
+  @Override
+  void onStop() {
+    connections.releaseExcept(Set.of());
+  }
+
+  private void upkeep() {
+    connections.maintain(keeper, sampleGroup().roster(), context());
+    rollbacks.forgetDeleted(Envelope.GROUP, store.current());
+    schedule(UPKEEP_MS, this::upkeep);
+  }
+
+  private GroupStatus sampleGroup() {
+    GroupStatus status = keeper.groupStatus();
+    isMember = !status.id().isEmpty();
+    problem = keeper.problem().orElse(null);
+    groupMetrics.update(status, problem != null);
+    return status;
+  }
+
+  private void sampleTopics() {
+    schedule(metrics.sampleNext(keeper), this::sampleTopics);
   }
 
   private void sampleDisk(DiskMonitor monitor) {
@@ -251,117 +299,60 @@ final class KeeperActor
     schedule(DISK_SAMPLE_MS, () -> sampleDisk(monitor));
   }
 
-  private KeeperMetrics metricsOf(String topic) {
-    return Objects.requireNonNull(metrics.get(topic));
-  }
-
-  @Override
-  void onStart() {
-    locateOthers();
-    startHost();
-    // The store may have been reopened while no actor was running.
-    actor().execute(this::resume);
-    disk.ifPresent(this::sampleDisk);
-    if (Metrics.isEnabled()) {
-      sample(0);
-    }
-  }
-
-  @Override
-  void onStop() {}
-
-  /**
-   * Keeps the addresses of the other keepers known, and reports those that keep a topic on their
-   * own.
-   */
-  private void locateOthers() {
-    ProtocolContext peer = Objects.requireNonNull(context);
-    for (Keeper.Config config : topics) {
-      String topic = config.topic();
-      for (PeerId other :
-          DeadLetterRecord.originOf(topic).equals(topic)
-              ? finder.locate(topic, peer)
-              : List.<PeerId>of()) {
-        if (!host.manifest(topic).isKeeper(other) && peer.swarm().peer(other).isPresent()) {
-          peer.tools()
-              .log()
-              .warn(
-                  "keeper.rival",
-                  other,
-                  () ->
-                      "this peer and "
-                          + other
-                          + " both keep the topic "
-                          + topic
-                          + ", so nothing can be published to it; stop one of them, or list both in"
-                          + " kaiku.durable.topic.keepers");
-        }
-      }
-    }
-    schedule(LOCATE_MS, this::locateOthers);
-  }
-
   @Override
   void onEvent(KeeperHost.Event tagged) {
-    Tools tools = Objects.requireNonNull(context).tools();
-    String topic = tagged.topic();
+    log.report(tagged, context());
     switch (tagged.event()) {
-      case KeeperEvent.Damaged(StreamId stream) -> {
-        tools.counters().count("store.damaged");
-        tools
-            .log()
-            .warn(
-                "store.damaged",
-                stream.author(),
-                () ->
-                    "stored events of topic "
-                        + topic
-                        + " from "
-                        + stream.author()
-                        + " are damaged, and are fetched again if another keeper has them; check"
-                        + " the disk");
-      }
-      case KeeperEvent.Full(String cause) -> {
-        tools.counters().count("store.full");
-        if (fullLog.record(1, monotonicMs()) > 0) {
-          LOG.error("the keeper of topic {} refuses new events: {}", topic, cause);
-        }
-      }
       case KeeperEvent.Failed(String cause) -> onStoreFailed(cause);
-      case KeeperEvent.Rejected(PeerId from, Refusal refusal) -> {
-        tools
-            .counters()
-            .count("batch.refused." + refusal.general().name().toLowerCase(Locale.ROOT));
-        Supplier<String> text =
-            () -> "the keeper of topic " + topic + " refuses a batch, because " + refusal.text();
-        if (refusal == Refusal.FORK) {
-          tools.log().warn("batch.forked", from, text);
-        } else {
-          tools.log().note("batch.refused", from, text);
-        }
-      }
-      case KeeperEvent.ConflictingManifest(PeerId keeper) -> {
-        tools.counters().count("manifest.conflict");
-        tools
-            .log()
-            .warn(
-                "manifest.conflict",
-                keeper,
-                () ->
-                    "the keeper "
-                        + keeper
-                        + " has another manifest of topic "
-                        + topic
-                        + " with the same version; give all keepers one manifest with a higher"
-                        + " version");
-      }
-      case KeeperEvent.Warning(String text) -> LOG.warn("the keeper of topic {}: {}", topic, text);
-      case KeeperEvent.Loss(String text) -> LOG.error("the keeper of topic {}: {}", topic, text);
-      case KeeperEvent.Notice(String text) -> LOG.info("the keeper of topic {}: {}", topic, text);
-      case KeeperEvent.Changed() -> {}
-      case KeeperEvent.Retired(long version) ->
-          LOG.info("version {} of the manifest of topic {} retires this keeper", version, topic);
+      case KeeperEvent.Loss(String text) -> groupMetrics.onLoss();
+      case KeeperEvent.Notice(String text) when tagged.topic().equals(Envelope.GROUP) ->
+          sampleGroup();
+      default -> {}
     }
+  }
+
+  /**
+   * Lets another member lead the group, and serves requests meanwhile. The future never fails.
+   * Thread-safe.
+   */
+  CompletableFuture<Boolean> resign() {
+    if (!isMember) {
+      return CompletableFuture.completedFuture(true);
+    }
+    var done = new CompletableFuture<Boolean>();
+    actor()
+        .execute(
+            () -> {
+              boolean leads = leads(keeper.groupStatus());
+              command(KeeperPeer.Command.RESIGN);
+              if (leads) {
+                awaitSuccessor(done);
+              } else {
+                done.complete(true);
+              }
+            });
+    return done.completeOnTimeout(false, HAND_OVER_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+  }
+
+  private void awaitSuccessor(CompletableFuture<Boolean> done) {
+    GroupStatus status = keeper.groupStatus();
+    Roster roster = status.roster();
+    // A successor is of use only if a majority remains.
+    boolean canContinue =
+        roster != null
+            && roster.members().keySet().stream()
+                    .filter(member -> context().swarm().peer(member).isPresent())
+                    .count()
+                >= GroupPlan.copiesOf(roster.members());
+    if (!canContinue || (status.leader() != null && !leads(status))) {
+      done.complete(canContinue);
+    } else if (!done.isDone()) {
+      schedule(HAND_OVER_POLL_MS, () -> awaitSuccessor(done));
+    }
+  }
+
+  private boolean leads(GroupStatus status) {
+    return status.leader() != null && status.leader().peer().equals(catalogue.self());
   }
 
   /** Returns why the store is unavailable, if it is. Thread-safe. */
@@ -369,9 +360,22 @@ final class KeeperActor
     return store.failure();
   }
 
-  /** Removes the metrics and closes the store. The actor must have ended. */
+  /** Returns a recent {@link KeeperPeer#problem}. Thread-safe. */
+  Optional<String> problem() {
+    return Optional.ofNullable(problem);
+  }
+
+  /** Closes the keeper and its store, and removes the metrics. The actor must have ended. */
   synchronized void close() {
-    metrics.values().forEach(KeeperMetrics::close);
+    isEnded = true;
+    try {
+      keeper.close();
+    } catch (RuntimeException e) {
+      LOG.error(
+          "the keeper has not stopped cleanly, and recovers at its next start: {}", e.toString());
+    }
+    metrics.close();
+    groupMetrics.close();
     disk.ifPresent(DiskMonitor::close);
     store.close();
   }

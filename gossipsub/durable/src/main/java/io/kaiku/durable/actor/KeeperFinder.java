@@ -4,6 +4,7 @@ import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.client.ClientConfig.KeeperTrust;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Enforcement;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -13,23 +14,25 @@ import io.kaiku.swarm.peers.PeerInfo;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the keepers of a topic: those in the settings, or else those that announce it. A keeper can
- * read and withhold events, so a restricted topic accepts an announcement only from a peer that one
- * of its lists names. Thread-safe.
+ * Finds the keepers of a topic: those in the settings, or else those that announce it or a
+ * catalogue. A keeper can read and withhold events, so a restricted topic accepts an announcement
+ * only from a peer that one of its lists names. Thread-safe.
  */
 final class KeeperFinder {
   private static final int MAX_ANNOUNCED = 2 * Manifest.MAX_KEEPERS;
+  private static final int MAX_CATALOGUE_KEEPERS = 128;
   private static final long REDIAL_NANOS = TimeUnit.SECONDS.toNanos(5);
+  private static final long MEMBER_REDIAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final DurableSettings settings;
   private final DurableModule.Announcements announcements;
@@ -54,28 +57,99 @@ final class KeeperFinder {
   }
 
   /**
-   * Returns the keepers, and adds the addresses of those that are not connected to the peerstore.
+   * Returns the peers that may keep a topic. Like the other methods that take a context, it adds
+   * the addresses of those that are not connected to the peerstore.
    */
   List<PeerId> locate(String topic, ProtocolContext context) {
-    ManifestSettings manifest = settings.of(topic);
-    Map<PeerId, List<Multiaddr>> announced = new LinkedHashMap<>(announcersOf(topic));
-    announced.keySet().removeIf(peer -> !accepts(topic, peer));
-    Stream.of(manifest.addresses(), announced)
-        .flatMap(addresses -> addresses.entrySet().stream().limit(MAX_ANNOUNCED))
-        .forEach(entry -> introduce(entry.getKey(), entry.getValue(), context));
-    if (!manifest.keepers().isEmpty()) {
-      manifest.keepers().keySet().stream()
-          .filter(keeper -> isAbsent(keeper, context) && takeTurn(keeper))
-          .forEach(
-              keeper ->
-                  redial(keeper, manifest.addresses().getOrDefault(keeper, List.of()), context));
-      return List.copyOf(manifest.keepers().keySet());
+    return union(
+        locateByName(topic, context), catalogues(DurableModule.CATALOGUE_SERVICE, topic, context));
+  }
+
+  /** Returns the keepers to ask about a topic, or with {@link Envelope#GROUP}, about all topics. */
+  List<PeerId> locateCatalogues(String topic, ProtocolContext context) {
+    if (topic.equals(Envelope.GROUP)) {
+      List<PeerId> listed =
+          settings.all().flatMap(manifest -> listed(manifest, context).stream()).toList();
+      return union(
+          union(selfIf(settings.allowsOrder(kept)), listed),
+          catalogues(DurableModule.ORDER_SERVICE, topic, context));
     }
-    Stream<PeerId> local =
-        Stream.of(self).filter(peer -> kept.contains(DeadLetterRecord.originOf(topic)));
-    return Stream.concat(local, announced.keySet().stream().limit(MAX_ANNOUNCED))
-        .distinct()
-        .toList();
+    List<PeerId> catalogues = catalogues(DurableModule.CATALOGUE_SERVICE, topic, context);
+    List<PeerId> named = locateByName(topic, context);
+    return named.isEmpty() ? catalogues : named;
+  }
+
+  /**
+   * Returns the keepers that the settings list for a topic, or else those that have it in theirs.
+   */
+  List<PeerId> locateByName(String topic, ProtocolContext context) {
+    List<PeerId> announced = accepted(announcersOf(topic), topic, MAX_ANNOUNCED, context);
+    List<PeerId> listed = listed(settings.of(topic), context);
+    return listed.isEmpty()
+        ? union(selfIf(kept.contains(DeadLetterRecord.originOf(topic))), announced)
+        : listed;
+  }
+
+  private List<PeerId> listed(ManifestSettings manifest, ProtocolContext context) {
+    manifest.addresses().forEach((keeper, addresses) -> introduce(keeper, addresses, context));
+    for (PeerId keeper : manifest.keepers().keySet()) {
+      if (isAbsent(keeper, context) && takeTurn(keeper, REDIAL_NANOS)) {
+        redial(keeper, manifest.addresses().getOrDefault(keeper, List.of()), context);
+      }
+    }
+    return List.copyOf(manifest.keepers().keySet());
+  }
+
+  private List<PeerId> catalogues(String service, String topic, ProtocolContext context) {
+    List<PeerId> announced =
+        accepted(announcements.providersOf(service), topic, MAX_CATALOGUE_KEEPERS, context);
+    return settings.of(topic).keepers().isEmpty()
+        ? union(selfIf(settings.catalogue.enabled()), announced)
+        : List.of();
+  }
+
+  private List<PeerId> accepted(
+      Map<PeerId, List<Multiaddr>> announced, String topic, int limit, ProtocolContext context) {
+    List<PeerId> peers =
+        announced.keySet().stream().filter(peer -> accepts(topic, peer)).limit(limit).toList();
+    peers.forEach(peer -> introduce(peer, announced.getOrDefault(peer, List.of()), context));
+    return peers;
+  }
+
+  private List<PeerId> selfIf(boolean condition) {
+    return condition ? List.of(self) : List.of();
+  }
+
+  private static List<PeerId> union(List<PeerId> first, List<PeerId> second) {
+    return Stream.concat(first.stream(), second.stream()).distinct().toList();
+  }
+
+  /** Dials another member of this keeper's group, unless it is connected. */
+  void reconnect(PeerId member, ProtocolContext context) {
+    if (isAbsent(member, context) && takeTurn(member, MEMBER_REDIAL_NANOS)) {
+      // The member has signed the addresses in its announcement.
+      List<Multiaddr> announced =
+          announcements.providersOf(DurableModule.ORDER_SERVICE).getOrDefault(member, List.of());
+      List<Multiaddr> addresses =
+          Stream.concat(
+                  settings
+                      .all()
+                      .flatMap(topic -> topic.addresses().getOrDefault(member, List.of()).stream()),
+                  announced.stream().filter(address -> !context.swarm().isProxied()))
+              .distinct()
+              .toList();
+      introduce(member, announced, context);
+      redial(member, addresses, context);
+    }
+  }
+
+  boolean knowsOrderingKeeper() {
+    return !announcements.providersOf(DurableModule.ORDER_SERVICE).isEmpty();
+  }
+
+  /** Returns whether another peer announces that it creates topics at run time. */
+  boolean knowsCatalogue() {
+    return !catalogueAnnouncers().isEmpty();
   }
 
   /** Returns whether the settings list a peer as a keeper of a topic, or it announces the topic. */
@@ -87,6 +161,10 @@ final class KeeperFinder {
     return announcements.providersOf(DurableModule.serviceOf(topic));
   }
 
+  private Map<PeerId, List<Multiaddr>> catalogueAnnouncers() {
+    return announcements.providersOf(DurableModule.CATALOGUE_SERVICE);
+  }
+
   /** With keepers in the settings, a client learns of other keepers only from those. */
   private boolean accepts(String topic, PeerId keeper) {
     return !lists.isRestricted(topic)
@@ -95,14 +173,16 @@ final class KeeperFinder {
         || lists.names(topic, keeper);
   }
 
-  KeeperTrust trustFor(String topic) {
-    return new Trust(topic);
+  KeeperTrust trustFor(String topic, BiConsumer<PeerId, Enforcement> reports) {
+    return new Trust(topic, reports);
   }
 
   private final class Trust implements KeeperTrust {
     private final String topic;
+    private final BiConsumer<PeerId, Enforcement> reports;
 
-    Trust(String topic) {
+    Trust(String topic, BiConsumer<PeerId, Enforcement> reports) {
+      this.reports = reports;
       this.topic = topic;
     }
 
@@ -138,30 +218,42 @@ final class KeeperFinder {
 
     @Override
     public @Nullable String explainIgnored() {
+      Map<PeerId, List<Multiaddr>> named = announcersOf(topic);
       List<PeerId> ignored =
-          announcersOf(topic).keySet().stream()
-              .filter(peer -> !accepts(topic, peer))
-              .limit(MAX_ANNOUNCED)
-              .toList();
+          (named.isEmpty() ? catalogueAnnouncers() : named)
+              .keySet().stream()
+                  .filter(peer -> !accepts(topic, peer))
+                  .limit(MAX_ANNOUNCED)
+                  .toList();
       return ignored.isEmpty() ? null : objectionTo(ignored);
     }
 
     @Override
     public void onEnforcement(PeerId keeper, Enforcement enforcement) {
-      lists.onEnforcement(topic, keeper, enforcement);
+      reports.accept(keeper, enforcement);
+    }
+
+    @Override
+    public boolean isCatalogueOnly(PeerId seed) {
+      return seed.equals(self)
+          ? (settings.catalogue.enabled() && !kept.contains(DeadLetterRecord.originOf(topic)))
+          : (catalogueAnnouncers().containsKey(seed) && !announcersOf(topic).containsKey(seed));
     }
 
     private String setting(String section, String key) {
-      return ConfigUtil.joinPath("kaiku", section, "topics", DeadLetterRecord.originOf(topic), key);
+      return topic.equals(Envelope.GROUP)
+          ? ConfigUtil.joinPath("kaiku", section, "topic", key)
+          : ConfigUtil.joinPath("kaiku", section, "topics", DeadLetterRecord.originOf(topic), key);
     }
   }
 
   /** Returns whether a keeper is due to be dialed again, and if so records that it is dialed. */
-  private synchronized boolean takeTurn(PeerId keeper) {
+  private synchronized boolean takeTurn(PeerId keeper, long intervalNanos) {
     long nowNanos = System.nanoTime();
     Long lastNanos = dialedNanos.get(keeper);
-    boolean isDue = lastNanos == null || nowNanos - lastNanos >= REDIAL_NANOS;
+    boolean isDue = lastNanos == null || nowNanos - lastNanos >= intervalNanos;
     if (isDue) {
+      dialedNanos.values().removeIf(nanos -> nowNanos - nanos >= REDIAL_NANOS);
       dialedNanos.put(keeper, nowNanos);
     }
     return isDue;

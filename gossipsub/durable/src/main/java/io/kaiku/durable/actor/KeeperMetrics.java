@@ -1,15 +1,18 @@
 package io.kaiku.durable.actor;
 
-import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.actor.TopicGauges.Unit;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
-import io.kaiku.node.metrics.Metrics;
-import java.util.ArrayList;
-import java.util.Collections;
+import java.util.BitSet;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -17,12 +20,12 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 
 /**
  * Exports the state of one kept topic. The gauges read the latest sample, so they never touch the
- * store, and ages keep growing while the keeper is stuck. Only one thread at a time may call it.
+ * store. Unless they are sparse, ages keep growing while the keeper is stuck. Only one thread at a
+ * time may call it.
  */
 final class KeeperMetrics {
   /** The subscriptions with series of their own. All later ones share those of {@link #OTHER}. */
@@ -31,16 +34,20 @@ final class KeeperMetrics {
   private static final String OTHER = "other";
   private static final Backlog IDLE = new Backlog(0, 0, 0, 0, false);
 
-  private final Keeper.Config config;
-  private final Map<String, String> tags;
+  /** The limits of the whole catalogue, which {@link GroupMetrics} exports. */
+  private static final Set<Limit> SHARED =
+      EnumSet.of(Limit.EVENT_IDS, Limit.PRODUCERS, Limit.LOG, Limit.TOPICS);
 
-  private final AtomicLong acknowledged = new AtomicLong();
-  private final List<Runnable> removers = new ArrayList<>();
+  private final String topic;
+  private final TopicGauges gauges;
+  private final Counters acknowledged;
+  private final Counters duplicates;
 
   /** A deleted subscription stays at zero, because reporters repeat the last value of a series. */
   private final Set<String> exported = new HashSet<>();
 
   private final Map<Limit, Limit.Usage> usage = new ConcurrentHashMap<>();
+  private volatile Manifest.Retention retention;
   private volatile KeeperStatus status = KeeperStatus.unknown(0, null);
   private volatile Map<String, Backlog> backlogs = Map.of();
 
@@ -58,23 +65,27 @@ final class KeeperMetrics {
   }
 
   /** Registers the series of a topic. */
-  KeeperMetrics(Keeper.Config config) {
-    this.config = config;
-    this.tags = Map.of("peer", Metrics.peerTag(config.self()), "topic", config.topic());
-
-    Collections.addAll(
-        removers,
-        Metrics.sampledCounter(MetricNames.KEEPER_ACKNOWLEDGED, tags, acknowledged::get),
-        Metrics.gauge(MetricNames.KEEPER_EVENTS, tags, () -> status.held()),
-        Metrics.gaugeOfBytes(MetricNames.KEEPER_SIZE, tags, () -> status.bytes()),
-        Metrics.gaugeOfSeconds(MetricNames.KEEPER_OLDEST_AGE, tags, () -> ageS(status.oldestMs())),
-        Metrics.gaugeOfSeconds(MetricNames.KEEPER_RETENTION, tags, this::retentionS),
-        Metrics.gaugeOfSeconds(
-            MetricNames.KEEPER_CLOCK_LEAD, tags, () -> status.health().clockLeadMs() / 1_000),
-        Metrics.gauge(MetricNames.KEEPER_BEHIND, tags, () -> status.behind()),
-        Metrics.gauge(MetricNames.KEEPER_UNAVAILABLE, tags, () -> status.unavailable()),
-        Metrics.gauge(MetricNames.KEEPER_UNDER_REPLICATED, tags, () -> status.underReplicated()),
-        Metrics.gauge(MetricNames.KEEPER_UP_TO_DATE, tags, () -> status.upToDate() ? 1 : 0));
+  KeeperMetrics(PeerId self, String topic, Manifest.Retention retention, boolean isSparse) {
+    this.topic = topic;
+    this.retention = retention;
+    this.gauges = new TopicGauges(self, topic, isSparse);
+    this.acknowledged = gauges.counter(MetricNames.KEEPER_ACKNOWLEDGED);
+    this.duplicates = gauges.counter(MetricNames.KEEPER_DUPLICATES);
+    acknowledged.count(topic, 0);
+    Map<String, String> none = Map.of();
+    gauges.add(MetricNames.KEEPER_EVENTS, Unit.NONE, none, () -> status.held());
+    gauges.add(MetricNames.KEEPER_SIZE, Unit.BYTES, none, () -> status.bytes());
+    gauges.add(MetricNames.KEEPER_OLDEST_AGE, Unit.SECONDS, none, () -> ageS(status.oldestMs()));
+    gauges.add(MetricNames.KEEPER_RETENTION, Unit.SECONDS, none, this::retentionS);
+    gauges.add(
+        MetricNames.KEEPER_CLOCK_LEAD,
+        Unit.SECONDS,
+        none,
+        () -> status.health().clockLeadMs() / 1_000);
+    gauges.add(MetricNames.KEEPER_UP_TO_DATE, Unit.NONE, none, () -> status.upToDate() ? 1 : 0);
+    gauges.addTrouble(MetricNames.KEEPER_BEHIND, none, () -> status.behind());
+    gauges.addTrouble(MetricNames.KEEPER_UNAVAILABLE, none, () -> status.unavailable());
+    gauges.addTrouble(MetricNames.KEEPER_UNDER_REPLICATED, none, () -> status.underReplicated());
     for (Refusal reason :
         List.of(
             Refusal.STORE_FAILED,
@@ -83,23 +94,34 @@ final class KeeperMetrics {
             Refusal.STREAM_LIMIT,
             Refusal.CLOCK_BEHIND,
             Refusal.RETIRED)) {
-      removers.add(
-          Metrics.gauge(
-              MetricNames.KEEPER_REFUSING,
-              tagsWith("reason", reason.name().toLowerCase(Locale.ROOT)),
-              () -> status.refusal() == reason ? 1 : 0));
+      gauges.addTrouble(
+          MetricNames.KEEPER_REFUSING,
+          Map.of("reason", reason.name().toLowerCase(Locale.ROOT)),
+          () -> status.refusal() == reason ? 1 : 0);
     }
   }
 
-  void onAcknowledged(long events) {
-    acknowledged.addAndGet(events);
+  void onAcknowledged(Ack ack) {
+    acknowledged.count(topic, ack.events().count());
+    for (Receipt receipt : ack.receipts()) {
+      if (!receipt.duplicates().isEmpty()) {
+        duplicates.count(topic, BitSet.valueOf(receipt.duplicates().toArray()).cardinality());
+      }
+    }
+  }
+
+  /** Shows a topic that does not exist as an empty and healthy one. */
+  void clear() {
+    usage.replaceAll((limit, last) -> new Limit.Usage(limit, 0, last.max()));
+    update(new StatusSum().toStatus(), retention);
   }
 
   /** Replaces the sample, and registers the series of new subscriptions. */
-  void update(KeeperStatus sample) {
+  void update(KeeperStatus sample, Manifest.Retention limits) {
+    retention = limits;
     Map<String, Backlog> current = new HashMap<>();
     // A retired keeper has stale positions. Those of a postbox belong to peers that may be offline.
-    if (sample.refusal() != Refusal.RETIRED && !Mailbox.isPostbox(config.topic())) {
+    if (sample.refusal() != Refusal.RETIRED && !Mailbox.isPostbox(topic)) {
       for (KeeperStatus.Subscription subscription : sample.subscriptions()) {
         current.merge(
             seriesOf(subscription.name()),
@@ -114,20 +136,41 @@ final class KeeperMetrics {
     }
     status = sample;
     backlogs = current;
-    sample.health().usage().forEach(this::export);
+    List<Limit.Usage> used = sample.health().usage();
+    if (!used.isEmpty()) {
+      // A manager can remove a limit.
+      usage.replaceAll(
+          (limit, last) ->
+              used.stream().anyMatch(one -> one.limit() == limit)
+                  ? last
+                  : new Limit.Usage(limit, 0, last.max()));
+    }
+    used.forEach(this::export);
+    gauges.push();
   }
 
-  /** Replaces the usage of a limit, whose series it registers at the first call. */
+  /**
+   * Replaces the usage of a limit, whose series it registers at the first call, or if they are
+   * sparse, once half of it is used.
+   */
   private void export(Limit.Usage latest) {
     Limit limit = latest.limit();
+    if (SHARED.contains(limit)
+        || (gauges.isSparse && latest.used() < latest.max() / 2 && !usage.containsKey(limit))) {
+      return;
+    }
     if (usage.put(limit, latest) == null) {
-      Map<String, String> all = tagsWith("limit", limit.name().toLowerCase(Locale.ROOT));
-      Collections.addAll(
-          removers,
-          Metrics.gauge(
-              MetricNames.KEEPER_LIMIT_USED, all, () -> usage.getOrDefault(limit, latest).used()),
-          Metrics.gauge(
-              MetricNames.KEEPER_LIMIT_MAX, all, () -> usage.getOrDefault(limit, latest).max()));
+      Map<String, String> tags = Map.of("limit", limit.name().toLowerCase(Locale.ROOT));
+      gauges.add(
+          MetricNames.KEEPER_LIMIT_USED,
+          Unit.NONE,
+          tags,
+          () -> usage.getOrDefault(limit, latest).used());
+      gauges.add(
+          MetricNames.KEEPER_LIMIT_MAX,
+          Unit.NONE,
+          tags,
+          () -> usage.getOrDefault(limit, latest).max());
     }
   }
 
@@ -144,22 +187,17 @@ final class KeeperMetrics {
   }
 
   private void register(String name) {
-    Map<String, String> all = tagsWith("subscription", name);
+    Map<String, String> tags = Map.of("subscription", name);
     Supplier<Backlog> backlog = () -> backlogs.getOrDefault(name, IDLE);
-    Collections.addAll(
-        removers,
-        Metrics.gauge(MetricNames.SUBSCRIPTION_LAG, all, () -> backlog.get().lag),
-        Metrics.gaugeOfSeconds(
-            MetricNames.SUBSCRIPTION_OLDEST_AGE, all, () -> ageS(backlog.get().oldestMs)),
-        Metrics.gauge(MetricNames.SUBSCRIPTION_CONSUMERS, all, () -> backlog.get().consumers),
-        Metrics.gauge(MetricNames.SUBSCRIPTION_BLOCKED, all, () -> backlog.get().blocked),
-        Metrics.gauge(MetricNames.SUBSCRIPTION_STALLED, all, () -> backlog.get().stalled ? 1 : 0));
-  }
-
-  private Map<String, String> tagsWith(String key, String value) {
-    Map<String, String> all = new HashMap<>(tags);
-    all.put(key, value);
-    return all;
+    gauges.add(MetricNames.SUBSCRIPTION_LAG, Unit.NONE, tags, () -> backlog.get().lag);
+    gauges.add(
+        MetricNames.SUBSCRIPTION_OLDEST_AGE,
+        Unit.SECONDS,
+        tags,
+        () -> ageS(backlog.get().oldestMs));
+    gauges.add(MetricNames.SUBSCRIPTION_CONSUMERS, Unit.NONE, tags, () -> backlog.get().consumers);
+    gauges.addTrouble(MetricNames.SUBSCRIPTION_BLOCKED, tags, () -> backlog.get().blocked);
+    gauges.addTrouble(MetricNames.SUBSCRIPTION_STALLED, tags, () -> backlog.get().stalled ? 1 : 0);
   }
 
   private static long ageS(long timeMs) {
@@ -168,7 +206,7 @@ final class KeeperMetrics {
 
   /** A topic that discards at its size limit keeps events for as long as it takes to fill it. */
   private long retentionS() {
-    Manifest.Retention limits = config.manifest().retention();
+    Manifest.Retention limits = retention;
     KeeperStatus sample = status;
     long maxAgeS = limits.maxAgeMs() / 1_000;
     if (!limits.discardsOldest() || sample.oldestMs() == 0 || sample.bytes() == 0) {
@@ -179,6 +217,6 @@ final class KeeperMetrics {
   }
 
   void close() {
-    removers.forEach(Runnable::run);
+    gauges.close();
   }
 }

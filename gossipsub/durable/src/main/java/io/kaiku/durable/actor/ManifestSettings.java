@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
@@ -45,9 +46,10 @@ record ManifestSettings(
     long leaseDelayMs,
     int maxDeadLetters,
     boolean forwardsLive,
+    boolean isOrdered,
+    long deduplicationMs,
     Manifest.Retention retention,
     Manifest.Access access) {
-  private static final long MIN_AGE_MS = 3_600_000;
   private static final int DEFAULT_COPIES = 2;
   private static final int POSTBOX_QUOTA = 10_000;
 
@@ -63,12 +65,20 @@ record ManifestSettings(
       }
     }
     long maxAgeMs = topic.getDuration("max-age").toMillis();
-    require(maxAgeMs >= MIN_AGE_MS, path + ".max-age must be at least 1h");
+    require(maxAgeMs >= TopicSpec.MIN_AGE_MS, path + ".max-age must be at least 1h");
     long maxBytes = topic.getBytes("max-bytes");
     String whenFull = topic.getString("when-full");
     require(
         whenFull.equals("refuse") || whenFull.equals("discard-oldest"),
         path + ".when-full must be refuse or discard-oldest, but is " + whenFull);
+    String order = topic.getString("order");
+    require(
+        order.equals("topic") || order.equals("publisher"),
+        path + ".order must be topic or publisher, but is " + order);
+    long deduplicationMs = topic.getDuration("deduplication-window").toMillis();
+    require(
+        deduplicationMs >= 0 && deduplicationMs <= maxAgeMs,
+        path + ".deduplication-window must be between 0 and max-age");
     var settings =
         new ManifestSettings(
             path,
@@ -82,6 +92,8 @@ record ManifestSettings(
             topic.getBoolean("delay-leases") ? Leases.DURATION_MS : 0,
             count(path, topic, "max-dead-letters-per-consumer"),
             topic.getBoolean("forward-live"),
+            order.equals("topic"),
+            deduplicationMs,
             new Manifest.Retention(
                 Math.min(maxAgeMs, Batch.MAX_NUMBER),
                 maxBytes == 0 ? Long.MAX_VALUE : maxBytes,
@@ -124,14 +136,29 @@ record ManifestSettings(
     Manifest manifest =
         manifestOf(
             keepers.isEmpty() ? new TreeMap<>(Map.of(self, dataCentre)) : keepers,
-            retentionOf(topic),
+            withDefaultQuota(topic, retention),
             live);
     Keeper.Succession listed = forced ? Keeper.Succession.FORCED : Keeper.Succession.CHECKED;
-    return new Keeper.Config(
+    return configOf(
         topic,
         self,
         DeadLetterRecord.isDeadLetters(topic) ? manifest.forDeadLetters() : manifest,
         keepers.isEmpty() ? Keeper.Succession.IMPLICIT : listed,
+        isSigned);
+  }
+
+  /** Returns the configuration of a keeper with a given manifest. */
+  Keeper.Config configOf(
+      String topic,
+      PeerId self,
+      Manifest manifest,
+      Keeper.Succession succession,
+      Predicate<GossipMessage> isSigned) {
+    return new Keeper.Config(
+        topic,
+        self,
+        manifest,
+        succession,
         leaseDelayMs,
         isSigned,
         nowMs -> System.currentTimeMillis(),
@@ -139,7 +166,26 @@ record ManifestSettings(
         DeclaredAccess.NONE);
   }
 
-  private Manifest.Retention retentionOf(String topic) {
+  /** Returns the rules of a topic if it is ordered. */
+  TopicSpec specOf(String topic, TopicAccess live) {
+    return new TopicSpec(
+        withDefaultQuota(topic, retention),
+        accessWith(live),
+        copies,
+        dataCentres,
+        deduplicationMs,
+        version);
+  }
+
+  /** Returns the access lists, with a list of the live events in place of each missing one. */
+  Manifest.Access accessWith(TopicAccess live) {
+    return new Manifest.Access(
+        orElse(access.publishers(), live.publishers()),
+        orElse(access.readers(), live.subscribers()),
+        access.managers());
+  }
+
+  static Manifest.Retention withDefaultQuota(String topic, Manifest.Retention retention) {
     return Mailbox.isPostbox(topic) && retention.maxEventsPerPublisher() == 0
         ? new Manifest.Retention(
             retention.maxAgeMs(), retention.maxBytes(), retention.discardsOldest(), POSTBOX_QUOTA)
@@ -158,10 +204,7 @@ record ManifestSettings(
           stores,
           dataCentres > 0 ? dataCentres : places,
           limits,
-          new Manifest.Access(
-              orElse(access.publishers(), live.publishers()),
-              orElse(access.readers(), live.subscribers()),
-              access.managers()));
+          accessWith(live));
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException(path + ": " + e.getMessage(), e);
     }
@@ -203,7 +246,7 @@ record ManifestSettings(
    * Returns the peers in their natural order, so that the order in a file does not change a
    * manifest.
    */
-  private static List<PeerId> peers(
+  static List<PeerId> peers(
       String path, Config topic, String key, Map<PeerId, List<Multiaddr>> addresses) {
     ConfigValues.Parser<PeerId> parser =
         text -> {

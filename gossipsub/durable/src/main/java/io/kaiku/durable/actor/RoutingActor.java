@@ -1,8 +1,11 @@
 package io.kaiku.durable.actor;
 
+import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
+import io.kaiku.durable.core.rpc.DurableMessage.Manage;
+import io.kaiku.durable.core.rpc.DurableMessage.Managed;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.actor.GossipsubModule;
@@ -56,6 +59,9 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
    */
   private static final int CIRCUIT_PART_BYTES = 32 << 10;
 
+  /** After a start, all topics and their dead letters poll another member and answer its polls. */
+  private static final int MAX_QUEUED_MESSAGES = 8 * CatalogueConfig.Limits.DEFAULT.topics();
+
   /** Keeps the connections to the keepers in use from being pruned. */
   private static final int KEEPER_VALUE = 100;
 
@@ -78,7 +84,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
             new LinkConfig(
                 protocols(),
                 limits.maxQueueBytes(),
-                limits.maxQueueFrames(),
+                MAX_QUEUED_MESSAGES,
                 CREDIT,
                 2 * limits.maxInboundBytes()),
             new EnvelopeCodec(gossipsub == null ? null : gossipsub.pubSub(context)));
@@ -109,7 +115,10 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
       spawn(
           client.role + "-" + ++lastChild,
           client,
-          (to, message) -> send(to, new Envelope(client.topic, message)),
+          (to, message) ->
+              send(
+                  to,
+                  new Envelope(message instanceof Manage ? Envelope.GROUP : client.topic, message)),
           Props.empty());
     }
   }
@@ -173,7 +182,10 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
                   new DurableModule.Destination(envelope.topic(), Mailbox.ofEpoch(ack.epoch())));
           default -> null;
         };
-    return client != null && client.topic.equals(envelope.topic()) ? client : null;
+    return client != null
+            && (client.topic.equals(envelope.topic()) || envelope.message() instanceof Managed)
+        ? client
+        : null;
   }
 
   private void route(In<DurableModule.Command, Envelope, Void> in) {
@@ -230,7 +242,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
 
   @Override
   public List<String> protocols() {
-    return module.protocols();
+    return List.of(DurableModule.PROTOCOL);
   }
 
   /** A client need not wait for identify, because it knows which peers are keepers. */

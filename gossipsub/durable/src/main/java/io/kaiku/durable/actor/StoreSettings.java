@@ -53,6 +53,17 @@ public record StoreSettings(
         durable.getString("jdbc.password-file"));
   }
 
+  /** Returns the directory for the log of a keeper group, which lies outside the event store. */
+  public static Optional<Path> groupLogOf(Config durable, Optional<Path> dataDirectory) {
+    return dataDirectory
+        .map(data -> data.resolve("group-log"))
+        .or(
+            () ->
+                parse(durable, dataDirectory)
+                    .directory
+                    .map(store -> Path.of(store.toAbsolutePath().normalize() + "-group-log")));
+  }
+
   /**
    * Opens the store, or creates it.
    *
@@ -77,7 +88,7 @@ public record StoreSettings(
    * Opens the store after a failure. It creates none, because an empty store would take the place
    * of a volume or a database that is only absent for a while. It reads the password file again.
    */
-  EventStore reopen() {
+  public EventStore reopen() {
     if (!url.isEmpty()) {
       return PostgresStore.openExisting(connector());
     }

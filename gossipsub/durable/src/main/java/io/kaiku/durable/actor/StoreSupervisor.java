@@ -31,9 +31,8 @@ final class StoreSupervisor {
   private static final long CLOSE_TIMEOUT_MS = 5_000;
 
   private final StoreSettings settings;
-  private final List<String> topics;
   private final Runnable onReopened;
-  private final Bytes id;
+  final Bytes id;
   private final LogThrottle failureLog = new LogThrottle();
   private final CountDownLatch closed = new CountDownLatch(1);
   private EventStore current;
@@ -52,9 +51,8 @@ final class StoreSupervisor {
    *
    * @param onReopened runs when {@link #takeReopened} has a store
    */
-  StoreSupervisor(StoreSettings settings, List<String> topics, Runnable onReopened) {
+  StoreSupervisor(StoreSettings settings, Runnable onReopened) {
     this.settings = settings;
-    this.topics = topics;
     this.onReopened = onReopened;
     this.current = settings.open();
     this.id = current.id();
@@ -136,7 +134,7 @@ final class StoreSupervisor {
                 + " peer to use the replacement",
             null);
       }
-      topics.forEach(store::topic);
+      List.copyOf(store.topics()).forEach(store::topic);
       return store;
     } catch (RuntimeException | Error e) {
       release(store);

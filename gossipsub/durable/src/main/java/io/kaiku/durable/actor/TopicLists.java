@@ -9,7 +9,6 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -31,7 +30,7 @@ public final class TopicLists {
   private static final Logger LOG = LoggerFactory.getLogger(TopicLists.class);
 
   private final DurableSettings settings;
-  private final Map<String, Kept> kept = new HashMap<>();
+  private final Map<String, Kept> kept = new ConcurrentHashMap<>();
   private final Map<String, TopicAccess> configured = new ConcurrentHashMap<>();
 
   /** The lists of the topics that currently have some in their rules. */
@@ -45,6 +44,20 @@ public final class TopicLists {
     final AtomicBoolean warned = new AtomicBoolean();
     volatile Manifest.@Nullable Access lists;
     volatile Manifest.Access earlier = Manifest.Access.OPEN;
+
+    /** The lists that the topic has in the catalogue. */
+    volatile Manifest.Access catalogued = Manifest.Access.OPEN;
+
+    private final SettingsAccess settings;
+
+    Kept(SettingsAccess settings) {
+      this.settings = settings;
+    }
+
+    @Override
+    public Manifest.Access restrict(Manifest.Access manifest) {
+      return settings.restrict(manifest);
+    }
 
     @Override
     public Manifest.@Nullable Access lists() {
@@ -60,8 +73,8 @@ public final class TopicLists {
   TopicLists(DurableSettings settings, List<String> keptTopics) {
     this.settings = settings;
     for (String topic : keptTopics) {
-      kept.put(topic, new Kept());
-      kept.put(DeadLetterRecord.topicFor(topic), new Kept());
+      kept.put(topic, new Kept(SettingsAccess.NONE));
+      kept.put(DeadLetterRecord.topicFor(topic), new Kept(SettingsAccess.NONE));
     }
   }
 
@@ -85,13 +98,17 @@ public final class TopicLists {
    * @param lists null if the topic has no rules
    * @throws IllegalArgumentException if a list is too long for the keeper
    */
-  public void declare(String topic, @Nullable TopicAccess lists) {
+  public synchronized void declare(String topic, @Nullable TopicAccess lists) {
     if (lists != null && kept.containsKey(topic) && !DeadLetterRecord.isDeadLetters(topic)) {
-      List<PeerId> readers = sorted(lists.subscribers());
-      keptOf(topic).lists = new Manifest.Access(sorted(lists.publishers()), readers, null);
-      keptOf(DeadLetterRecord.topicFor(topic)).lists = new Manifest.Access(readers, readers, null);
+      enforce(topic, lists);
     }
     declared.compute(topic, (same, old) -> TopicAccess.OPEN.equals(lists) ? null : lists);
+  }
+
+  private void enforce(String topic, TopicAccess lists) {
+    var access = new Manifest.Access(sorted(lists.publishers()), sorted(lists.subscribers()), null);
+    keptOf(topic).lists = access;
+    keptOf(DeadLetterRecord.topicFor(topic)).lists = SettingsAccess.forDeadLetters(access);
   }
 
   /** Returns the lists in {@code kaiku.streams.topics}, which are part of a keeper's manifest. */
@@ -99,8 +116,63 @@ public final class TopicLists {
     return configured.getOrDefault(DeadLetterRecord.originOf(topic), TopicAccess.OPEN);
   }
 
-  DeclaredAccess declaredFor(String keptTopic) {
+  /** Returns what the keeper enforces beyond the manifest of a topic, which may be new. */
+  synchronized DeclaredAccess declaredFor(String keptTopic) {
+    String topic = DeadLetterRecord.originOf(keptTopic);
+    if (!kept.containsKey(topic)) {
+      var access =
+          new SettingsAccess(
+              settings.defaults.access(),
+              settings.of(topic).accessWith(fitting(topic, configuredFor(topic))));
+      kept.put(topic, new Kept(access));
+      kept.put(DeadLetterRecord.topicFor(topic), new Kept(access.forDeadLetters()));
+      TopicAccess inCode = declared.get(topic);
+      if (inCode != null) {
+        enforce(topic, fitting(topic, inCode));
+      }
+    }
     return keptOf(keptTopic);
+  }
+
+  /** A keeper cannot refuse a topic of its catalogue, so it closes one whose lists are too long. */
+  private static TopicAccess fitting(String topic, TopicAccess lists) {
+    if (Stream.of(lists.publishers(), lists.subscribers())
+        .allMatch(list -> list == null || list.size() <= Manifest.MAX_ALLOWED)) {
+      return lists;
+    }
+    LOG.error(
+        "the keeper admits no peer to the topic {}, because one of its access lists has more than"
+            + " {} peers",
+        topic,
+        Manifest.MAX_ALLOWED);
+    return new TopicAccess(Set.of(), Set.of());
+  }
+
+  /** Records the lists that a kept topic has in the catalogue. */
+  void onCatalogued(String topic, Manifest.Access lists) {
+    keptOf(topic).catalogued = lists;
+  }
+
+  /** Forgets a topic that was created at run time. */
+  synchronized void onDeleted(String topic) {
+    kept.remove(topic);
+    kept.remove(DeadLetterRecord.topicFor(topic));
+  }
+
+  /** Returns whether the settings restrict any topic, or rules in code restrict a kept one. */
+  boolean hasAny() {
+    return !Stream.concat(
+                settings.all().map(ManifestSettings::access),
+                kept.values().stream()
+                    .map(state -> Objects.requireNonNullElse(state.lists, state.earlier)))
+            .allMatch(Manifest.Access.OPEN::equals)
+        || !configured.values().stream().allMatch(TopicAccess.OPEN::equals);
+  }
+
+  /** Returns the lists that restrict the live events of a topic. */
+  TopicAccess liveListsOf(String topic) {
+    return new TopicAccess(
+        live(topic, TopicAccess::publishers), live(topic, TopicAccess::subscribers));
   }
 
   private @Nullable Set<PeerId> live(
@@ -190,11 +262,16 @@ public final class TopicLists {
   /**
    * Returns whether this peer may forward the live events of a topic that it keeps. It may not
    * while it restricts the readers but has no list of subscribers, because the events would reach
-   * every peer.
+   * every peer. The lists of a topic in the catalogue need such a counterpart too.
    */
   public boolean mayForward(String topic, PeerId self) {
     Set<PeerId> subscribers = live(topic, TopicAccess::subscribers);
-    Kept state = keptOf(topic);
+    Kept state = kept.get(topic);
+    if (state == null
+        || (state.catalogued.readers() != null && subscribers == null)
+        || (state.catalogued.publishers() != null && publishersOf(topic) == null)) {
+      return false;
+    }
     return subscribers != null
         ? subscribers.contains(self)
         : (readersOf(topic) == null
@@ -205,7 +282,10 @@ public final class TopicLists {
   void warnOfGaps(String topic) {
     Manifest.Access durable = settings.of(topic).access();
     TopicAccess live = configuredFor(topic);
-    if (durable.readers() != null && live.subscribers() == null && !Mailbox.isPostbox(topic)) {
+    if (durable.readers() != null
+        && live.subscribers() == null
+        && !Mailbox.isPostbox(topic)
+        && !settings.of(topic).isOrdered()) {
       LOG.warn(
           "the topic {} has a list of readers, but every peer can subscribe to its live events"
               + " unless its rules in code prevent that; set {} on all its peers",

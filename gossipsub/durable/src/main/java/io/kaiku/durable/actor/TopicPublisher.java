@@ -1,14 +1,17 @@
 package io.kaiku.durable.actor;
 
+import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.DurablePublisher;
 import io.kaiku.durable.core.client.OpenStream;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishException;
 import io.kaiku.gossipsub.actor.PublishWindow;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -18,6 +21,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Publishes this peer's events to the keepers of one topic or mailbox, and to the topic's live
@@ -25,8 +30,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TopicPublisher
     extends Client<DurablePublisher.Command, DurablePublisher.Timer, DurablePublisher.Event> {
+  private static final Logger LOG = LoggerFactory.getLogger(TopicPublisher.class);
+
   /** An estimate of a pending event's memory beyond its bytes, with its futures and map entries. */
   private static final int EVENT_OVERHEAD_BYTES = 512;
+
+  /** How long the report of a keeper counts while other keepers send theirs. */
+  private static final long REPORT_MS = 10_000;
 
   private final PubSub pubSub;
 
@@ -47,13 +57,21 @@ public final class TopicPublisher
   // The following fields are used only in the actor.
   private final Map<Long, Pending> submitted = new HashMap<>();
   private long nextToken;
+  private boolean hasReportedWithholding;
+
+  /** The keepers that restrict the readers, and when each has last reported that. */
+  private final Map<PeerId, Long> restrictingMs = new HashMap<>();
 
   /**
    * Receives the result of an event, on a thread that it shares with the rest of the event's batch.
    * It must not block.
    */
   public interface Outcome {
-    void onStored(Batch batch, int index);
+    default void onStored(Batch batch, int index) {}
+
+    default void onStored(Batch batch, int index, Receipt receipt) {
+      onStored(batch, index);
+    }
 
     void onFailed(DurableFailure failure);
   }
@@ -173,7 +191,7 @@ public final class TopicPublisher
   void onEvent(DurablePublisher.Event result) {
     switch (result) {
       case DurablePublisher.Stored(Batch batch, List<Long> tokens, Receipt receipt) ->
-          onStored(batch, take(tokens));
+          onStored(batch, receipt, take(tokens));
       case DurablePublisher.NotStored(List<Long> tokens, String cause, boolean isDenied) ->
           fail(take(tokens), new DurableFailure(DurableFailure.Kind.NOT_STORED, cause, isDenied));
       case DurablePublisher.OutcomeUnknown(List<Long> tokens, String cause) ->
@@ -206,18 +224,52 @@ public final class TopicPublisher
    * The events count against the window until the live subscribers have them too, which bounds the
    * router's queue.
    */
-  private void onStored(Batch batch, List<Pending> events) {
+  private void onStored(Batch batch, Receipt receipt, List<Pending> events) {
     module.publisherMetrics.onStored(topic, events.size());
     batch.message().markStored();
     CompletionStage<?> gossiped =
-        isLive ? pubSub.batches().publishSealed(batch) : CompletableFuture.completedFuture(true);
+        mayGossip(receipt)
+            ? pubSub.batches().publishSealed(batch)
+            : CompletableFuture.completedFuture(true);
     DurableModule.CALLBACKS.execute(
         () -> {
           for (int index = 0; index < events.size(); index++) {
-            events.get(index).outcome.onStored(batch, index);
+            events.get(index).outcome.onStored(batch, index, receipt);
           }
           var unused = gossiped.whenComplete((result, failure) -> release(events));
         });
+  }
+
+  @Override
+  void onEnforcement(PeerId keeper, Enforcement enforcement) {
+    super.onEnforcement(keeper, enforcement);
+    long nowMs = KeeperActor.monotonicMs();
+    restrictingMs.values().removeIf(reportedMs -> nowMs - reportedMs > REPORT_MS);
+    restrictingMs.compute(keeper, (same, earlier) -> enforcement.restrictsReaders() ? nowMs : null);
+  }
+
+  /**
+   * A manager can restrict the readers of an ordered topic without this peer's knowledge, and
+   * gossip would then pass the events to every peer. Duplicates are gossiped, because live
+   * subscribers would report a gap.
+   */
+  private boolean mayGossip(Receipt receipt) {
+    if (!isLive
+        || receipt.offset() == 0
+        || restrictingMs.isEmpty()
+        || module.lists().liveListsOf(topic).subscribers() != null) {
+      return isLive;
+    }
+    if (!hasReportedWithholding
+        && (pubSub.state(topic).joined() || !pubSub.state(topic).peers().isEmpty())) {
+      hasReportedWithholding = true;
+      LOG.warn(
+          "the live subscribers of topic {} receive none of this peer's events, because its keepers"
+              + " restrict the readers; to send live events, set {} on all its peers",
+          topic,
+          ConfigUtil.joinPath("kaiku", "streams", "topics", topic, "subscribers"));
+    }
+    return false;
   }
 
   private void fail(List<Pending> events, DurableFailure.Kind kind, String cause) {

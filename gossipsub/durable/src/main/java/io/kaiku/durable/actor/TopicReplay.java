@@ -2,6 +2,7 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.Replay;
+import io.kaiku.durable.core.rpc.StartPoint;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.random.RandomGenerator;
@@ -10,16 +11,16 @@ import java.util.random.RandomGenerator;
 public final class TopicReplay extends Client<Replay.Demand, Replay.Timer, Replay.Event> {
   private static final long READ_AHEAD_BYTES = 2 << 20;
 
-  private final long startMs;
+  private final StartPoint start;
   private final boolean follows;
   private final BlockingQueue<Replay.Event> events = new LinkedBlockingQueue<>();
 
   /** What has been taken since the last demand. */
   private long takenBytes;
 
-  TopicReplay(DurableModule module, String topic, long startMs, boolean follows) {
+  TopicReplay(DurableModule module, String topic, StartPoint start, boolean follows) {
     super(module, topic, "replay");
-    this.startMs = startMs;
+    this.start = start;
     this.follows = follows;
   }
 
@@ -42,7 +43,7 @@ public final class TopicReplay extends Client<Replay.Demand, Replay.Timer, Repla
 
   @Override
   Replay createMachine(ClientConfig config, RandomGenerator random) {
-    return new Replay(config, startMs, follows);
+    return new Replay(config, start, follows);
   }
 
   @Override

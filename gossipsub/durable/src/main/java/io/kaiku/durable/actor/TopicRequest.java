@@ -43,10 +43,7 @@ final class TopicRequest<C, T, E> extends Client<C, T, E> {
   @Override
   void onInterrupted() {
     finish();
-    result.completeExceptionally(
-        new DurableFailure(
-            DurableFailure.Kind.UNAVAILABLE,
-            "the request was interrupted, and may have taken effect"));
+    result.completeExceptionally(DurableFailure.interrupted());
   }
 
   @Override

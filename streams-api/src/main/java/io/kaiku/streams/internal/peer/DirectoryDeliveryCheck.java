@@ -1,6 +1,7 @@
 package io.kaiku.streams.internal.peer;
 
 import io.kaiku.durable.actor.DurableModule;
+import io.kaiku.durable.actor.KnownTopics;
 import io.kaiku.gossipsub.actor.PlainInterest;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kernel.bytes.Bytes;
@@ -31,6 +32,7 @@ public final class DirectoryDeliveryCheck implements DeliveryCheck {
   private static final int MAX_TOPICS = 16_384;
 
   private final DirectoryModule directory;
+  private final KnownTopics catalogued;
   private final Set<String> configured;
   private final Set<String> liveTopics;
   private final CompletableFuture<Running> running = new CompletableFuture<>();
@@ -44,6 +46,7 @@ public final class DirectoryDeliveryCheck implements DeliveryCheck {
   DirectoryDeliveryCheck(DirectoryModule directory, DurableModule durable, UplinkSettings uplink) {
     this.directory = directory;
     this.configured = durable.configuredTopics().collect(Collectors.toUnmodifiableSet());
+    this.catalogued = durable.knownTopics();
     this.liveTopics = uplink.liveTopics();
     if (uplink.serviceEnabled()) {
       directory.observeOffers(this::onOffer);
@@ -103,18 +106,24 @@ public final class DirectoryDeliveryCheck implements DeliveryCheck {
               local ->
                   directory
                       .lookUp(local.peer, DurableModule.serviceOf(topic))
-                      .runAfterBoth(directory.lookUp(local.peer, hintOf(topic)), () -> {}));
+                      .runAfterBoth(directory.lookUp(local.peer, hintOf(topic)), () -> {})
+                      .runAfterBoth(
+                          directory.lookUp(local.peer, DurableModule.CATALOGUE_SERVICE), () -> {}));
     }
     lookups.putLast(topic, lookup);
     if (lookups.size() > MAX_TOPICS) {
       lookups.pollFirstEntry();
     }
-    return lookup;
+    return lookup.thenCompose(done -> catalogued.refresh());
   }
 
   private @Nullable String whyDurable(String topic) {
     if (configured.contains(topic)) {
       return "by the relay's settings";
+    }
+    if (catalogued.contains(topic)) {
+      var unused = catalogued.refresh(); // The topic may have been deleted.
+      return "in the catalogue of its keepers";
     }
     String service = DurableModule.serviceOf(topic);
     List<Offer> offers = directory.index().providersOf(service);

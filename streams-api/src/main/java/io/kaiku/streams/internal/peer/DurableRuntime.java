@@ -21,6 +21,7 @@ import io.kaiku.streams.topic.TopicManager;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -47,8 +48,8 @@ public final class DurableRuntime {
     this.offers = protocols.directory().index();
     this.peer = peer;
     this.config = config;
-    for (String topic : module.keptTopics()) {
-      var unused = protocols.directory().offer(peer, DurableModule.serviceOf(topic), 0);
+    for (String service : module.services()) {
+      var unused = protocols.directory().offer(peer, service, 0);
     }
   }
 
@@ -69,16 +70,32 @@ public final class DurableRuntime {
         });
   }
 
-  /** Starts to watch the live subscribers of the kept topics. A postbox has none. */
+  /**
+   * Starts to watch the live subscribers of the kept topics. A topic that is created at run time is
+   * watched only if it is to be forwarded.
+   */
   void forwardLiveEvents(TopicManager topics) {
-    for (String topic : module.keptTopics()) {
-      if (!Mailbox.isPostbox(topic)
-          && pubSub.outlet().isEmpty()
-          && pubSub.settings().router().limits().peer().isTopicName(topic)) {
-        var forwarder = new LiveForwarder(topic, peer, module, pubSub, topics);
-        forwarders.put(topic, forwarder);
-        var unused = pubSub.watch(topic, state -> forwarder.update());
-      }
+    module.keptTopics().forEach(topic -> updateForwarder(topic, topics));
+    module.observeTopics(
+        topic -> {
+          if (module.forwardsLive(topic)) {
+            ApiFutures.runCallback(() -> updateForwarder(topic, topics));
+          }
+        });
+  }
+
+  private synchronized void updateForwarder(String topic, TopicManager topics) {
+    LiveForwarder running = forwarders.get(topic);
+    if (!module.keeps(topic)) {
+      Optional.ofNullable(forwarders.remove(topic)).ifPresent(LiveForwarder::close);
+    } else if (running != null) {
+      running.update();
+    } else if (!Mailbox.isPostbox(topic)
+        && pubSub.outlet().isEmpty()
+        && pubSub.settings().router().limits().peer().isTopicName(topic)) {
+      var forwarder = new LiveForwarder(topic, peer, module, pubSub, topics);
+      forwarders.put(topic, forwarder);
+      forwarder.start();
     }
   }
 
@@ -113,10 +130,12 @@ public final class DurableRuntime {
   }
 
   /**
-   * Returns whether a topic is in this peer's settings, or another peer announces that it keeps it.
+   * Returns whether a topic is in this peer's settings, is known to be in a catalogue, or is
+   * announced by a keeper.
    */
   public boolean isDurable(String topic) {
     return module.configuredTopics().anyMatch(topic::equals)
+        || module.knownTopics().contains(topic)
         || (DeadLetterRecord.originOf(topic).equals(topic)
             && !offers.providersOf(DurableModule.serviceOf(topic)).isEmpty());
   }
@@ -129,7 +148,9 @@ public final class DurableRuntime {
     String service = DurableModule.serviceOf(topic);
     boolean isKeptHere = module.keptTopics().contains(topic);
     return () -> {
-      if ((isKeptHere || !offers.providersOf(service).isEmpty())
+      if ((isKeptHere
+              || module.knownTopics().contains(topic)
+              || !offers.providersOf(service).isEmpty())
           && warned.size() < MAX_WARNINGS
           && warned.add(topic)) {
         LOG.atWarn()

@@ -10,7 +10,9 @@ import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.topic.TopicManager;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,7 +38,9 @@ final class LiveForwarder {
   private final TopicManager topics;
   private final AtomicBoolean warned = new AtomicBoolean();
   private @Nullable Registration joined;
+  private @Nullable Registration watch;
   private boolean isCheckPending;
+  private boolean isClosed;
 
   LiveForwarder(
       String topic, PeerHandle self, DurableModule module, PubSub pubSub, TopicManager topics) {
@@ -47,8 +51,21 @@ final class LiveForwarder {
     this.topics = topics;
   }
 
+  synchronized void start() {
+    watch = pubSub.watch(topic, state -> update())::close;
+  }
+
+  /** Leaves a topic that has been deleted. */
+  synchronized void close() {
+    isClosed = true;
+    Stream.of(watch, joined).filter(Objects::nonNull).forEach(Registration::close);
+  }
+
   /** Joins or leaves the topic. */
   synchronized void update() {
+    if (isClosed) {
+      return;
+    }
     if (!module.forwardsLive(topic)) {
       scheduleCheck();
       return;
@@ -85,14 +102,15 @@ final class LiveForwarder {
   /** Warns if subscribers may depend on forwarding that does not happen. */
   private synchronized void checkSubscribers() {
     isCheckPending = false;
-    if (pubSub.state(topic).joined()) {
+    if (isClosed || pubSub.state(topic).joined()) {
       return;
     }
     if (module.forwardsLive(topic)) {
       if (!module.lists().mayForward(topic, self.id()) && !warned.getAndSet(true)) {
         LOG.warn(
             "forward-live has no effect on the restricted topic {}, because this keeper is not"
-                + " among its subscribers; add {} to {} at all its peers",
+                + " among its subscribers; add {} to {} at all its peers, and list its publishers"
+                + " there if it restricts them",
             topic,
             self.id(),
             ConfigUtil.joinPath("kaiku", "streams", "topics", topic, "subscribers"));

@@ -121,7 +121,7 @@ public final class PeerRuntime {
         .streams
         .topics()
         .forEach((topic, profile) -> durable.lists().configure(topic, profile.access()));
-    durable.open();
+    durable.open(options.node);
     SharedRuntime shared;
     try {
       shared = SharedRuntime.acquire(options.system, options.config);
@@ -349,8 +349,9 @@ public final class PeerRuntime {
                     calls.stop();
                     return resumption().drain(flushTimeoutMs);
                   })
+              .thenCompose(drained -> durable.module().resign())
               .thenCompose(
-                  drained -> {
+                  resigned -> {
                     seeds.stop();
                     directPeers.stop();
                     datagrams.stop();

@@ -95,7 +95,7 @@ public final class CatalogueSession<R>
     }
   }
 
-  /** Creates a session about the configuration's topic, which may be {@link Envelope#GROUP}. */
+  /** Creates a session about the configuration's topic, or about all topics if that is empty. */
   public CatalogueSession(ClientConfig config) {
     this.survey = new GroupSurvey(config);
     this.topic = config.topic();

@@ -1,0 +1,93 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.client.CatalogueSession;
+import io.kaiku.durable.core.client.ClientConfig;
+import io.kaiku.durable.core.rpc.CatalogueReply;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Machine;
+import io.kaiku.kernel.text.Printable;
+import io.kaiku.node.protocol.ProtocolContext;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
+
+/** A client that runs one operation on a catalogue or a group. Cancelling its result ends it. */
+final class CatalogueCall<R>
+    extends Client<
+        CatalogueSession.Operation<R>, CatalogueSession.Timer, CatalogueSession.Event<R>> {
+  final CompletableFuture<R> result = new CompletableFuture<>();
+
+  private final CatalogueSession.Operation<R> operation;
+  private final Consumer<String> progress;
+  private final Consumer<R> beforeCompletion;
+
+  CatalogueCall(
+      DurableModule module,
+      String topic,
+      CatalogueSession.Operation<R> operation,
+      Consumer<String> progress,
+      Consumer<R> beforeCompletion) {
+    super(module, topic, "catalogue");
+    this.operation = operation;
+    this.progress = progress;
+    this.beforeCompletion = beforeCompletion;
+    var unused = result.whenComplete((value, failure) -> finish());
+  }
+
+  @Override
+  List<PeerId> seeds(ProtocolContext context) {
+    return module.finder.locateCatalogues(topic, context);
+  }
+
+  @Override
+  Machine<
+          CatalogueSession.Operation<R>,
+          DurableMessage,
+          CatalogueSession.Timer,
+          CatalogueSession.Event<R>>
+      createMachine(ClientConfig config, RandomGenerator random) {
+    var session = new CatalogueSession<R>(config);
+    return (in, nowMs, out) -> guard(() -> session.handle(in, nowMs, out));
+  }
+
+  /** Runs a task that includes the caller's code, whose exception becomes the result. */
+  private void guard(Runnable task) {
+    try {
+      task.run();
+    } catch (RuntimeException e) {
+      result.completeExceptionally(e);
+    }
+  }
+
+  @Override
+  void onStart() {
+    command(operation);
+  }
+
+  @Override
+  void onEvent(CatalogueSession.Event<R> event) {
+    switch (event) {
+      case CatalogueSession.Progress<R>(String text) ->
+          guard(() -> progress.accept(Printable.replaceControls(text, '?')));
+      case CatalogueSession.Done<R>(R value) -> {
+        beforeCompletion.accept(value);
+        result.complete(value);
+      }
+      case CatalogueSession.Failed<R>(CatalogueReply.Outcome outcome, String cause) ->
+          result.completeExceptionally(
+              DurableFailure.of(outcome, Printable.replaceControls(cause, '?')));
+    }
+  }
+
+  @Override
+  void onInterrupted() {
+    result.completeExceptionally(DurableFailure.interrupted());
+  }
+
+  @Override
+  void abort() {
+    result.completeExceptionally(DurableFailure.stopped());
+  }
+}

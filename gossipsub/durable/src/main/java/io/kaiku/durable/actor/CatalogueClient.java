@@ -1,0 +1,139 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.client.CatalogueOperations;
+import io.kaiku.durable.core.client.CatalogueSession;
+import io.kaiku.durable.core.client.GroupOperations;
+import io.kaiku.durable.core.rpc.CatalogueReply;
+import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.GroupStatus;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.id.PeerId;
+import java.util.List;
+import java.util.Optional;
+import java.util.SequencedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+
+/**
+ * Manages ordered topics and keeper groups; see {@link CatalogueOperations} and {@link
+ * GroupOperations}. Thread-safe.
+ *
+ * <p>Each future completes in an actor, or fails with a {@link DurableFailure}. Cancelling it ends
+ * the request, but not what the keepers have begun. Operators and consumers of progress run in an
+ * actor and must not block. An exception that they throw fails the future.
+ */
+public final class CatalogueClient {
+  private final DurableModule module;
+  private final DurableSettings settings;
+
+  CatalogueClient(DurableModule module, DurableSettings settings) {
+    this.module = module;
+    this.settings = settings;
+  }
+
+  /** Returns what this peer's settings and access lists say about a topic. */
+  public TopicSpec defaults(String topic) {
+    return settings
+        .of(topic)
+        .specOf(topic, module.lists().liveListsOf(topic))
+        .withSettingsVersion(0);
+  }
+
+  /** Returns whether this peer may order topics, or another announces that it may. */
+  public boolean knowsCatalogue() {
+    return settings.allowsOrder(module.keptTopics()) || module.finder.knowsOrderingKeeper();
+  }
+
+  /** Returns the keepers in {@code kaiku.durable.topic.keepers}, with their data centres. */
+  public SequencedMap<PeerId, String> listedKeepers() {
+    return new TreeMap<>(settings.defaults.keepers());
+  }
+
+  /** Creates a topic unless it exists. The result is empty if it is ordered by publisher. */
+  public CompletableFuture<Optional<TopicEntry>> declare(String name, TopicSpec spec) {
+    return run(
+        name, CatalogueOperations.declare(withQuota(name, spec)), entry -> module.known.add(name));
+  }
+
+  /** Finds a topic. The result is empty if it is ordered by publisher. */
+  public CompletableFuture<Optional<TopicEntry>> find(String name) {
+    return run(name, CatalogueOperations.find(), entry -> module.known.add(name));
+  }
+
+  public CompletableFuture<List<TopicEntry>> list() {
+    return run(Envelope.GROUP, CatalogueOperations.list(), module.known::replace);
+  }
+
+  public CompletableFuture<TopicEntry> change(String name, UnaryOperator<TopicSpec> change) {
+    return run(
+        name,
+        CatalogueOperations.change(spec -> withQuota(name, change.apply(spec))),
+        entry -> module.known.add(name));
+  }
+
+  /** Deletes a topic. The result tells whether it existed. */
+  public CompletableFuture<Boolean> delete(String name) {
+    return run(name, CatalogueOperations.delete(), existed -> module.known.remove(name));
+  }
+
+  public CompletableFuture<TopicEntry> convert(
+      String name, boolean isForced, Consumer<String> progress) {
+    return follow(name, CatalogueOperations.convert(isForced), progress);
+  }
+
+  public CompletableFuture<List<GroupStatus>> groups() {
+    return follow(Envelope.GROUP, GroupOperations.groups(), text -> {});
+  }
+
+  public CompletableFuture<GroupStatus> status(PeerId keeper) {
+    return follow(Envelope.GROUP, GroupOperations.status(keeper), text -> {});
+  }
+
+  public CompletableFuture<GroupStatus> found(
+      PeerId founder, GroupPlan plan, Consumer<String> progress) {
+    return follow(Envelope.GROUP, GroupOperations.found(founder, plan), progress);
+  }
+
+  public CompletableFuture<GroupStatus> changePlan(
+      PeerId member, UnaryOperator<GroupPlan> change, Consumer<String> progress) {
+    return follow(Envelope.GROUP, GroupOperations.changePlan(member, change), progress);
+  }
+
+  private static TopicSpec withQuota(String name, TopicSpec spec) {
+    return new TopicSpec(
+        ManifestSettings.withDefaultQuota(name, spec.retention()),
+        spec.access(),
+        spec.copies(),
+        spec.dataCentres(),
+        spec.deduplicationMs(),
+        spec.settingsVersion());
+  }
+
+  private <R> CompletableFuture<R> run(
+      String topic, CatalogueSession.Operation<R> operation, Consumer<R> record) {
+    return start(new CatalogueCall<>(module, topic, operation, text -> {}, record));
+  }
+
+  private <R> CompletableFuture<R> follow(
+      String topic, CatalogueSession.Operation<R> operation, Consumer<String> progress) {
+    return start(new CatalogueCall<>(module, topic, operation, progress, result -> {}));
+  }
+
+  private <R> CompletableFuture<R> start(CatalogueCall<R> call) {
+    String objection =
+        call.topic.equals(Envelope.GROUP) ? null : TopicEntry.objectionTo(call.topic);
+    if (objection != null) {
+      return CompletableFuture.failedFuture(
+          DurableFailure.of(CatalogueReply.Outcome.REFUSED, objection));
+    }
+    try {
+      return module.start(call).result;
+    } catch (DurableFailure e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+}

@@ -1,0 +1,77 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.group.GroupLog;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A log that opens at its first use. A keeper is opened before its peer starts, so that an unusable
+ * store fails the start, but its log needs the peer's network.
+ */
+final class DeferredLog implements GroupLog {
+  private final Supplier<GroupLog> opener;
+  private @Nullable GroupLog opened;
+
+  DeferredLog(Supplier<GroupLog> opener) {
+    this.opener = opener;
+  }
+
+  private GroupLog log() {
+    if (opened == null) {
+      opened = opener.get();
+    }
+    return opened;
+  }
+
+  @Override
+  public GroupLog.@Nullable Event poll() {
+    return log().poll();
+  }
+
+  @Override
+  public long replica() {
+    return opened == null ? 0 : opened.replica();
+  }
+
+  @Override
+  public Optional<String> failure() {
+    return opened == null ? Optional.empty() : opened.failure();
+  }
+
+  @Override
+  public void propose(long term, Bytes entry) {
+    log().propose(term, entry);
+  }
+
+  @Override
+  public void saveSnapshot(long index, Bytes tables) {
+    log().saveSnapshot(index, tables);
+  }
+
+  @Override
+  public void setVoters(List<GroupLog.Voter> voters) {
+    log().setVoters(voters);
+  }
+
+  @Override
+  public void handOver(GroupLog.Voter successor) {
+    log().handOver(successor);
+  }
+
+  @Override
+  public void allow(Set<PeerId> peers) {
+    log().allow(peers);
+  }
+
+  @Override
+  public void close() {
+    if (opened != null) {
+      opened.close();
+    }
+  }
+}

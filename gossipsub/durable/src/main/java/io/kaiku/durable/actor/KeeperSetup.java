@@ -1,0 +1,123 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.group.CatalogueConfig;
+import io.kaiku.durable.core.group.GroupLog;
+import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.gossipsub.core.rpc.MessageVerifier;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.protocol.ProtocolContext;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/** Derives the configuration of a keeper from the settings of its peer. */
+final class KeeperSetup {
+  final DurableSettings settings;
+  final PeerId self;
+
+  /** The topics in the settings, without their dead letters. */
+  final List<String> kept;
+
+  private final String dataCentre;
+  private final TopicLists lists;
+  private final MessageVerifier verifier = new MessageVerifier();
+  private final Optional<GroupLogProvider> provider;
+
+  KeeperSetup(DurableSettings settings, PeerId self, String dataCentre, TopicLists lists) {
+    this.settings = settings;
+    this.self = self;
+    this.kept = settings.keptBy(self);
+    this.dataCentre = dataCentre;
+    this.lists = lists;
+    this.provider = settings.allowsOrder(kept) ? GroupLogProvider.find() : Optional.empty();
+  }
+
+  /**
+   * Returns the topics in the settings and their dead letters, as they are kept if they are ordered
+   * by publisher.
+   */
+  List<Keeper.Config> topics() {
+    return kept.stream()
+        .flatMap(topic -> Stream.of(topic, DeadLetterRecord.topicFor(topic)))
+        .map(
+            topic ->
+                settings
+                    .of(topic)
+                    .keeperConfig(
+                        topic, self, dataCentre, lists.configuredFor(topic), verifier::verify)
+                    .withDeclared(lists.declaredFor(topic)))
+        .toList();
+  }
+
+  /**
+   * Returns the configuration of the catalogue.
+   *
+   * @param context is first called when the keeper runs
+   * @param wakeUp see {@link GroupLogProvider#factory}
+   */
+  CatalogueConfig catalogue(
+      Predicate<PeerId> isManager, Supplier<ProtocolContext> context, Runnable wakeUp) {
+    SortedMap<String, CatalogueConfig.Configured> configured = new TreeMap<>();
+    for (String topic : kept) {
+      ManifestSettings manifest = settings.of(topic);
+      configured.put(
+          topic,
+          new CatalogueConfig.Configured(
+              manifest.specOf(topic, lists.configuredFor(topic)), manifest.isOrdered()));
+    }
+    GroupLog.Factory logs =
+        (group, founds, appliedIndex) ->
+            new DeferredLog(
+                () ->
+                    provider
+                        .orElseThrow()
+                        .factory(settings.groupLog.orElseThrow(), context.get(), wakeUp)
+                        .open(group, founds, appliedIndex));
+    return new CatalogueConfig(
+        self,
+        dataCentre,
+        settings.fellowsOf(self),
+        configured,
+        settings.catalogue.prefixes(),
+        isManager,
+        this::orderedTopic,
+        nowMs -> System.currentTimeMillis(),
+        canJoinGroup() ? logs : null,
+        whyNoGroup(),
+        CatalogueConfig.Limits.DEFAULT);
+  }
+
+  private Keeper.Config orderedTopic(String topic, Manifest manifest) {
+    return settings
+        .of(topic)
+        .configOf(topic, self, manifest, Keeper.Succession.CHECKED, verifier::verify)
+        .withDeclared(lists.declaredFor(topic));
+  }
+
+  boolean canJoinGroup() {
+    return whyNoGroup().isEmpty();
+  }
+
+  /**
+   * A group changes the stores of its members, so a keeper joins one only if its settings opt in.
+   */
+  private String whyNoGroup() {
+    if (!settings.allowsOrder(kept)) {
+      return "its settings do not allow a keeper group; set kaiku.durable.catalogue.enabled = on";
+    }
+    if (provider.isEmpty()) {
+      return "it lacks the library for keeper groups; add the dependency"
+          + " io.kaiku:kaiku-keeper-group";
+    }
+    return settings.groupLog.isEmpty()
+        ? "it has no place for the log of a keeper group; give it a data directory on a persistent"
+            + " volume"
+        : "";
+  }
+}

@@ -1,0 +1,102 @@
+package io.kaiku.durable.actor;
+
+import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.kernel.addr.AddressScope;
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.PeerConfig;
+import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.swarm.Swarm;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides which peers may change the catalogue and the group of this keeper. Only its actor calls
+ * it.
+ */
+final class Managers {
+  private static final Logger LOG = LoggerFactory.getLogger(Managers.class);
+
+  private final DurableSettings settings;
+  private final TopicLists lists;
+  private final PeerConfig node;
+  private boolean hasWarned;
+
+  Managers(DurableSettings settings, TopicLists lists, PeerConfig node) {
+    this.settings = settings;
+    this.lists = lists;
+    this.node = node;
+    if (includesAll()
+        && node.swarm().access().isOpen()
+        && !(node.announce().isEmpty()
+            && node.listen().stream()
+                .allMatch(at -> at.scope() == AddressScope.LOOPBACK || at.has(Protocol.MEMORY)))) {
+      LOG.warn(
+          "any host that can reach this keeper may delete its topics; list the managers in"
+              + " kaiku.durable.catalogue.managers, or give the network a key");
+    }
+  }
+
+  boolean includes(PeerId peer, @Nullable Roster roster, ProtocolContext context) {
+    return settings.catalogue.enabled()
+        && (peer.equals(context.localPeer())
+            || settings.defaults.keepers().containsKey(peer)
+            || (roster != null && roster.names(peer))
+            || settings.catalogue.managers().contains(peer)
+            || includesAll()
+            || (isAutomatic() && isOnThisHost(peer, context.swarm())));
+  }
+
+  private boolean includesAll() {
+    return settings.catalogue.enabled()
+        && (settings.catalogue.rule() == CatalogueSettings.Rule.ALL
+            || (isAutomatic() && !node.swarm().access().isOpen()));
+  }
+
+  /**
+   * An access list shows that the operator does not trust all peers, and a manager could bypass it.
+   */
+  private boolean isAutomatic() {
+    return settings.catalogue.rule() == CatalogueSettings.Rule.AUTO && !lists.hasAny();
+  }
+
+  /**
+   * A reverse proxy or an onion service makes any peer look local, and needs announced addresses.
+   */
+  private boolean isOnThisHost(PeerId peer, Swarm swarm) {
+    return node.announce().isEmpty()
+        && !swarm.isProxied()
+        && swarm.connections(peer).stream()
+            .anyMatch(
+                connection ->
+                    isLocal(connection.facts().localAddress(), connection.remoteAddress()));
+  }
+
+  /**
+   * The transports of browsers do not count, because any web page can dial the host of its visitor.
+   */
+  static boolean isLocal(Multiaddr local, Multiaddr remote) {
+    Multiaddr path = remote.withoutPeerId();
+    boolean isPlain =
+        path.components().size() == (path.has(Protocol.QUIC_V1) ? 3 : 2)
+            && (path.has(Protocol.TCP) || path.has(Protocol.QUIC_V1));
+    return isPlain
+        && path.ip().isPresent()
+        && (path.ip().equals(local.ip())
+            || (local.scope() == AddressScope.UNSPECIFIED
+                && path.scope() == AddressScope.LOOPBACK));
+  }
+
+  /** Warns once if the access lists of a topic in the catalogue bind no peer. */
+  void onRestrictedTopic(String topic) {
+    if (!hasWarned && isAutomatic() && includesAll()) {
+      hasWarned = true;
+      LOG.warn(
+          "the topic {} has access lists, but every peer of the network may change them; list the"
+              + " managers in kaiku.durable.catalogue.managers",
+          topic);
+    }
+  }
+}
