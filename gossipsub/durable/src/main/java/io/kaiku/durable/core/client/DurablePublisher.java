@@ -207,7 +207,10 @@ public final class DurablePublisher
       sender.tick(nowMs, out);
     }
     // A topic that nobody keeps is reported earlier than an outage.
-    long earlyMs = view.manifest() == null ? TIMEOUT_MS - KeeperView.PATIENCE_MS : 0;
+    long earlyMs =
+        view.manifest() == null || view.isAbsent(nowMs)
+            ? TIMEOUT_MS - KeeperView.PATIENCE_MS + view.impatienceMs(nowMs)
+            : 0;
     failQueued(nowMs + earlyMs, nowMs, out);
   }
 

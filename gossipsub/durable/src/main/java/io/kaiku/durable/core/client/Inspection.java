@@ -96,7 +96,8 @@ public final class Inspection
       view.tick(nowMs, out);
     }
     Manifest manifest = view.manifest();
-    if (nowMs >= deadlineMs || (manifest != null && awaited().isEmpty())) {
+    if (nowMs >= deadlineMs - view.impatienceMs(nowMs)
+        || (manifest != null && awaited().isEmpty())) {
       ended = true;
       out.emit(result(nowMs));
     } else if (manifest != null && (nowMs >= retryMs || in instanceof In.PeerUp)) {

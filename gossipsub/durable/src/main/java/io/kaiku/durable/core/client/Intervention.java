@@ -179,7 +179,7 @@ public final class Intervention
       Refusal refusal = refusals.values().iterator().next();
       return new Failed("the keepers refuse, because " + refusal.text(), refusal == Refusal.DENIED);
     }
-    if (nowMs < deadlineMs) {
+    if (nowMs < deadlineMs - view.impatienceMs(nowMs)) {
       return null;
     }
     boolean isFull =

@@ -258,7 +258,7 @@ public final class Replay
       return new Failed((startsBeyondEnd ? Refusal.BEYOND_END : Refusal.NO_OFFSETS).text());
     }
     long silenceMs = started ? nowMs - progressMs : 0;
-    if (!located && silenceMs > KeeperView.PATIENCE_MS) {
+    if (!located && silenceMs > KeeperView.PATIENCE_MS - view.impatienceMs(nowMs)) {
       return denying.isEmpty()
           ? new Failed(view.explain(nowMs))
           : new Failed("a keeper refuses, because " + Refusal.DENIED.text(), true);

@@ -168,7 +168,7 @@ public final class SubscriptionChange
       onResponse(from, message);
     }
     Result result = step(nowMs, out);
-    if (result == null && nowMs >= deadlineMs) {
+    if (result == null && nowMs >= deadlineMs - view.impatienceMs(nowMs)) {
       phase = Phase.DONE;
       result =
           new Rejected(
