@@ -229,7 +229,9 @@ final class StreamSender {
   /** A receipt is final whoever leads now, but only the present leader can refuse. */
   private boolean counts(PeerId from, Ack ack, Manifest manifest) {
     if (!ack.receipts().isEmpty()) {
-      return manifest.isKeeper(from);
+      // A conversion discards the batches after a gap. Their acknowledgements must be forgotten
+      // before a receipt fills it.
+      return manifest.isOrdered() && manifest.isKeeper(from);
     }
     return manifest.isOrdered()
         ? ack.refusal() != null && route != null && from.equals(route.keeper())

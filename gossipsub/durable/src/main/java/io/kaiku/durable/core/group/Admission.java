@@ -66,7 +66,7 @@ final class Admission {
     TopicTables tables = context.tablesOf(topic);
     if (refusal != null) {
       refuse(stream, via, Ranges.EMPTY, refusal);
-    } else if (sequencer != null && tables != null) {
+    } else if (sequencer != null && tables != null && context.knowsTime()) {
       List<Batch> batches = context.topics.verify(stream, request);
       if (batches == null) {
         refuse(stream, via, Ranges.EMPTY, Refusal.INVALID);
@@ -115,7 +115,7 @@ final class Admission {
         state.via = via;
         state.last = batch.last();
         state.events += batch.count();
-        proposer.add(new LogCommand.Publish(batch, stable));
+        proposer.add(new LogCommand.Publish(batch, stable), clockMs);
       }
     }
   }

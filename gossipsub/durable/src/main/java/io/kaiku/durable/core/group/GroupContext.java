@@ -246,6 +246,7 @@ final class GroupContext implements GroupView {
     // A keeper that is behind may not know yet that a retention has been raised.
     boolean isCurrent =
         leader != null
+            && (leads() || hears(leader.peer()))
             && storedRevision > 0
             && contacts.keySet().stream()
                 .filter(this::hears)
@@ -255,9 +256,22 @@ final class GroupContext implements GroupView {
     return spare < 0 || !isCurrent ? 0 : clocks.get(spare);
   }
 
-  /** Returns the median of the members' clocks. The time of the log breaks a tie. */
-  long medianClockMs() {
+  /** Returns whether it knows the clocks of a majority. */
+  boolean knowsTime() {
+    return isMajority(clocks());
+  }
+
+  private boolean isMajority(List<Long> clocks) {
+    Roster roster = roster();
+    return roster != null && clocks.size() >= GroupPlan.copiesOf(roster.members());
+  }
+
+  @Override
+  public long medianClockMs() {
     List<Long> clocks = clocks();
+    if (!isMajority(clocks)) {
+      return sequencer == null ? clockMs : sequencer.timeMs();
+    }
     return Math.clamp(
         sequencer == null ? 0 : sequencer.timeMs(),
         clocks.get((clocks.size() - 1) / 2),
@@ -266,7 +280,10 @@ final class GroupContext implements GroupView {
 
   private List<Long> clocks() {
     Roster roster = roster();
-    List<Long> clocks = new ArrayList<>(List.of(clockMs));
+    List<Long> clocks = new ArrayList<>();
+    if (roster != null && roster.members().containsKey(self)) {
+      clocks.add(clockMs);
+    }
     contacts.forEach(
         (keeper, contact) -> {
           if (roster != null && roster.members().containsKey(keeper) && hears(keeper)) {

@@ -51,7 +51,7 @@ final class Proposer {
   /** Counts the times that commands may have been lost. */
   private long generation;
 
-  private record Queued(LogCommand command, int bytes) {}
+  private record Queued(LogCommand command, int bytes, long clockMs) {}
 
   private record Sent(long number, long bytes, long sentMs) {}
 
@@ -93,7 +93,15 @@ final class Proposer {
   }
 
   void add(LogCommand command) {
-    queue.add(new Queued(command, LogEntry.sizeOf(command)));
+    add(command, 0);
+  }
+
+  /**
+   * Adds a command that was admitted at a time of day. Its entry is not older, even if the clock is
+   * set back meanwhile.
+   */
+  void add(LogCommand command, long clockMs) {
+    queue.add(new Queued(command, LogEntry.sizeOf(command), clockMs));
     queuedBytes += queue.getLast().bytes;
   }
 
@@ -130,12 +138,14 @@ final class Proposer {
   private LogEntry take(long maxBytes) {
     List<LogCommand> commands = new ArrayList<>();
     long bytes = 0;
+    long clockMs = context.medianClockMs();
     do {
+      clockMs = Math.max(clockMs, queue.getFirst().clockMs);
       bytes += queue.getFirst().bytes;
       commands.add(queue.remove().command);
     } while (!queue.isEmpty() && bytes + queue.getFirst().bytes <= maxBytes);
     queuedBytes -= bytes;
-    return new LogEntry(reign, ++number, context.medianClockMs(), ageMs(), commands);
+    return new LogEntry(reign, ++number, clockMs, ageMs(), commands);
   }
 
   void onCommitted(LogEntry entry) {

@@ -140,7 +140,7 @@ final class Appender {
     if (!context.manifest.isKeeper(context.self)) {
       return Refusal.RETIRED;
     }
-    if (context.isFuture(context.horizonMs)) {
+    if (context.isClockBehind()) {
       return Refusal.CLOCK_BEHIND;
     }
     if (isOverSizeLimit()) {

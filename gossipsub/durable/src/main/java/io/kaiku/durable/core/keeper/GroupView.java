@@ -23,6 +23,12 @@ public interface GroupView {
    */
   long agreedClockMs();
 
+  /**
+   * Returns the median of the members' clocks. The time of the log breaks a tie, and stands in
+   * while no majority is heard.
+   */
+  long medianClockMs();
+
   /** Returns the tables of a topic, or null until they are known. */
   @Nullable TopicTables tablesOf(String topic);
 

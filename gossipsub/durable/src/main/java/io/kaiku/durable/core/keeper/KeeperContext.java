@@ -105,6 +105,12 @@ final class KeeperContext {
     return timeMs > clockMs + MAX_CLOCK_LEAD_MS;
   }
 
+  /** Returns whether new events would get a time that has already expired. */
+  boolean isClockBehind() {
+    return isFuture(horizonMs)
+        && (group == null || horizonMs > group.medianClockMs() + MAX_CLOCK_LEAD_MS);
+  }
+
   long forgetBeforeMs() {
     return manifest.forgetBeforeMs(horizonMs);
   }

@@ -42,6 +42,12 @@ final class RetentionClock {
     if (!retention.discardsOldest()) {
       catchUp(context.horizonMs + retention.maxAgeMs());
     }
+    // The horizon is saved only with a deletion. Without it, a lone keeper that starts with a clock
+    // far behind would acknowledge events that expire once the clock is corrected.
+    long horizonMs = timeMs - retention.maxAgeMs();
+    if (context.manifest.keepers().size() == 1 && context.isFuture(horizonMs)) {
+      context.horizonMs = Math.max(context.horizonMs, horizonMs);
+    }
   }
 
   long timeMs() {

@@ -201,6 +201,10 @@ public final class Sequencer {
 
   private void put(TopicEntry given, long reign) {
     TopicEntry old = entries.get(given.name());
+    given.names().stream()
+        .map(topics::get)
+        .filter(Objects::nonNull)
+        .forEach(tables -> tables.closeEnded(timeMs));
     revision = Math.max(revision, given.version()) + 1;
     set(
         new TopicEntry(
@@ -234,9 +238,7 @@ public final class Sequencer {
           .names()
           .forEach(
               name ->
-                  topics
-                      .computeIfAbsent(name, same -> new TopicTables(name, entry))
-                      .change(entry, timeMs));
+                  topics.computeIfAbsent(name, same -> new TopicTables(name, entry)).change(entry));
     }
   }
 

@@ -208,11 +208,14 @@ public final class TopicTables {
   }
 
   /**
-   * Applies new settings. A longer retention must not revive a stream that the shorter one has
-   * ended.
+   * Closes the streams that the present retention has ended, so that a longer one does not revive
+   * them.
    */
-  void change(TopicEntry changed, long timeMs) {
+  void closeEnded(long timeMs) {
     ends.replaceAll((stream, end) -> continues(end, timeMs) ? end : end.closed());
+  }
+
+  void change(TopicEntry changed) {
     entry = changed;
   }
 
