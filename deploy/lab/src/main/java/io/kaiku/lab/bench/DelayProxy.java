@@ -3,6 +3,7 @@ package io.kaiku.lab.bench;
 import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -54,7 +55,13 @@ final class DelayProxy {
     try {
       while (true) {
         var client = listening.accept();
-        var server = new Socket(target.getAddress(), target.getPort());
+        Socket server;
+        try {
+          server = new Socket(target.getAddress(), target.getPort());
+        } catch (ConnectException notStarted) {
+          client.close();
+          continue;
+        }
         client.setTcpNoDelay(true);
         server.setTcpNoDelay(true);
         forward(client, server, delayNanos, bytes);

@@ -57,6 +57,16 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
   private List<String> rivalSync = new ArrayList<>();
 
   @Option(
+      names = "--order",
+      split = ",",
+      paramLabel = "topic,publisher",
+      defaultValue = "topic",
+      description =
+          "The orders of Kaiku's topics, whose results are named kaiku and kaiku-publisher. The"
+              + " first is compared with the rivals (default: ${DEFAULT-VALUE}).")
+  private List<String> orders = new ArrayList<>();
+
+  @Option(
       names = "--copies",
       split = ",",
       paramLabel = "N",
@@ -71,7 +81,10 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
       defaultValue = "throughput,latency,catch-up,concurrent,restart",
       description =
           "The workloads to run; concurrent and restart have no rivals, and restart has one keeper"
-              + " (default: ${DEFAULT-VALUE}).")
+              + " (default: ${DEFAULT-VALUE}). Three more have three keepers, the order topic and"
+              + " no rivals: leader-site and other-site count the round trips of an acknowledgement"
+              + " across three data centres, and idle measures what 1,000 unused topics cost a"
+              + " keeper.")
   private List<String> only = new ArrayList<>();
 
   @Mixin private final DurableOptions options = new DurableOptions();
@@ -96,13 +109,16 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
         against.isEmpty() || options.roundTripMs == 0,
         "--round-trip-ms measures only Kaiku; leave out --against");
     checkChoices("--rival-sync", rivalSync, List.of("always", "default"));
+    checkChoices("--order", orders, List.of("topic", "publisher"));
     checkChoices("--copies", copies, List.of(1, 3));
     checkChoices(
         "--only", only, Stream.of(DurableWorkload.values()).map(DurableWorkload::label).toList());
+    results.rate(kaikuWith(orders.getFirst()));
     Set<DurableWorkload> workloads = EnumSet.allOf(DurableWorkload.class);
     workloads.removeIf(workload -> !only.contains(workload.label()));
-    boolean concurrent = workloads.remove(DurableWorkload.CONCURRENT);
-    boolean restarts = workloads.remove(DurableWorkload.RESTART);
+    List<DurableWorkload> separate =
+        workloads.stream().filter(workload -> !workload.hasRivals()).toList();
+    separate.forEach(workloads::remove);
     List<DurableSystem> rivals =
         Stream.of(DurableSystem.values())
             .filter(rival -> against.contains(rival.label()) && !workloads.isEmpty())
@@ -116,23 +132,23 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
       credentials.generate();
     }
     if (!workloads.isEmpty()) {
-      for (Setup setup : setups(rivals)) {
+      for (Setup setup : setups(copies, rivals)) {
         measure(setup, workloads, credentials);
       }
     }
-    if (concurrent) {
-      if (options.hasConcurrentTarget()) {
-        results.setMinimum(DurableWorkload.CONCURRENT_RATE, DurableWorkload.CONCURRENT_TARGET);
-      }
-      for (Setup setup : setups(List.of())) {
-        measure(setup, EnumSet.of(DurableWorkload.CONCURRENT), credentials);
-      }
+    if (options.hasConcurrentTarget()) {
+      results.setMinimum(DurableWorkload.CONCURRENT_RATE, DurableWorkload.CONCURRENT_TARGET);
     }
-    if (restarts) {
-      measure(
-          new Setup(DurableSystem.KAIKU, true, 1),
-          EnumSet.of(DurableWorkload.RESTART),
-          credentials);
+    for (DurableWorkload workload : separate) {
+      Set<Setup> setups =
+          switch (workload) {
+            case CONCURRENT -> setups(copies, List.of());
+            case RESTART -> setups(List.of(1), List.of());
+            default -> Set.of(new Setup(DurableSystem.KAIKU, true, 3));
+          };
+      for (Setup setup : setups) {
+        measure(setup, EnumSet.of(workload), credentials);
+      }
     }
     return results;
   }
@@ -145,10 +161,16 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
     }
   }
 
-  private Set<Setup> setups(List<DurableSystem> rivals) {
+  private static DurableSystem kaikuWith(String order) {
+    return order.equals("topic") ? DurableSystem.KAIKU : DurableSystem.KAIKU_PUBLISHER;
+  }
+
+  private Set<Setup> setups(List<Integer> counts, List<DurableSystem> rivals) {
     var setups = new LinkedHashSet<Setup>();
-    for (int count : copies) {
-      setups.add(new Setup(DurableSystem.KAIKU, true, count));
+    for (int count : counts) {
+      for (String order : orders) {
+        setups.add(new Setup(kaikuWith(order), true, count));
+      }
       for (String sync : rivalSync) {
         rivals.forEach(rival -> setups.add(new Setup(rival, sync.equals("always"), count)));
       }
@@ -182,6 +204,10 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
             .json()
             .put("seconds", options.seconds)
             .put("warmUpSeconds", options.warmUpS)
+            .put("orders", orders)
+            .put("topics", options.topics)
+            .put("deduplicationSeconds", options.deduplicationS)
+            .put("sitesRoundTripMs", options.roundTripMsOf(DurableWorkload.LEADER_SITE))
             .put("windowMiB", options.windowMiB)
             .put("roundTripMs", options.roundTripMs)
             .put("backlogMiB", options.backlogMiB)
@@ -198,13 +224,15 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
         String.format(
             Locale.ROOT,
             "%d s after a warm-up of %d s; window %d MiB; backlog %d MiB; store %d MiB; file system"
-                + " %s%s",
+                + " %s%s%s%s",
             options.seconds,
             options.warmUpS,
             options.windowMiB,
             options.backlogMiB,
             options.storeMiB,
             fileSystem,
+            options.topics == 1 ? "" : "; " + options.topics + " topics",
+            options.deduplicationS == 0 ? "" : "; event IDs for " + options.deduplicationS + " s",
             options.roundTripMs == 0 ? "" : "; round trip " + options.roundTripMs + " ms"));
     outputOptions.output().event(json, () -> String.join(System.lineSeparator(), lines));
   }

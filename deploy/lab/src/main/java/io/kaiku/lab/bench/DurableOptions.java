@@ -1,6 +1,7 @@
 package io.kaiku.lab.bench;
 
 import io.kaiku.app.cli.TimeConverter;
+import io.kaiku.lab.bench.durable.TopicSet;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -30,6 +31,25 @@ final class DurableOptions {
   int warmUpS;
 
   @Option(
+      names = "--topics",
+      paramLabel = "N",
+      defaultValue = "1",
+      description =
+          "Topics that share the events of throughput, latency and catch-up, 1 to 128 (default:"
+              + " ${DEFAULT-VALUE}).")
+  int topics;
+
+  @Option(
+      names = "--event-ids",
+      converter = TimeConverter.WholeSeconds.class,
+      paramLabel = "SECONDS",
+      description =
+          "Give each event of these three workloads an ID, which the servers remember for this"
+              + " long, up to 600. Kaiku remembers a million IDs, so a long window limits its rate."
+              + " Kafka and the order publisher only carry the IDs.")
+  int deduplicationS;
+
+  @Option(
       names = "--window-mib",
       paramLabel = "N",
       defaultValue = "8",
@@ -41,7 +61,8 @@ final class DurableOptions {
       paramLabel = "N",
       description =
           "Connect the clients to the keepers through proxies with this round trip, up to 1000. It"
-              + " does not apply to restart. Raise --window-mib to fill a long path.")
+              + " does not apply to restart and idle. For leader-site and other-site it lies"
+              + " between the sites, and is 80 by default. Raise --window-mib to fill a long path.")
   int roundTripMs;
 
   @Option(
@@ -98,9 +119,26 @@ final class DurableOptions {
     return concurrency == TARGET_CONCURRENCY && handlerMs == TARGET_HANDLER_MS;
   }
 
+  TopicSet topicsOf(DurableWorkload workload) {
+    return workload.hasRivals()
+        ? new TopicSet(topics, deduplicationS)
+        : new TopicSet(workload == DurableWorkload.IDLE ? DurableWorkload.IDLE_TOPICS : 1, 0);
+  }
+
+  int roundTripMsOf(DurableWorkload workload) {
+    if (workload == DurableWorkload.RESTART || workload == DurableWorkload.IDLE) {
+      return 0;
+    }
+    return workload.hasSites() && roundTripMs == 0
+        ? DurableWorkload.SITES_ROUND_TRIP_MS
+        : roundTripMs;
+  }
+
   void validate(CommandSpec spec) {
     OptionChecks.check(spec, "--seconds", seconds, 1, 600);
     OptionChecks.check(spec, "--warm-up", warmUpS, 0, 600);
+    OptionChecks.check(spec, "--topics", topics, 1, 128);
+    OptionChecks.check(spec, "--event-ids", deduplicationS, 0, 600);
     OptionChecks.check(spec, "--window-mib", windowMiB, 1, 64);
     OptionChecks.check(spec, "--round-trip-ms", roundTripMs, 0, 1_000);
     OptionChecks.check(spec, "--backlog-mib", backlogMiB, 1, 16_384);

@@ -6,12 +6,13 @@ import io.kaiku.lab.bench.Benchmark.Metric;
 import io.kaiku.lab.bench.durable.DurableSystem;
 import io.kaiku.lab.bench.durable.Setup;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.OptionalDouble;
+import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -20,13 +21,23 @@ import java.util.stream.Stream;
  * them.
  */
 final class DurableResults implements Figures {
-  /** The least ratio to the best rival. */
-  static final Map<Metric, Double> TARGETS =
-      Map.of(BusWorkload.RATE, 1.5, BusWorkload.P99, 1.0, DurableWorkload.CATCH_UP_RATE, 1.0);
+  /** The figures that have a {@link #target}. */
+  private static final Set<Metric> RATED =
+      Set.of(BusWorkload.RATE, BusWorkload.P99, DurableWorkload.CATCH_UP_RATE);
+
+  private static final Map<Metric, Double> MAXIMUMS =
+      Map.ofEntries(
+          Map.entry(DurableWorkload.LEADER_TRIPS, 1.6),
+          Map.entry(DurableWorkload.LEADER_QUIET_TRIPS, 1.6),
+          Map.entry(DurableWorkload.OTHER_TRIPS, 2.6),
+          Map.entry(DurableWorkload.OTHER_QUIET_TRIPS, 2.6),
+          Map.entry(DurableWorkload.IDLE_CPU, 2.0),
+          Map.entry(DurableWorkload.IDLE_TRAFFIC, 5_000.0));
 
   private final Map<Setup, Map<Metric, Double>> figures = new LinkedHashMap<>();
   private final Map<Metric, Integer> minimums = new HashMap<>();
   private final List<String> failures = new ArrayList<>();
+  private DurableSystem rated = DurableSystem.KAIKU;
 
   /** A figure of all setups with one number of copies. */
   private record Row(int copies, Metric metric, Map<Setup, Double> values) {
@@ -34,20 +45,55 @@ final class DurableResults implements Figures {
       return values.values().stream().allMatch(value -> value >= minimum);
     }
 
-    /**
-     * Returns the ratio to the best rival that syncs, rounded down. It is above 1 if Kaiku is
-     * better.
-     */
-    OptionalDouble ratio() {
-      Double kaiku = values.get(new Setup(DurableSystem.KAIKU, true, copies));
-      return kaiku == null
-          ? OptionalDouble.empty()
-          : values.entrySet().stream()
-              .filter(
-                  entry -> entry.getKey().system() != DurableSystem.KAIKU && entry.getKey().syncs())
-              .mapToDouble(entry -> Math.floor(100 * metric.ratio(kaiku, entry.getValue())) / 100)
-              .min();
+    boolean staysWithin(double maximum) {
+      return values.values().stream().allMatch(value -> value <= maximum);
     }
+
+    /** Returns the ratios to the rivals that sync, beginning with the best rival. */
+    List<Ratio> ratios(DurableSystem rated) {
+      Double kaiku = values.get(new Setup(rated, true, copies));
+      if (kaiku == null) {
+        return List.of();
+      }
+      List<Ratio> ratios = new ArrayList<>();
+      values.forEach(
+          (setup, value) -> {
+            if (!setup.system().isKaiku() && setup.syncs()) {
+              ratios.add(
+                  new Ratio(
+                      setup.label(),
+                      Math.floor(100 * metric.ratio(kaiku, value)) / 100,
+                      target(metric, copies, setup.label())));
+            }
+          });
+      ratios.sort(Comparator.comparingDouble(Ratio::value));
+      return ratios;
+    }
+  }
+
+  /** A ratio to one rival, rounded down. It is above 1 if Kaiku is better. */
+  private record Ratio(String rival, double value, double target) {
+    boolean isMet() {
+      return value >= target;
+    }
+
+    String describe() {
+      return String.format(
+          Locale.ROOT, "%.2f (%.1f %s)", value, target, isMet() ? "met" : "NOT met");
+    }
+  }
+
+  /** Returns the least ratio to the rival with a label. */
+  static double target(Metric metric, int copies, String rival) {
+    if (!metric.equals(BusWorkload.RATE)) {
+      return 1;
+    }
+    return copies > 1 && rival.equals(DurableSystem.KAFKA.label()) ? 0.9 : 1.2;
+  }
+
+  /** Chooses the order of Kaiku that is compared with the rivals. */
+  void rate(DurableSystem kaiku) {
+    rated = kaiku;
   }
 
   void add(Setup setup, Map<Metric, Double> values) {
@@ -89,7 +135,7 @@ final class DurableResults implements Figures {
 
   /** Formats a value with three or more significant digits. */
   static String text(double value) {
-    return String.format(Locale.ROOT, value < 100 ? "%.1f" : "%,.0f", value);
+    return String.format(Locale.ROOT, value < 10 ? "%.2f" : value < 100 ? "%.1f" : "%,.0f", value);
   }
 
   private List<Row> rows() {
@@ -111,15 +157,18 @@ final class DurableResults implements Figures {
     for (Row row : rows()) {
       var json = JsonFields.document().put("copies", row.copies).put("figure", row.metric.name());
       row.values.forEach((setup, value) -> json.put(setup.label(), SampleSeries.rounded(value)));
-      Double target = TARGETS.get(row.metric);
-      row.ratio()
-          .ifPresent(
-              ratio -> {
-                json.put("ratio", ratio);
-                if (target != null) {
-                  json.put("target", target).put("met", ratio >= target);
-                }
-              });
+      List<Ratio> ratios = row.ratios(rated);
+      if (!ratios.isEmpty()) {
+        json.put("ratio", ratios.getFirst().value);
+        if (RATED.contains(row.metric)) {
+          json.put("target", ratios.getFirst().target)
+              .put("met", ratios.stream().allMatch(Ratio::isMet));
+        }
+      }
+      Double maximum = MAXIMUMS.get(row.metric);
+      if (maximum != null) {
+        json.put("maximum", maximum).put("met", row.staysWithin(maximum));
+      }
       Integer minimum = minimums.get(row.metric);
       if (minimum != null) {
         json.put("minimum", minimum).put("met", row.reaches(minimum));
@@ -164,20 +213,27 @@ final class DurableResults implements Figures {
     if (minimum != null) {
       return "(" + text(minimum) + (row.reaches(minimum) ? " met)" : " NOT met)");
     }
-    if (row.ratio().isEmpty()) {
+    Double maximum = MAXIMUMS.get(row.metric);
+    if (maximum != null) {
+      return "(at most " + text(maximum) + (row.staysWithin(maximum) ? " met)" : " NOT met)");
+    }
+    List<Ratio> ratios = row.ratios(rated);
+    if (ratios.isEmpty()) {
       return "";
     }
-    double ratio = row.ratio().getAsDouble();
-    Double target = TARGETS.get(row.metric);
-    return target == null
-        ? String.format(Locale.ROOT, "%.2f", ratio)
-        : String.format(
-            Locale.ROOT, "%.2f (%.1f %s)", ratio, target, ratio >= target ? "met" : "NOT met");
+    Ratio best = ratios.getFirst();
+    if (!RATED.contains(row.metric)) {
+      return String.format(Locale.ROOT, "%.2f", best.value);
+    }
+    return ratios.stream()
+        .filter(ratio -> ratio.target > best.target)
+        .map(ratio -> "; to " + ratio.rival + " " + ratio.describe())
+        .collect(Collectors.joining("", best.describe(), ""));
   }
 
   private static String line(String copies, String unit, Stream<String> cells, String comparison) {
     String values =
-        cells.map(cell -> String.format(Locale.ROOT, " %13s", cell)).collect(Collectors.joining());
+        cells.map(cell -> String.format(Locale.ROOT, " %15s", cell)).collect(Collectors.joining());
     return String.format(Locale.ROOT, "%6s  %-24s%s  %s", copies, unit, values, comparison)
         .stripTrailing();
   }

@@ -10,10 +10,9 @@ import io.kaiku.lab.bench.bus.TlsCredentials;
 import io.kaiku.lab.bench.durable.AcknowledgedLoad;
 import io.kaiku.lab.bench.durable.DurableSystem;
 import io.kaiku.lab.bench.durable.DurableWorker;
-import io.kaiku.lab.bench.durable.FreePorts;
 import io.kaiku.lab.bench.durable.RivalCluster;
 import io.kaiku.lab.bench.durable.Setup;
-import io.kaiku.streams.Keys;
+import io.kaiku.lab.bench.durable.TopicSet;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -51,26 +50,38 @@ final class DurableRun implements AutoCloseable {
   private final Path directory;
   private final RivalCluster rivals = new RivalCluster();
   private final List<WorkerProcess> keepers = new ArrayList<>();
-  private final List<String> addresses = new ArrayList<>();
+  private final TopicSet topics;
+  private final int roundTripMs;
 
-  /** The addresses that clients use instead, if the path to the keepers is delayed. */
-  private final List<String> proxies = new ArrayList<>();
+  /** The data centre of the clients. */
+  private final String site;
+
+  /** Null for a rival. */
+  private final @Nullable KeeperLayout layout;
 
   private final Map<Metric, Double> figures = new LinkedHashMap<>();
   private @Nullable WorkerProcess publisher;
   private long published;
   private long verified;
 
-  private DurableRun(Setup setup, DurableOptions options, TlsCredentials credentials)
+  private DurableRun(
+      Setup setup, DurableWorkload first, DurableOptions options, TlsCredentials credentials)
       throws IOException {
     this.setup = setup;
     this.options = options;
     this.credentials = credentials;
     this.directory = Files.createTempDirectory(credentials.directory(), "run");
+    this.topics = options.topicsOf(first);
+    this.roundTripMs = options.roundTripMsOf(first);
+    this.site = first == DurableWorkload.OTHER_SITE ? KeeperLayout.ELSEWHERE : KeeperLayout.HOME;
+    this.layout =
+        setup.system().isKaiku()
+            ? new KeeperLayout(setup, first.hasSites(), roundTripMs, directory)
+            : null;
   }
 
   /**
-   * Runs workloads one after another on the same topic, reads all events back, and deletes them.
+   * Runs workloads one after another on the same topics, reads all events back, and deletes them.
    *
    * @param credentials in the directory for the stores
    * @throws CommandException if the run fails, or an event is missed, duplicated or reordered
@@ -81,7 +92,7 @@ final class DurableRun implements AutoCloseable {
       DurableOptions options,
       TlsCredentials credentials)
       throws IOException {
-    try (var run = new DurableRun(setup, options, credentials)) {
+    try (var run = new DurableRun(setup, workloads.iterator().next(), options, credentials)) {
       run.start(workloads);
       for (DurableWorkload workload : workloads) {
         switch (workload) {
@@ -90,10 +101,15 @@ final class DurableRun implements AutoCloseable {
           case LATENCY -> run.latency();
           case CONCURRENT -> run.concurrent();
           case RESTART -> run.restart();
+          case LEADER_SITE ->
+              run.roundTrips(DurableWorkload.LEADER_TRIPS, DurableWorkload.LEADER_QUIET_TRIPS);
+          case OTHER_SITE ->
+              run.roundTrips(DurableWorkload.OTHER_TRIPS, DurableWorkload.OTHER_QUIET_TRIPS);
+          case IDLE -> run.idle();
         }
       }
       if (run.verified < run.published) {
-        try (WorkerProcess subscriber = run.startWorker("verifier", SMALL_HEAP)) {
+        try (WorkerProcess subscriber = run.startClient("verifier", SMALL_HEAP)) {
           subscriber.execute("subscribe 0");
           run.read(subscriber, run.published);
         }
@@ -104,58 +120,57 @@ final class DurableRun implements AutoCloseable {
   }
 
   private void start(Set<DurableWorkload> workloads) throws IOException {
-    int roundTripMs = workloads.contains(DurableWorkload.RESTART) ? 0 : options.roundTripMs;
-    if (setup.system() == DurableSystem.KAIKU) {
-      for (int index = 0; index < setup.copies(); index++) {
-        Path key = DurableWorker.keyOf(Files.createDirectory(directoryOf(index)));
-        addresses.add(
-            "/ip4/127.0.0.1/tcp/"
-                + FreePorts.next()
-                + "/p2p/"
-                + Keys.plain(key).loadOrCreate().peerId());
-      }
-      while (keepers.size() < setup.copies()) {
-        keepers.add(startKeeper(keepers.size()));
-      }
-    } else {
+    if (layout == null) {
       rivals.start(setup, credentials, directory, WorkerProcess.plainJava());
-      addresses.addAll(rivals.addresses());
+    } else {
+      startKeepers(layout.dataCentres());
     }
-    if (roundTripMs > 0) {
-      for (String address : addresses) {
-        proxies.add(DelayProxy.start(address, TimeUnit.MILLISECONDS.toNanos(roundTripMs) / 2));
-      }
-    }
-    publisher = startWorker("publisher", List.of());
+    publisher = startClient("publisher", List.of());
     publisher.execute("create " + options.windowMiB * EVENTS_PER_MIB);
     if (workloads.contains(DurableWorkload.CONCURRENT)) {
       publisher.execute("use-keys");
     }
-    publishUpTo(1);
+    published = publisher.execute("open").path("events").asLong();
   }
 
   /** A client can learn a keeper's own address, and a direct connection would have no delay. */
   private void requireProxied(WorkerProcess client) {
-    if (!proxies.isEmpty() && client.execute("bypasses").path("count").asLong() > 0) {
+    if (roundTripMs > 0 && client.execute("bypasses").path("count").asLong() > 0) {
       throw new CommandException(
           ExitCode.FAILED, "a client has connected to a keeper without the delaying proxy");
     }
   }
 
-  private Path directoryOf(int keeper) {
-    return directory.resolve("keeper" + keeper);
+  private void startKeepers(List<String> dataCentres) throws IOException {
+    while (keepers.size() < setup.copies()) {
+      keepers.add(startKeeper(keepers.size()));
+    }
+    if (setup.system() == DurableSystem.KAIKU) {
+      if (setup.copies() > 1) {
+        keepers.getFirst().execute("found " + String.join(" ", dataCentres));
+      }
+      keepers.getFirst().execute("declare");
+    }
   }
 
   private WorkerProcess startKeeper(int index) throws IOException {
-    String address = addresses.get(index);
+    Objects.requireNonNull(layout);
     return startWorker(
         "keeper" + (index + 1),
         KEEPER_JVM,
-        address.substring(0, address.indexOf("/p2p/")),
-        directoryOf(index).toString());
+        layout.addressesForKeepers(),
+        layout.keeperSettings(index, topics),
+        layout.keyOf(index).toString());
   }
 
-  private WorkerProcess startWorker(String role, List<String> jvmOptions, String... arguments)
+  private WorkerProcess startClient(String role, List<String> jvmOptions) throws IOException {
+    return layout == null
+        ? startWorker(role, jvmOptions, rivals.addresses())
+        : startWorker(role, jvmOptions, layout.addressesFrom(site), layout.clientSettings(site));
+  }
+
+  private WorkerProcess startWorker(
+      String role, List<String> jvmOptions, List<String> servers, String... arguments)
       throws IOException {
     String name = setup.label() + "-" + setup.copies() + "-" + role;
     var command = new ArrayList<>(WorkerProcess.plainJava());
@@ -168,8 +183,10 @@ final class DurableRun implements AutoCloseable {
             DurableWorker.class.getName(),
             setup.system().name(),
             Boolean.toString(setup.syncs()),
-            String.join(",", proxies.isEmpty() ? addresses : proxies),
-            credentials.directory().toString()));
+            String.join(",", servers),
+            credentials.directory().toString(),
+            Integer.toString(topics.count()),
+            Integer.toString(topics.deduplicationS())));
     return WorkerProcess.start(command, List.of(arguments));
   }
 
@@ -179,7 +196,7 @@ final class DurableRun implements AutoCloseable {
   private void catchUp() throws IOException {
     long backlog = (long) options.backlogMiB * EVENTS_PER_MIB;
     publishUpTo(backlog);
-    try (WorkerProcess subscriber = startWorker("subscriber", SMALL_HEAP)) {
+    try (WorkerProcess subscriber = startClient("subscriber", SMALL_HEAP)) {
       subscriber.execute("subscribe " + backlog);
       read(subscriber, 1);
       double cpuBefore = cpuSeconds() + subscriber.cpuSeconds();
@@ -202,7 +219,7 @@ final class DurableRun implements AutoCloseable {
           Math.min(backlog, options.seconds * 1_000L * options.concurrency / options.handlerMs);
     }
     publishUpTo(backlog);
-    try (WorkerProcess subscriber = startWorker("subscriber", SMALL_HEAP)) {
+    try (WorkerProcess subscriber = startClient("subscriber", SMALL_HEAP)) {
       double cpuBefore = cpuSeconds() + subscriber.cpuSeconds();
       subscriber.execute("subscribe-by-key " + options.concurrency + ' ' + options.handlerMs);
       long nanos = read(subscriber, backlog).path("nanos").asLong();
@@ -237,6 +254,44 @@ final class DurableRun implements AutoCloseable {
     figures.put(BusWorkload.P99, micros.percentile(99));
   }
 
+  /** Measures the median acknowledgement under load, and of events that do not overlap. */
+  private void roundTrips(Metric loaded, Metric quiet) {
+    var unused = pace(DurableWorkload.LIVE_RATE, options.warmUpS * 1_000L);
+    figures.put(loaded, medianRoundTrips(DurableWorkload.LIVE_RATE));
+    figures.put(quiet, medianRoundTrips(Math.max(1, 1_000 / (4 * roundTripMs))));
+  }
+
+  private double medianRoundTrips(int rate) {
+    double trips = pace(rate, options.seconds * 1_000L).percentile(50) / 1e3 / roundTripMs;
+    if (trips < 1) {
+      throw new CommandException(
+          ExitCode.FAILED, "the keepers have connected without the delaying proxies");
+    }
+    return trips;
+  }
+
+  /**
+   * Takes the highest cost of any keeper. Each topic has one event, and its publisher stays
+   * connected.
+   */
+  private void idle() {
+    pause(options.warmUpS * 1_000L);
+    double[] cpuBefore = keepers.stream().mapToDouble(WorkerProcess::cpuSeconds).toArray();
+    double[] sentBefore = keepers.stream().mapToDouble(DurableRun::bytesSent).toArray();
+    pause(options.seconds * 1_000L);
+    for (int i = 0; i < keepers.size(); i++) {
+      double cpu = keepers.get(i).cpuSeconds() - cpuBefore[i];
+      double sent = bytesSent(keepers.get(i)) - sentBefore[i];
+      figures.merge(DurableWorkload.IDLE_CPU, 100 * cpu / options.seconds, Math::max);
+      figures.merge(DurableWorkload.IDLE_TRAFFIC, sent / options.seconds, Math::max);
+    }
+    figures.put(DurableWorkload.IDLE_HEAP, retainedMiB());
+  }
+
+  private static double bytesSent(WorkerProcess keeper) {
+    return keeper.execute("sent").path("bytes").asDouble();
+  }
+
   /** Times a lone keeper from SIGKILL until it has acknowledged the publisher's next event. */
   private void restart() throws IOException {
     long events = (long) options.storeMiB * EVENTS_PER_MIB;
@@ -254,7 +309,11 @@ final class DurableRun implements AutoCloseable {
   }
 
   private double retainedMiB() {
-    return keepers.getFirst().execute("heap").path("bytes").asDouble() / (1 << 20);
+    return keepers.stream()
+            .mapToDouble(keeper -> keeper.execute("heap").path("bytes").asDouble())
+            .max()
+            .orElseThrow()
+        / (1 << 20);
   }
 
   /** Returns the number of events that fit into four fifths of the disk's free space. */
@@ -287,11 +346,15 @@ final class DurableRun implements AutoCloseable {
 
   private SampleSeries pace(int rate, long millis) {
     publisher().execute("pace " + rate);
+    pause(millis);
+    return stopPacing();
+  }
+
+  private static void pause(long millis) {
     long endNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
     for (long now = System.nanoTime(); now - endNanos < 0; now = System.nanoTime()) {
       LockSupport.parkNanos(endNanos - now);
     }
-    return stopPacing();
   }
 
   /** Returns the latencies of the paced events in microseconds. */

@@ -11,13 +11,21 @@ enum DurableWorkload {
   LATENCY,
   CATCH_UP,
   CONCURRENT,
-  RESTART;
+  RESTART,
+  LEADER_SITE,
+  OTHER_SITE,
+  IDLE;
 
   /** The events a second whose latency is measured, and of the live traffic during a catch-up. */
   static final int LIVE_RATE = 1_000;
 
   /** The least events a second with the default handler, which allows 10,000. */
   static final int CONCURRENT_TARGET = 8_000;
+
+  /** The round trip between two sites, unless an option gives another. */
+  static final int SITES_ROUND_TRIP_MS = 80;
+
+  static final int IDLE_TOPICS = 1_000;
 
   static final Metric RATE_CPU = new Metric("cpuMicrosPerEvent", "CPU µs/event", false);
   static final Metric CATCH_UP_RATE = new Metric("catchUpMiBPerSecond", "catch-up MiB/s", true);
@@ -33,6 +41,30 @@ enum DurableWorkload {
   static final Metric HEAP_AT_TENTH =
       new Metric("heapMiBAtTenth", "heap MiB, tenth of store", false);
   static final Metric HEAP = new Metric("heapMiB", "heap MiB, whole store", false);
+  static final Metric LEADER_TRIPS =
+      new Metric("leaderSiteRoundTrips", "trips at leader, 1000/s", false);
+  static final Metric LEADER_QUIET_TRIPS =
+      new Metric("leaderSiteQuietRoundTrips", "trips at leader, singly", false);
+  static final Metric OTHER_TRIPS =
+      new Metric("otherSiteRoundTrips", "trips elsewhere, 1000/s", false);
+  static final Metric OTHER_QUIET_TRIPS =
+      new Metric("otherSiteQuietRoundTrips", "trips elsewhere, singly", false);
+  static final Metric IDLE_CPU = new Metric("idleCpuPercent", "idle % of a core", false);
+  static final Metric IDLE_TRAFFIC = new Metric("idleBytesPerSecond", "idle bytes/s sent", false);
+  static final Metric IDLE_HEAP = new Metric("idleHeapMiB", "idle heap MiB", false);
+
+  /**
+   * Returns whether the rivals run it too. Such workloads share their servers, and each other one
+   * starts its own.
+   */
+  boolean hasRivals() {
+    return this == THROUGHPUT || this == LATENCY || this == CATCH_UP;
+  }
+
+  /** Returns whether each keeper is in a data centre of its own. */
+  boolean hasSites() {
+    return this == LEADER_SITE || this == OTHER_SITE;
+  }
 
   /** Returns the name in options. */
   String label() {

@@ -6,7 +6,6 @@ import io.kaiku.lab.bench.bus.BusSystem;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -293,21 +292,21 @@ final class Suite {
                 name + "-rate",
                 "Stored events, " + title,
                 perSecond(BusWorkload.RATE),
-                durableTarget(BusWorkload.RATE)),
+                durableTarget(copies, BusWorkload.RATE)),
             new Row(
                 name + "-p99",
                 "Acknowledgement p99, " + title,
                 micros(BusWorkload.P99),
-                durableTarget(BusWorkload.P99)),
+                durableTarget(copies, BusWorkload.P99)),
             new Row(
                 name + "-catch-up",
                 "Catch-up, " + title,
                 withUnit(catchUp, "MiB/s"),
-                durableTarget(catchUp))));
+                durableTarget(copies, catchUp))));
   }
 
-  private static Target durableTarget(Metric metric) {
-    return Target.ratio(Objects.requireNonNull(DurableResults.TARGETS.get(metric)));
+  private static Target durableTarget(int copies, Metric metric) {
+    return new Target.Ratio(rival -> DurableResults.target(metric, copies, rival.label()));
   }
 
   private List<String> inRounds(String options) {

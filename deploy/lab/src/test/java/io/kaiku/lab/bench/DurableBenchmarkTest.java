@@ -21,9 +21,9 @@ class DurableBenchmarkTest {
   void everySystemStoresEveryEventAndNoDataIsLeft(@TempDir Path logs, @TempDir Path data)
       throws IOException {
     String command =
-        "bench durable --against nats,kafka --rival-sync always --copies 3 --seconds 1 --warm-up 0"
-            + " --backlog-mib 4 --store-mib 10 --jvm-option=-XX:TieredStopAtLevel=1 --json"
-            + " --directory "
+        "bench durable --against nats,kafka --rival-sync always --copies 3 --topics 3 --event-ids 2"
+            + " --seconds 1 --warm-up 0 --backlog-mib 4 --store-mib 10"
+            + " --jvm-option=-XX:TieredStopAtLevel=1 --json --directory "
             + data;
     try (var bench = new LabProcess(logs, command.split(" "))) {
       JsonNode figures = new JsonMapper().readTree(bench.output()).path("figures");
@@ -42,6 +42,25 @@ class DurableBenchmarkTest {
       }
       assertThat(figures.findValues("target")).hasSize(3);
       assertThat(data).isEmptyDirectory();
+    }
+  }
+
+  @Test
+  @Timeout(600)
+  void aGroupIsMeasuredAcrossSitesAndWhenIdle(@TempDir Path logs) throws IOException {
+    String command =
+        "bench durable --only other-site,idle --seconds 1 --warm-up 0"
+            + " --jvm-option=-XX:TieredStopAtLevel=1 --json";
+    try (var bench = new LabProcess(logs, command.split(" "))) {
+      JsonNode figures = new JsonMapper().readTree(bench.output()).path("figures");
+
+      assertThat(figures.findValuesAsText("figure"))
+          .containsExactly(
+              "otherSiteRoundTrips",
+              "otherSiteQuietRoundTrips",
+              "idleCpuPercent",
+              "idleBytesPerSecond",
+              "idleHeapMiB");
     }
   }
 }

@@ -17,7 +17,7 @@ class DurableResultsTest {
 
   @Test
   void comparesWithTheBestRivalThatSyncsAndHasAsManyCopies() {
-    add(DurableSystem.KAIKU, true, 1, 2_999, 500);
+    add(DurableSystem.KAIKU, true, 1, 2_399, 500);
     add(DurableSystem.NATS, true, 1, 1_000, 1_000);
     add(DurableSystem.KAFKA, true, 1, 2_000, 4_000);
     add(DurableSystem.KAFKA, false, 1, 9_000, 100);
@@ -26,12 +26,12 @@ class DurableResultsTest {
     assertThat(results.lines())
         .anyMatch(
             line ->
-                line.matches(" +1  events/s +2,999 +1,000 +2,000 +9,000  1.49 \\(1.5 NOT met\\)"))
+                line.matches(" +1  events/s +2,399 +1,000 +2,000 +9,000  1.19 \\(1.2 NOT met\\)"))
         .anyMatch(line -> line.matches(" +1  p99 µs .* 2.00 \\(1.0 met\\)"))
         .anyMatch(line -> line.matches(" +3  events/s +- +9,000 +- +-"));
     assertThat(results.lines().getFirst()).contains("kafka-default");
     assertThat(results.json().json())
-        .contains("\"kafka-default\":9000.0,\"ratio\":1.49,\"target\":1.5,\"met\":false");
+        .contains("\"kafka-default\":9000.0,\"ratio\":1.19,\"target\":1.2,\"met\":false");
   }
 
   @Test
@@ -44,6 +44,25 @@ class DurableResultsTest {
     assertThat(results.lines().get(1)).endsWith("8,000  (8,000 met)");
     assertThat(results.lines().get(2)).endsWith("7,999  (8,000 NOT met)");
     assertThat(results.json().json()).contains("7999.0,\"minimum\":8000,\"met\":false");
+  }
+
+  @Test
+  void threeCopiesMustMeetTheTargetOfEachRival() {
+    add(DurableSystem.KAIKU, true, 3, 1_000, 1);
+    add(DurableSystem.KAIKU_PUBLISHER, true, 3, 5_000, 1);
+    add(DurableSystem.NATS, true, 3, 900, 1);
+    add(DurableSystem.KAFKA, true, 3, 1_000, 1);
+
+    assertThat(results.lines())
+        .anyMatch(line -> line.endsWith("1.00 (0.9 met); to nats 1.11 (1.2 NOT met)"));
+    assertThat(results.json().json()).contains("\"target\":0.9,\"met\":false");
+  }
+
+  @Test
+  void comparesACostWithItsMaximum() {
+    results.add(new Setup(DurableSystem.KAIKU, true, 3), Map.of(DurableWorkload.IDLE_CPU, 2.01));
+
+    assertThat(results.lines().getLast()).endsWith("2.01  (at most 2.00 NOT met)");
   }
 
   @Test

@@ -10,33 +10,43 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Publishes numbered events from one thread at a time, with a window of unacknowledged events that
- * is the same for all systems. After a failure, it publishes no more.
+ * is the same for all systems. The topics take turns, and each has its own numbers. After a
+ * failure, it publishes no more.
  */
 public final class AcknowledgedLoad {
   /** The size of each event. */
   public static final int EVENT_BYTES = 1_024;
 
-  /** The events that a flood hands to the client at once. JetStream allows 1,000 in a batch. */
+  /**
+   * The most events that a flood hands to the client at once. JetStream allows 1,000 in a batch.
+   */
   static final int BURST = 512;
 
   private static final long TIMEOUT_S = 120;
 
-  private final Function<List<byte[]>, CompletionStage<?>> client;
+  private final BiFunction<Integer, List<byte[]>, CompletionStage<?>> client;
+  private final long[] sequences;
+  private final int burst;
   private final int window;
   private final Semaphore credit;
   private volatile @Nullable Throwable failure;
   private long published;
+  private int topic;
 
   /**
    * Creates a load on {@link LogClient#publish}, with a window of at least {@link #BURST} events.
    */
-  AcknowledgedLoad(Function<List<byte[]>, CompletionStage<?>> client, int window) {
+  AcknowledgedLoad(
+      BiFunction<Integer, List<byte[]>, CompletionStage<?>> client, int topics, int window) {
+    this.sequences = new long[topics];
+    // A full window has events of all topics.
+    this.burst = Math.clamp(window / topics, 1, BURST);
     this.client = client;
     this.window = window;
     this.credit = new Semaphore(window);
@@ -46,6 +56,14 @@ public final class AcknowledgedLoad {
     return published;
   }
 
+  /** Publishes one event to each topic, and awaits their acknowledgement. */
+  void openTopics() throws InterruptedException {
+    for (int i = 0; i < sequences.length; i++) {
+      publish(1, () -> {});
+    }
+    drain();
+  }
+
   /**
    * Publishes up to a number of events as fast as the window allows, and awaits their
    * acknowledgement.
@@ -53,7 +71,7 @@ public final class AcknowledgedLoad {
   void flood(long maxEvents, BooleanSupplier isOver) throws InterruptedException {
     long last = published + maxEvents;
     while (published < last && !isOver.getAsBoolean()) {
-      publish((int) Math.min(BURST, last - published), () -> {});
+      publish((int) Math.min(burst, last - published), () -> {});
     }
     drain();
   }
@@ -80,13 +98,15 @@ public final class AcknowledgedLoad {
 
   private void publish(int count, Runnable onAcknowledged) throws InterruptedException {
     acquire(count);
+    published += count;
+    topic = (topic + 1) % sequences.length;
     var payloads = new ArrayList<byte[]>(count);
     while (payloads.size() < count) {
-      payloads.add(Payload.create(EVENT_BYTES, ++published));
+      payloads.add(Payload.create(EVENT_BYTES, ++sequences[topic]));
     }
     var unused =
         client
-            .apply(payloads)
+            .apply(topic, payloads)
             .whenComplete(
                 (result, cause) -> {
                   if (cause == null) {

@@ -1,6 +1,5 @@
 package io.kaiku.lab.bench.durable;
 
-import com.typesafe.config.ConfigUtil;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
@@ -20,6 +19,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntToLongFunction;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -30,25 +30,28 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DurableWorker {
   private final LogClient client;
+  private final TopicSet topics;
   private @Nullable AcknowledgedLoad load;
   private @Nullable FutureTask<List<Long>> pacing;
   private volatile boolean stopsPacing;
   private @Nullable LongFunction<JsonFields> awaitRead;
 
-  private DurableWorker(LogClient client) {
+  private DurableWorker(LogClient client, TopicSet topics) {
+    this.topics = topics;
     this.client = client;
   }
 
   /**
    * Runs a worker. The arguments are the {@link DurableSystem}, whether it syncs, the servers'
-   * addresses separated by commas, and the directory of the {@link TlsCredentials}. A keeper also
-   * has its address and its directory.
+   * addresses separated by commas, the directory of the {@link TlsCredentials}, and the two numbers
+   * of the {@link TopicSet}. Kaiku also has its settings, and a keeper its key file.
    */
   public static void main(String[] arguments) {
     Logging.initialize();
     int exitCode = ExitCode.OK;
     try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
-      var worker = new DurableWorker(connect(List.of(arguments)));
+      var topics = new TopicSet(Integer.parseInt(arguments[4]), Integer.parseInt(arguments[5]));
+      var worker = new DurableWorker(connect(List.of(arguments), topics), topics);
       respond(JsonFields.event("ready"));
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
         respond(worker.execute(List.of(line.split(" "))));
@@ -61,12 +64,7 @@ public final class DurableWorker {
     System.exit(exitCode);
   }
 
-  /** Returns the file of a keeper's key. */
-  public static Path keyOf(Path keeperDirectory) {
-    return keeperDirectory.resolve("key");
-  }
-
-  private static LogClient connect(List<String> arguments)
+  private static LogClient connect(List<String> arguments, TopicSet topics)
       throws IOException, GeneralSecurityException, InterruptedException {
     List<String> servers = List.of(arguments.get(2).split(","));
     var setup =
@@ -76,27 +74,18 @@ public final class DurableWorker {
             servers.size());
     var credentials = new TlsCredentials(Path.of(arguments.get(3)));
     return switch (setup.system()) {
-      case KAIKU ->
-          new KaikuLog(
-              arguments.size() > 4
-                  ? keeper(arguments.get(4), Path.of(arguments.get(5)))
-                  : EventBus.builder()
-                      .listen(CommandPeer.LOOPBACK)
-                      .seeds(servers.toArray(String[]::new)),
-              servers);
-      case NATS -> new JetStreamLog(setup, servers, credentials);
-      case KAFKA -> new KafkaLog(setup, servers, credentials);
+      case KAIKU, KAIKU_PUBLISHER -> {
+        EventBusBuilder builder = EventBus.builder().config(arguments.get(6));
+        yield new KaikuLog(
+            arguments.size() > 7
+                ? builder.keyFile(Path.of(arguments.get(7)))
+                : builder.listen(CommandPeer.LOOPBACK).seeds(servers.toArray(String[]::new)),
+            topics,
+            servers);
+      }
+      case NATS -> new JetStreamLog(setup, topics, servers, credentials);
+      case KAFKA -> new KafkaLog(setup, topics, servers, credentials);
     };
-  }
-
-  private static EventBusBuilder keeper(String address, Path directory) {
-    return EventBus.builder()
-        .listen(address)
-        .keyFile(keyOf(directory))
-        .keep(LogClient.TOPIC)
-        .config(
-            "kaiku.durable.directory = "
-                + ConfigUtil.quoteString(directory.resolve("events").toString()));
   }
 
   private static void respond(JsonFields response) {
@@ -104,20 +93,29 @@ public final class DurableWorker {
   }
 
   private JsonFields execute(List<String> words) throws Exception {
-    List<Long> numbers = words.stream().skip(1).map(Long::valueOf).toList();
+    List<String> arguments = words.subList(1, words.size());
+    IntToLongFunction number = index -> Long.parseLong(arguments.get(index));
     switch (words.getFirst()) {
+      case "found" -> ((KaikuLog) client).found(arguments);
+      case "declare" -> ((KaikuLog) client).declare();
       case "create" -> {
-        client.createTopic();
-        load = new AcknowledgedLoad(client::publish, Math.toIntExact(numbers.getFirst()));
+        client.createTopics();
+        load =
+            new AcknowledgedLoad(
+                client::publish, topics.count(), Math.toIntExact(number.applyAsLong(0)));
+      }
+      case "open" -> {
+        load().openTopics();
+        return published();
       }
       case "flood" -> {
-        return flood(numbers.get(0), numbers.get(1));
+        return flood(number.applyAsLong(0), number.applyAsLong(1));
       }
       case "pace" -> {
         stopsPacing = false;
         pacing =
             new FutureTask<>(
-                () -> load().pace(Math.toIntExact(numbers.getFirst()), () -> stopsPacing));
+                () -> load().pace(Math.toIntExact(number.applyAsLong(0)), () -> stopsPacing));
         Thread.ofPlatform().daemon().start(pacing);
       }
       case "stop" -> {
@@ -126,24 +124,27 @@ public final class DurableWorker {
         return published().put("eachNanos", latencies);
       }
       case "subscribe" -> {
-        var readBack = new ReadBack(numbers.getFirst());
+        var readBack = new ReadBack(topics.count(), number.applyAsLong(0));
         awaitRead = readBack::await;
         client.subscribe("reader" + ProcessHandle.current().pid(), readBack);
       }
       case "use-keys" -> ((KaikuLog) client).useKeys();
       case "subscribe-by-key" -> {
-        var readBack = new KeyedReadBack(numbers.get(1));
+        var readBack = new KeyedReadBack(number.applyAsLong(1));
         awaitRead = readBack::await;
-        ((KaikuLog) client).subscribe("by-key", Math.toIntExact(numbers.get(0)), readBack);
+        ((KaikuLog) client).subscribe("by-key", Math.toIntExact(number.applyAsLong(0)), readBack);
       }
       case "read" -> {
-        return Objects.requireNonNull(awaitRead).apply(numbers.getFirst());
+        return Objects.requireNonNull(awaitRead).apply(number.applyAsLong(0));
       }
       case "stored" -> {
         return JsonFields.event("stored").put("events", client.storedByAll(load().published()));
       }
       case "bypasses" -> {
         return JsonFields.event("bypasses").put("count", ((KaikuLog) client).bypasses());
+      }
+      case "sent" -> {
+        return JsonFields.event("sent").put("bytes", ((KaikuLog) client).bytesSent());
       }
       case "heap" -> {
         var memory = ManagementFactory.getMemoryMXBean();

@@ -4,6 +4,7 @@ import io.kaiku.lab.bench.bus.NatsConnections;
 import io.kaiku.lab.bench.bus.TlsCredentials;
 import io.nats.client.Connection;
 import io.nats.client.ConsumeOptions;
+import io.nats.client.ConsumerContext;
 import io.nats.client.JetStreamApiException;
 import io.nats.client.JetStreamOptions;
 import io.nats.client.Message;
@@ -17,6 +18,7 @@ import io.nats.client.impl.Headers;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -26,7 +28,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.eclipse.jetty.server.Handler;
 import org.jspecify.annotations.Nullable;
 
-/** A JetStream stream in files. The client connects to the leader, which saves a hop. */
+/** JetStream streams in files. The client connects to the leader of each, which saves a hop. */
 final class JetStreamLog implements LogClient {
   private static final int PULL_EVENTS = 8_192;
 
@@ -39,34 +41,44 @@ final class JetStreamLog implements LogClient {
       JetStreamOptions.builder().requestTimeout(TIMEOUT).build();
 
   private final Setup setup;
-  private final List<String> urls;
-  private final TlsCredentials credentials;
-  private Connection connection;
+  private final TopicSet topics;
+  private final List<String> names;
+  private final List<Connection> servers = new ArrayList<>();
+  private final List<Connection> leaders = new ArrayList<>();
   private long batches;
 
-  /** Connects to the first server. The name of each server is its index. */
-  JetStreamLog(Setup setup, List<String> urls, TlsCredentials credentials)
+  /** Connects to all servers. The name of each is its index. */
+  JetStreamLog(Setup setup, TopicSet topics, List<String> urls, TlsCredentials credentials)
       throws IOException, GeneralSecurityException, InterruptedException {
     this.setup = setup;
-    this.urls = urls;
-    this.credentials = credentials;
-    this.connection = NatsConnections.open(urls.getFirst(), credentials);
+    this.topics = topics;
+    this.names = topics.names();
+    for (String url : urls) {
+      servers.add(NatsConnections.open(url, credentials));
+    }
   }
 
   @Override
-  public void createTopic() throws Exception {
+  public void createTopics() throws IOException, JetStreamApiException {
+    for (String name : names) {
+      leaders.add(createStream(name));
+    }
+  }
+
+  private Connection createStream(String name) throws IOException, JetStreamApiException {
     var config =
         StreamConfiguration.builder()
-            .name(TOPIC)
-            .subjects(TOPIC)
+            .name(name)
+            .subjects(name)
             .storageType(StorageType.File)
             .replicas(setup.copies())
+            .duplicateWindow(Duration.ofSeconds(topics.deduplicationS()))
             .allowAtomicPublish(setup.syncs())
             .build();
     for (int attempt = 1; ; attempt++) {
       try {
-        moveTo(connection.jetStreamManagement().addStream(config).getClusterInfo());
-        return;
+        return leaderOf(
+            servers.getFirst().jetStreamManagement().addStream(config).getClusterInfo());
       } catch (IOException | JetStreamApiException e) {
         if (attempt == MAX_CREATE_ATTEMPTS) {
           throw e;
@@ -76,27 +88,24 @@ final class JetStreamLog implements LogClient {
     }
   }
 
-  private void moveTo(@Nullable ClusterInfo cluster)
-      throws IOException, GeneralSecurityException, InterruptedException {
+  private Connection leaderOf(@Nullable ClusterInfo cluster) {
     String leader = cluster == null ? null : cluster.getLeader();
-    if (leader != null) {
-      connection.close();
-      connection = NatsConnections.open(urls.get(Integer.parseInt(leader)), credentials);
-    }
+    return servers.get(leader == null ? 0 : Integer.parseInt(leader));
   }
 
   /** If the server syncs, the events form an atomic batch, so that they share a sync. */
   @Override
-  public CompletionStage<?> publish(List<byte[]> payloads) {
-    boolean isBatch = setup.syncs() && payloads.size() > 1;
+  public CompletionStage<?> publish(int topic, List<byte[]> payloads) {
+    Connection connection = leaders.get(topic);
+    int last = payloads.size() - 1;
     batches++;
-    for (int i = 1; i < payloads.size(); i++) {
-      connection.publish(TOPIC, isBatch ? batchHeaders(i) : null, payloads.get(i - 1));
+    for (int i = 0; i < last; i++) {
+      connection.publish(names.get(topic), headersOf(payloads, i), payloads.get(i));
     }
-    Headers commit = isBatch ? batchHeaders(payloads.size()).put("Nats-Batch-Commit", "1") : null;
     // JetStream.publishAsync would give up after five seconds.
     return connection
-        .requestWithTimeout(TOPIC, commit, payloads.getLast(), TIMEOUT)
+        .requestWithTimeout(
+            names.get(topic), headersOf(payloads, last), payloads.getLast(), TIMEOUT)
         .thenCompose(JetStreamLog::parseAck);
   }
 
@@ -108,14 +117,28 @@ final class JetStreamLog implements LogClient {
     }
   }
 
-  private Headers batchHeaders(int sequence) {
-    return new Headers()
-        .put("Nats-Batch-Id", Long.toString(batches))
-        .put("Nats-Batch-Sequence", Integer.toString(sequence));
+  private @Nullable Headers headersOf(List<byte[]> payloads, int index) {
+    boolean isBatch = setup.syncs() && payloads.size() > 1;
+    if (!isBatch && !topics.hasIds()) {
+      return null;
+    }
+    var headers = new Headers();
+    if (topics.hasIds()) {
+      headers.put("Nats-Msg-Id", TopicSet.idOf(payloads.get(index)));
+    }
+    if (isBatch) {
+      headers.put("Nats-Batch-Id", Long.toString(batches));
+      headers.put("Nats-Batch-Sequence", Integer.toString(index + 1));
+      if (index == payloads.size() - 1) {
+        headers.put("Nats-Batch-Commit", "1");
+      }
+    }
+    return headers;
   }
 
+  /** All consumers exist before the first one reads, so that their elections are not timed. */
   @Override
-  public void subscribe(String name, Handler handler) throws Exception {
+  public void subscribe(String name, Handler handler) throws IOException, JetStreamApiException {
     var config =
         ConsumerConfiguration.builder()
             .durable(name)
@@ -123,22 +146,30 @@ final class JetStreamLog implements LogClient {
             .maxAckPending(4L * PULL_EVENTS)
             .ackWait(Duration.ofHours(1))
             .build();
-    moveTo(
-        connection
-            .jetStreamManagement(OPTIONS)
-            .addOrUpdateConsumer(TOPIC, config)
-            .getClusterInfo());
+    var management = servers.getFirst().jetStreamManagement(OPTIONS);
+    List<ConsumerContext> consumers = new ArrayList<>();
+    for (String stream : names) {
+      Connection leader = leaderOf(management.addOrUpdateConsumer(stream, config).getClusterInfo());
+      consumers.add(leader.getConsumerContext(stream, name, OPTIONS));
+    }
+    for (int topic = 0; topic < consumers.size(); topic++) {
+      consume(topic, consumers.get(topic), handler);
+    }
+  }
+
+  private void consume(int topic, ConsumerContext consumer, Handler handler)
+      throws IOException, JetStreamApiException {
+    // The pulls of all streams must fit into the heap together.
+    int pull = Math.min(PULL_EVENTS, 4 * PULL_EVENTS / names.size());
     var handled = new AtomicLong();
     var unused =
-        connection
-            .getConsumerContext(TOPIC, name, OPTIONS)
-            .consume(
-                ConsumeOptions.builder().batchSize(PULL_EVENTS).build(),
-                message -> {
-                  handler.on(message.getData(), 0, message.getData().length);
-                  if (handled.incrementAndGet() % ACK_INTERVAL == 0) {
-                    message.ack();
-                  }
-                });
+        consumer.consume(
+            ConsumeOptions.builder().batchSize(pull).build(),
+            message -> {
+              handler.on(topic, message.getData(), 0, message.getData().length);
+              if (handled.incrementAndGet() % ACK_INTERVAL == 0) {
+                message.ack();
+              }
+            });
   }
 }

@@ -1,7 +1,13 @@
 package io.kaiku.lab.bench.durable;
 
-import com.typesafe.config.ConfigUtil;
+import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.durable.actor.CatalogueClient;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.lab.bench.bus.Payload;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
@@ -9,27 +15,62 @@ import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.access.PeerAccess;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
-import java.util.stream.Collectors;
 import org.eclipse.jetty.server.Handler;
 
-/** An event bus with default settings and a durable topic, which it may also keep. */
+/** An event bus with durable topics, which it may also keep. */
 final class KaikuLog implements LogClient {
-  private final DurableTopic<Bytes> topic;
+  private static final long CATALOGUE_TIMEOUT_S = 120;
+
+  private final TopicSet topicSet;
   private final EventBus bus;
   private final List<String> keepers;
+  private List<DurableTopic<Bytes>> topics = List.of();
   private boolean usesKeys;
 
-  /** Starts a bus that connects to the keepers at these addresses. */
-  KaikuLog(EventBusBuilder builder, List<String> keepers) {
-    String manifest =
-        keepers.stream()
-            .map(ConfigUtil::quoteString)
-            .collect(Collectors.joining(", ", "kaiku.durable.topic.keepers = [", "]"));
+  /** Starts a bus whose settings list the keepers at these addresses. */
+  KaikuLog(EventBusBuilder builder, TopicSet topicSet, List<String> keepers) {
+    this.topicSet = topicSet;
     this.keepers = keepers;
-    bus = builder.config(manifest).startBlocking();
-    topic = bus.topic(TOPIC, Codec.bytes()).durable();
+    bus = builder.startBlocking();
+  }
+
+  /** Founds a group whose leader is in this keeper's data centre, which is the first one. */
+  void found(List<String> dataCentres) throws MalformedException {
+    var places = new TreeMap<PeerId, String>();
+    for (int i = 0; i < keepers.size(); i++) {
+      places.put(Multiaddr.parse(keepers.get(i)).peerId().orElseThrow(), dataCentres.get(i));
+    }
+    var plan = new GroupPlan(places, dataCentres.getFirst());
+    CommandFutures.await(
+        catalogue().found(bus.peer().id(), plan, progress -> {}),
+        "founding the group",
+        CATALOGUE_TIMEOUT_S);
+  }
+
+  /** Creates the topics in this keeper's catalogue. */
+  void declare() {
+    for (String name : topicSet.names()) {
+      CommandFutures.await(
+          catalogue().declare(name, catalogue().defaults(name)),
+          "creating " + name,
+          CATALOGUE_TIMEOUT_S);
+    }
+  }
+
+  private CatalogueClient catalogue() {
+    return PeerAccess.durableOf(bus.peer()).module().catalogue();
+  }
+
+  /** Returns the bytes that all open connections have sent. */
+  long bytesSent() {
+    return PeerAccess.runtimeOf(bus.peer()).handle().swarm().peers().stream()
+        .flatMap(peer -> peer.connections().stream())
+        .mapToLong(connection -> connection.stats().bytesOut())
+        .sum();
   }
 
   /** Returns the number of connections to the keepers that do not use the given addresses. */
@@ -48,29 +89,40 @@ final class KaikuLog implements LogClient {
   }
 
   @Override
-  public void createTopic() {}
-
-  @Override
-  public CompletionStage<?> publish(List<byte[]> payloads) {
-    for (byte[] payload : payloads.subList(0, payloads.size() - 1)) {
-      // The bus logs a failure, and the subscriber counts the event as missed.
-      var unused = publishOne(payload);
-    }
-    return publishOne(payloads.getLast());
+  public void createTopics() {
+    topics =
+        topicSet.names().stream().map(name -> bus.topic(name, Codec.bytes()).durable()).toList();
   }
 
-  private CompletionStage<?> publishOne(byte[] payload) {
+  @Override
+  public CompletionStage<?> publish(int topic, List<byte[]> payloads) {
+    for (byte[] payload : payloads.subList(0, payloads.size() - 1)) {
+      // The bus logs a failure, and the subscriber counts the event as missed.
+      var unused = publishOne(topic, payload);
+    }
+    return publishOne(topic, payloads.getLast());
+  }
+
+  private CompletionStage<?> publishOne(int topic, byte[] payload) {
     Meta meta =
         usesKeys ? Meta.key("k" + KeyedReadBack.keyOf(Payload.sequence(payload, 0))) : Meta.none();
-    return topic.publish(Bytes.wrap(payload), meta);
+    return topics
+        .get(topic)
+        .publish(
+            Bytes.wrap(payload),
+            topicSet.hasIds() ? meta.header(TopicSpec.ID_HEADER, TopicSet.idOf(payload)) : meta);
   }
 
   @Override
   public long storedByAll(long acknowledged) {
-    return topic.status().toCompletableFuture().join().keepers().stream()
-        .mapToLong(LogStatus.Keeper::events)
-        .min()
-        .orElseThrow();
+    var statuses = topics.stream().map(DurableTopic::status).toList();
+    return statuses.stream()
+        .mapToLong(status -> leastEvents(status.toCompletableFuture().join()))
+        .sum();
+  }
+
+  private static long leastEvents(LogStatus status) {
+    return status.keepers().stream().mapToLong(LogStatus.Keeper::events).min().orElseThrow();
   }
 
   @Override
@@ -80,14 +132,19 @@ final class KaikuLog implements LogClient {
 
   /** Subscribes with a handler that runs for several keys at a time. */
   void subscribe(String name, int concurrency, Handler handler) {
-    var unused =
-        topic
-            .consumer(name)
-            .concurrency(concurrency)
-            .start(
-                message -> {
-                  Bytes payload = message.value();
-                  handler.on(payload.array(), payload.offset(), payload.size());
-                });
+    createTopics();
+    for (int i = 0; i < topics.size(); i++) {
+      int topic = i;
+      var unused =
+          topics
+              .get(topic)
+              .consumer(name)
+              .concurrency(concurrency)
+              .start(
+                  message -> {
+                    Bytes payload = message.value();
+                    handler.on(topic, payload.array(), payload.offset(), payload.size());
+                  });
+    }
   }
 }

@@ -30,7 +30,7 @@ final class KeyedReadBack implements LogClient.Handler {
   }
 
   @Override
-  public void on(byte[] array, int offset, int size) {
+  public void on(int topic, byte[] array, int offset, int size) {
     long now = System.nanoTime();
     if (firstNanos.get() == 0) {
       firstNanos.compareAndSet(0, now);

@@ -4,26 +4,24 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The connection of a worker process to one ordered, stored topic of the system that is measured.
+ * The connection of a worker process to the ordered, stored topics of the system that is measured.
  */
 interface LogClient {
-  String TOPIC = "bench";
-
-  /** Receives payloads, one at a time for each key. */
+  /** Receives payloads, one at a time for each key of a topic. */
   @FunctionalInterface
   interface Handler {
-    void on(byte[] array, int offset, int size);
+    void on(int topic, byte[] array, int offset, int size);
   }
 
-  /** Creates the topic if the system needs that, and prepares to publish. */
-  void createTopic() throws Exception;
+  /** Creates the topics if the system needs that, and prepares to publish. */
+  void createTopics() throws Exception;
 
   /**
    * Publishes separate events without waiting. The client takes over the arrays.
    *
    * @return a stage that completes when the last event is acknowledged
    */
-  CompletionStage<?> publish(List<byte[]> payloads);
+  CompletionStage<?> publish(int topic, List<byte[]> payloads);
 
   /**
    * Returns how many of the acknowledged events all servers have stored. The rivals get the benefit
@@ -34,7 +32,8 @@ interface LogClient {
   }
 
   /**
-   * Creates a named subscription, whose position the servers store, and reads from the beginning.
+   * Creates a named subscription of each topic, whose position the servers store, and reads from
+   * the beginning.
    */
   void subscribe(String name, Handler handler) throws Exception;
 }

@@ -1,43 +1,49 @@
 package io.kaiku.lab.bench.durable;
 
 import io.kaiku.app.cli.JsonFields;
+import io.kaiku.lab.bench.bus.DeliveryFaults;
 import io.kaiku.lab.bench.bus.Payload;
 import io.kaiku.lab.bench.bus.SequenceChecker;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 
-/** The handler of a subscriber, which checks the sequence and times the first events. */
+/** The handler of a subscriber, which checks each topic's sequence and times the first events. */
 final class ReadBack implements LogClient.Handler {
   private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
   private static final long STALL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(120);
 
-  private final SequenceChecker checker = new SequenceChecker();
+  private final List<SequenceChecker> checkers;
   private final long timedEvents;
 
-  /** The highest sequence number so far. Writing it publishes the other fields. */
+  /** The sum of the topics' highest sequence numbers. */
   private final AtomicLong highest = new AtomicLong();
 
-  private long firstNanos;
-  private long lastNanos;
+  private final CompletableFuture<Long> firstNanos = new CompletableFuture<>();
+  private final CompletableFuture<Long> lastNanos = new CompletableFuture<>();
 
-  ReadBack(long timedEvents) {
+  ReadBack(int topics, long timedEvents) {
+    this.checkers = Stream.generate(SequenceChecker::new).limit(topics).toList();
     this.timedEvents = timedEvents;
   }
 
   @Override
-  public void on(byte[] array, int offset, int size) {
+  public void on(int topic, byte[] array, int offset, int size) {
     if (size != AcknowledgedLoad.EVENT_BYTES) {
       return; // counts as missed
     }
-    long sequence = Payload.sequence(array, offset);
-    if (sequence == 1) {
-      firstNanos = System.nanoTime();
-    } else if (sequence == timedEvents) {
-      lastNanos = System.nanoTime();
+    if (!firstNanos.isDone()) {
+      firstNanos.complete(System.nanoTime());
     }
-    checker.record(sequence);
-    highest.setRelease(checker.next() - 1);
+    SequenceChecker checker = checkers.get(topic);
+    long before = checker.next();
+    checker.record(Payload.sequence(array, offset));
+    if (highest.addAndGet(checker.next() - before) >= timedEvents && !lastNanos.isDone()) {
+      lastNanos.complete(System.nanoTime());
+    }
   }
 
   /**
@@ -46,9 +52,13 @@ final class ReadBack implements LogClient.Handler {
    */
   JsonFields await(long events) {
     awaitCount(highest, events);
-    return checker
-        .faults(events)
-        .addTo(JsonFields.event("read").put("nanos", lastNanos - firstNanos));
+    long nowNanos = System.nanoTime();
+    return checkers.stream()
+        .map(checker -> checker.faults(0))
+        .reduce(new DeliveryFaults(Math.max(0, events - highest.get()), 0, 0), DeliveryFaults::plus)
+        .addTo(
+            JsonFields.event("read")
+                .put("nanos", lastNanos.getNow(nowNanos) - firstNanos.getNow(nowNanos)));
   }
 
   /** Waits until a count has reached a number of events, or has stalled. */

@@ -13,18 +13,19 @@ import org.junit.jupiter.api.Test;
 
 class AcknowledgedLoadTest {
   private static AcknowledgedLoad loadOf(Function<List<byte[]>, CompletionStage<?>> publisher) {
-    return new AcknowledgedLoad(publisher, 2 * AcknowledgedLoad.BURST);
+    return new AcknowledgedLoad(
+        (topic, payloads) -> publisher.apply(payloads), 1, 2 * AcknowledgedLoad.BURST);
   }
 
   @Test
   void aReadBackFindsExactlyTheEventThatWasLost() throws InterruptedException {
-    var readBack = new ReadBack(0);
+    var readBack = new ReadBack(1, 0);
     AcknowledgedLoad load =
         loadOf(
             payloads -> {
               payloads.stream()
                   .filter(payload -> Payload.sequence(payload, 0) != 700)
-                  .forEach(payload -> readBack.on(payload, 0, payload.length));
+                  .forEach(payload -> readBack.on(0, payload, 0, payload.length));
               return CompletableFuture.completedFuture(true);
             });
 
@@ -34,6 +35,29 @@ class AcknowledgedLoadTest {
     assertThat(load.published()).isEqualTo(1_501);
     assertThat(readBack.await(1_501).json())
         .contains("\"missed\":1,\"duplicated\":0,\"reordered\":0");
+  }
+
+  @Test
+  void topicsShareTheWindowAndAreCheckedSeparately() throws InterruptedException {
+    var readBack = new ReadBack(4, 0);
+    int[] events = new int[4];
+    var load =
+        new AcknowledgedLoad(
+            (topic, payloads) -> {
+              events[topic] += payloads.size();
+              (topic == 2 ? payloads.reversed() : payloads)
+                  .forEach(payload -> readBack.on(topic, payload, 0, payload.length));
+              return CompletableFuture.completedFuture(true);
+            },
+            4,
+            512);
+
+    load.openTopics();
+    load.flood(512, () -> false);
+
+    assertThat(events).containsOnly(129);
+    assertThat(readBack.await(516).json())
+        .contains("\"missed\":0,\"duplicated\":0,\"reordered\":127");
   }
 
   @Test
