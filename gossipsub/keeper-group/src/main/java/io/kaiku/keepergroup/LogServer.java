@@ -299,7 +299,9 @@ final class LogServer implements LogStateMachine.Observer {
       submitOnce(changesLeader, () -> transferTo(null));
     }
     // Ratis has no callback for the loss of a leader.
-    onRoleChanged();
+    if (division.getInfo().getLeaderId() == null) {
+      onRoleChanged();
+    }
     purge();
   }
 
