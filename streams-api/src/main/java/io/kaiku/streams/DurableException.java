@@ -70,7 +70,8 @@ public non-sealed class DurableException extends KaikuException.Unanswered {
 
   /**
    * The event was sent, but too few keepers have acknowledged it. It may still be stored and
-   * delivered, so publishing it again can make a second event.
+   * delivered, so publishing it again can make a second event, unless the topic deduplicates it by
+   * its ID.
    */
   public static final class OutcomeUnknown extends DurableException {
     private static final long serialVersionUID = 1;
@@ -83,6 +84,29 @@ public non-sealed class DurableException extends KaikuException.Unanswered {
           "if you publish it again, give both copies one ID by which consumers can recognize the"
               + " second",
           false);
+    }
+  }
+
+  /** The topic to be changed does not exist. */
+  public static final class NoTopic extends DurableException {
+    private static final long serialVersionUID = 1;
+
+    /** Creates the exception for a topic. */
+    public NoTopic(String topic) {
+      super("the topic " + topic + " does not exist", "check its name, or declare it first");
+    }
+  }
+
+  /**
+   * A request to the catalogue of topics cannot be carried out. Unlike after an outage, repeating
+   * it does not help.
+   */
+  public static final class Refused extends DurableException {
+    private static final long serialVersionUID = 1;
+
+    /** Creates the exception, and states whether the cause is that this peer is not a manager. */
+    public Refused(String problem, String remedy, boolean isDenied) {
+      super(problem, remedy, isDenied);
     }
   }
 

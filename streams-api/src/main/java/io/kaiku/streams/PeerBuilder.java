@@ -3,6 +3,7 @@ package io.kaiku.streams;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.kademlia.core.Validator;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -43,6 +44,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.jspecify.annotations.Nullable;
 
@@ -68,6 +70,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PeerBuilder {
   private final BuilderConfig config = new BuilderConfig();
+  private final List<String> keptOrdered = new ArrayList<>();
+  private List<String> kept = List.of();
   private Config overrides = ConfigFactory.empty();
   private @Nullable Supplier<Identity> identity;
   private @Nullable List<Multiaddr> listen;
@@ -120,10 +124,33 @@ public final class PeerBuilder {
   /**
    * Makes this peer a keeper of durable topics: it stores their events in its {@linkplain
    * #dataFolder data directory}. Unless {@code kaiku.durable} lists several keepers, it must be the
-   * only one.
+   * only one. The topics are ordered by publisher, unless {@code kaiku.durable.topic.order} says
+   * otherwise; prefer {@link #keepOrdered} for new topics.
    */
   public PeerBuilder keep(String... topics) {
-    return set("kaiku.durable.keep", Arrays.asList(topics));
+    kept = List.of(topics);
+    return setKeptTopics();
+  }
+
+  /**
+   * Makes this peer a keeper of durable topics that have one order across all publishers: of these,
+   * and of those that are created at run time. A topic that the store already has keeps its order
+   * until it is converted. This method can be combined with {@link #keep}, and each call adds
+   * topics.
+   */
+  public PeerBuilder keepOrdered(String... topics) {
+    for (String topic : topics) {
+      keptOrdered.add(topic);
+      set(ConfigUtil.joinPath("kaiku", "durable", "topics", topic, "order"), "topic");
+    }
+    set("kaiku.durable.catalogue.enabled", true);
+    return topics.length == 0 ? this : setKeptTopics();
+  }
+
+  private PeerBuilder setKeptTopics() {
+    return set(
+        "kaiku.durable.keep",
+        Stream.concat(kept.stream(), keptOrdered.stream()).distinct().toList());
   }
 
   /**

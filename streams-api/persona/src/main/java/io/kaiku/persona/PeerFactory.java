@@ -26,7 +26,7 @@ record PeerFactory(
       """
       kaiku {
         node { name = "", data-folder = "" }
-        durable.keep = []
+        durable { keep = [], catalogue.enabled = off }
         identify.share-addresses = off
         peers { enabled = off, data-centre = "" }
         mdns.enabled = off

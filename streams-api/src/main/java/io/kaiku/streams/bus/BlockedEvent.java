@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailedEvent;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import java.time.Instant;
@@ -22,11 +23,20 @@ public final class BlockedEvent {
   }
 
   /**
-   * Returns its {@link Message#from}, {@link Message#epoch} and {@link Message#sequence}, separated
-   * by slashes.
+   * Returns the text by which it is skipped. That is its {@link #offset}, or if it has none, its
+   * {@link Message#from}, {@link Message#epoch} and {@link Message#sequence}, separated by slashes.
    */
   public String id() {
-    return failure.event().toString();
+    return offset() == 0 ? place().toString() : Long.toString(offset());
+  }
+
+  /** Returns its {@link Message#offset}. */
+  public long offset() {
+    return place().offset();
+  }
+
+  EventRef place() {
+    return failure.event();
   }
 
   /** Returns up to 256 bytes of its key. */

@@ -5,6 +5,7 @@ import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
@@ -14,7 +15,9 @@ import io.kaiku.streams.codec.CodecException;
 import io.kaiku.streams.internal.ContentTypes;
 import io.kaiku.streams.internal.jdbc.EventIdentity;
 import java.time.Instant;
+import java.util.Objects;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An event that a subscription has given up, because its handler kept failing or its codec could
@@ -26,6 +29,7 @@ import java.util.function.Function;
 public final class DeadLetter {
   private final DeadLetterRecord letter;
   private final Batch.Entry event;
+  private volatile @Nullable EventRef ownPlace;
 
   /** What has become of a dead letter; see {@link DurableTopic#retryDeadLetters}. */
   public enum State {
@@ -75,13 +79,21 @@ public final class DeadLetter {
     };
   }
 
-  /** Returns the request to retry this dead letter, which is stored at some place. */
-  FailureState.Retry retryAt(EventRef place) {
+  /**
+   * Records where the dead letter itself is stored, which its codec cannot know, before it is
+   * delivered.
+   */
+  void setOwnPlace(EventRef place) {
+    ownPlace = place;
+  }
+
+  /** Returns the request to retry this dead letter. */
+  FailureState.Retry retry() {
+    String key = EventAttributes.decode(letter.event().attributes()).key();
     return new FailureState.Retry(
-        place,
-        new EventRef(letter.stream(), letter.number()),
-        BucketOffsets.bucketOf(
-            EventAttributes.decode(letter.event().attributes()).key(), letter.number()),
+        Objects.requireNonNull(ownPlace),
+        letter.place(),
+        BucketOffsets.bucketOf(key, letter.place().number()),
         letter.timeMs());
   }
 
@@ -109,17 +121,31 @@ public final class DeadLetter {
    * Returns the key, the subject and the headers of the event, with which it can be published
    * again. If the event has no {@link JdbcPositions#ID_HEADER}, that is added unless the limits
    * leave no room, so that the subscriptions that have applied the event recognize the copy.
+   *
+   * <p>It also has the header {@code kaiku-republished}, with which an ordered topic does not skip
+   * the copy as a duplicate. If an event of such a topic has no room for that header, it loses its
+   * ID instead.
    */
   public Meta meta() {
-    Meta given = Meta.of(EventAttributes.decode(event.attributes()));
-    String id = EventIdentity.positionOf(letter.stream(), letter.number());
-    int added = Meta.none().header(EventIdentity.HEADER, id).encoded().size();
+    Meta meta = Meta.of(EventAttributes.decode(event.attributes()));
+    if (meta.eventId().isEmpty()) {
+      meta =
+          addIfRoom(
+              meta,
+              TopicSpec.ID_HEADER,
+              EventIdentity.positionOf(letter.stream(), letter.number()));
+    }
+    meta = addIfRoom(meta, TopicSpec.REPUBLISHED_HEADER, "true");
+    return offset() == 0 || meta.deduplicationId().isEmpty() ? meta : meta.eventId("");
+  }
+
+  private Meta addIfRoom(Meta meta, String header, String value) {
+    int size = meta.encoded().size() + Meta.none().header(header, value).encoded().size();
     boolean fits =
-        given.headers().size() < Meta.MAX_HEADERS
-            && given.encoded().size() + added <= EventAttributes.MAX_BYTES
-            && event.size() + added <= Manifest.MAX_EVENT_BYTES;
-    boolean hasId = !given.headers().getOrDefault(EventIdentity.HEADER, "").isEmpty();
-    return hasId || !fits ? given : given.header(EventIdentity.HEADER, id);
+        meta.headers().size() < Meta.MAX_HEADERS
+            && size <= EventAttributes.MAX_BYTES
+            && size + event.payload().size() <= Manifest.MAX_EVENT_BYTES;
+    return fits ? meta.header(header, value) : meta;
   }
 
   /** Returns the peer ID of the event's publisher. */
@@ -135,6 +161,11 @@ public final class DeadLetter {
   /** Returns the event's {@link Message#sequence}. */
   public long sequence() {
     return letter.number();
+  }
+
+  /** Returns the event's {@link Message#offset}. */
+  public long offset() {
+    return letter.place().offset();
   }
 
   /** Returns the timestamp of the event. */

@@ -4,7 +4,6 @@ import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.SubscriptionClient;
 import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.SubscriptionMember;
-import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.kernel.queue.Task;
 import io.kaiku.node.consumer.HandlerRunner;
@@ -247,12 +246,7 @@ public final class DurableConsumerBuilder<T> {
   private SubscriptionMember.Options memberOptions(
       ConsumerOptions fixed, QueuePolicy policy, String role) {
     return new SubscriptionMember.Options(
-        name,
-        EventLog.checkSubjects(fixed.subjects()),
-        fixed::matches,
-        StartPoint.atTime(start.timeMs),
-        policy,
-        role);
+        name, EventLog.checkSubjects(fixed.subjects()), fixed::matches, start.point, policy, role);
   }
 
   private DurableConsumer join(

@@ -5,6 +5,8 @@ import io.kaiku.durable.actor.DurableSettings;
 import io.kaiku.durable.actor.TopicPublisher;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Receipt;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.actor.BatchPublisher;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -33,15 +35,27 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  *
  * <p>An acknowledged event reaches every named subscription at least once, also one whose consumers
- * were down, as long as the topic's retention keeps it. The events of one publisher with the same
- * key are handled in order. Those of different publishers, or from before and after a restart, are
- * merged by timestamp; a failure can reorder them. Live subscribers of the topic receive each event
- * once it is stored.
+ * were down, as long as the topic's retention keeps it. Live subscribers of the topic receive each
+ * event once it is stored, in the order of its publisher. The order of the stored events is a
+ * property of the topic:
+ *
+ * <ul>
+ *   <li>In an <em>ordered topic</em>, one keeper leads and gives each event an {@linkplain
+ *       Message#offset offset}. If an event was acknowledged before another with the same key was
+ *       published, it is handled first, whichever processes have published them. Events are
+ *       {@linkplain Meta#eventId(String) deduplicated by ID}. Publishing needs a majority of the
+ *       keepers.
+ *   <li>A topic that is <em>ordered by publisher</em> has no leader. The events of one publisher
+ *       with the same key are handled in order. Those of different publishers, or from before and
+ *       after a restart, are merged by timestamp, and can be handled in another order than they
+ *       were published in.
+ * </ul>
  *
  * <p>This class is thread-safe, and only {@link #publish} blocks.
  *
  * @param <T> the event type
- * @see EventBusBuilder#keep
+ * @see EventBusBuilder#keepOrdered
+ * @see TopicCatalogue
  */
 public final class DurableTopic<T> extends EventLog<T> {
   private final EventTopic<T> live;
@@ -177,7 +191,7 @@ public final class DurableTopic<T> extends EventLog<T> {
   }
 
   private CompletionStage<Stored> publish(T event, Meta meta, long maxBlockMs) {
-    return publish(() -> entryOf(event, meta), this::publisher, maxBlockMs);
+    return publish(() -> entryOf(event, meta), this::publisher, maxBlockMs, meta);
   }
 
   private TopicPublisher publisher() {
@@ -191,8 +205,11 @@ public final class DurableTopic<T> extends EventLog<T> {
 
   /** Publishes an event. A failure to create it, or its publisher, fails the stage. */
   CompletionStage<Stored> publish(
-      Supplier<Batch.Entry> event, Supplier<TopicPublisher> destination, long maxBlockMs) {
-    var result = new Result();
+      Supplier<Batch.Entry> event,
+      Supplier<TopicPublisher> destination,
+      long maxBlockMs,
+      Meta meta) {
+    var result = new Result(meta.hasCopiedId());
     try {
       Batch.Entry entry = event.get();
       destination.get().publish(entry, maxBlockMs, result);
@@ -229,10 +246,35 @@ public final class DurableTopic<T> extends EventLog<T> {
     return typed.size() <= Manifest.MAX_EVENT_BYTES ? typed : given;
   }
 
+  private void warnOfCopiedId() {
+    runtime
+        .tools()
+        .log()
+        .warn(
+            "durable.copied-id",
+            peer.id(),
+            () ->
+                "topic "
+                    + name()
+                    + " skips an event as a duplicate, and its "
+                    + TopicSpec.ID_HEADER
+                    + " may have been copied with the headers of another event; set or clear the ID"
+                    + " with Meta.eventId");
+  }
+
   private final class Result extends IsolatedFuture<Stored> implements TopicPublisher.Outcome {
+    private final boolean hasCopiedId;
+
+    Result(boolean hasCopiedId) {
+      this.hasCopiedId = hasCopiedId;
+    }
+
     @Override
-    public void onStored(Batch batch, int index) {
-      succeed(new Stored(batch, index));
+    public void onStored(Batch batch, int index, Receipt receipt) {
+      if (hasCopiedId && receipt.isDuplicate(index)) {
+        warnOfCopiedId();
+      }
+      succeed(new Stored(batch, index, receipt));
     }
 
     @Override

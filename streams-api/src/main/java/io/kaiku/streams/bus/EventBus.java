@@ -100,13 +100,18 @@ public final class EventBus implements AutoCloseable {
 
   /**
    * Returns a postbox, which stores messages for peers that are offline. Some peer must {@linkplain
-   * EventBusBuilder#keep keep} the topic {@code <name>.postbox}. Keep the result, because it caches
-   * the keys of recipients.
+   * EventBusBuilder#keepOrdered keep} the topic {@code <name>.postbox}. Keep the result, because it
+   * caches the keys of recipients.
    *
    * @throws io.kaiku.streams.KaikuException.TopicRefused if the name is too long
    */
   public <T> Postbox<T> postbox(String name, Codec<T> codec) {
     return new Postbox<>(this, name, codec);
+  }
+
+  /** Returns the entry point for creating, changing and deleting durable topics at run time. */
+  public TopicCatalogue catalogue() {
+    return new TopicCatalogue(peer);
   }
 
   /** Returns the entry point for RPC from Java interfaces, and for the address book. */
@@ -125,7 +130,7 @@ public final class EventBus implements AutoCloseable {
   /**
    * Returns the names of the {@linkplain #isDurable durable} topics that this service keeps, has
    * settings for or uses, in their natural order. The network may have more, because keepers
-   * announce only a hash of each name.
+   * announce only a hash of each name; {@link TopicCatalogue#list} returns all ordered topics.
    */
   public List<String> durableTopics() {
     return Stream.concat(

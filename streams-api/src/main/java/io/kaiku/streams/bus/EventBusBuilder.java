@@ -99,10 +99,22 @@ public final class EventBusBuilder {
   /**
    * Makes this service a keeper of {@linkplain DurableTopic durable topics}: it stores their events
    * in its {@linkplain #dataFolder data directory}. Unless {@code kaiku.durable} lists several
-   * keepers, it must be the only one.
+   * keepers, it must be the only one. The topics are ordered by publisher, unless {@code
+   * kaiku.durable.topic.order} says otherwise; prefer {@link #keepOrdered} for new topics.
    */
   public EventBusBuilder keep(String... topics) {
     peer.keep(topics);
+    return this;
+  }
+
+  /**
+   * Makes this service a keeper of {@linkplain DurableTopic ordered topics}: of these, and of those
+   * that are {@linkplain TopicCatalogue created at run time}. It stores their events in its
+   * {@linkplain #dataFolder data directory}. A topic that the store already has keeps its order
+   * until it is converted. This method can be combined with {@link #keep}.
+   */
+  public EventBusBuilder keepOrdered(String... topics) {
+    peer.keepOrdered(topics);
     return this;
   }
 

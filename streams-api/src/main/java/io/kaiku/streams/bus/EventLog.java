@@ -150,7 +150,7 @@ public class EventLog<T> {
       List<String> subjects,
       Start start) {
     var request =
-        new SubscriptionChange.Request(kind, checkName(subscription), subjects, start.timeMs);
+        new SubscriptionChange.Request(kind, checkName(subscription), subjects, start.point);
     return call(
         verb + " the subscription " + subscription,
         () -> runtime.module().change(name, request).thenApply(definition -> Done.getInstance()));

@@ -21,12 +21,13 @@ import org.apache.pekko.stream.javadsl.Source;
  * orders.replay(Start.at(yesterday)).forEach(message -> index(message.value()));
  * }</pre>
  *
- * <p>The events of each publisher are in order, and those of different publishers are merged by
- * their timestamps. A replay completes after the events that were stored when it began, and
- * possibly some later ones. It fails with a {@link io.kaiku.streams.DurableException} if no keeper
- * responds for ten seconds at its start, or if its next event is unavailable for a minute. If the
- * unreachable keepers could have acknowledged events on their own, it delivers what the others hold
- * and then fails.
+ * <p>The events of an ordered topic arrive in the order of their offsets. In other topics, the
+ * events of each publisher are in order, and those of different publishers are merged by their
+ * timestamps. A replay completes after the events that were stored when it began, and possibly some
+ * later ones. It fails with a {@link io.kaiku.streams.DurableException} if no keeper responds for
+ * ten seconds at its start, or if its next event is unavailable for a minute. If the unreachable
+ * keepers could have acknowledged events on their own, it delivers what the others hold and then
+ * fails.
  *
  * @param <T> the event type
  */
@@ -130,6 +131,6 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
 
   private ReplayReader<T> open() {
     return new ReplayReader<>(
-        log, log.runtime.module().replay(log.name(), start.timeMs, follows), options, onUnreadable);
+        log, log.runtime.module().replay(log.name(), start.point, follows), options, onUnreadable);
   }
 }

@@ -6,17 +6,22 @@ import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.durable.core.rpc.InterventionState;
+import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.streams.KaikuException;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** Translates the requests to skip events and to retry dead letters, and their results. */
 final class Interventions {
+  private static final String SKIPPING = "skipping an event";
+  private static final Pattern OFFSET = Pattern.compile("[1-9][0-9]{0,17}");
+
   private final EventLog<?> log;
 
   Interventions(EventLog<?> log) {
@@ -24,20 +29,50 @@ final class Interventions {
   }
 
   CompletionStage<Boolean> skip(String subscription, String event) {
-    var request = new Intervention.Request(subscription, true, parse(log.name(), event), List.of());
-    return log.call(
-        "skipping an event",
-        () ->
-            send(request)
-                .thenApply(
-                    states -> {
-                      if (states.contains(InterventionState.NO_SUBSCRIPTION)) {
-                        throw new DurableFailure(
-                            DurableFailure.Kind.NOT_FOUND,
-                            "the subscription " + subscription + " does not exist");
-                      }
-                      return states.contains(InterventionState.PENDING);
-                    }));
+    if (OFFSET.matcher(event.strip()).matches()) {
+      long offset = Long.parseLong(event.strip());
+      return log.call(
+          SKIPPING, () -> log.status().thenCompose(status -> skipAt(status, subscription, offset)));
+    }
+    EventRef place = parse(log.name(), event);
+    return log.call(SKIPPING, () -> skipAt(subscription, place));
+  }
+
+  /** An offset does not name its stream, so the place comes from the status. */
+  private CompletionStage<Boolean> skipAt(LogStatus status, String subscription, long offset) {
+    if (status.keepers().stream().noneMatch(LogStatus.Keeper::reported)) {
+      throw log.unavailable(
+          SKIPPING, "no keeper has reported its status: " + status.keepers(), false);
+    }
+    if (!status.ordered()) {
+      throw invalidId(Refusal.NO_OFFSETS.text());
+    }
+    return status.subscriptions().stream()
+        .filter(each -> each.name().equals(subscription))
+        .findFirst()
+        .orElseThrow(() -> notFound(subscription))
+        .blocked()
+        .stream()
+        .filter(blocked -> blocked.offset() == offset)
+        .findFirst()
+        .map(blocked -> skipAt(subscription, blocked.place()))
+        .orElseGet(() -> CompletableFuture.completedFuture(false));
+  }
+
+  private CompletionStage<Boolean> skipAt(String subscription, EventRef place) {
+    return send(new Intervention.Request(subscription, true, place, List.of()))
+        .thenApply(
+            states -> {
+              if (states.contains(InterventionState.NO_SUBSCRIPTION)) {
+                throw notFound(subscription);
+              }
+              return states.contains(InterventionState.PENDING);
+            });
+  }
+
+  private static DurableFailure notFound(String subscription) {
+    return new DurableFailure(
+        DurableFailure.Kind.NOT_FOUND, "the subscription " + subscription + " does not exist");
   }
 
   /** Retries dead letters, one subscription after the other, or only reads their states. */
@@ -78,21 +113,22 @@ final class Interventions {
           "a message of " + letter.topic() + " is no dead letter of topic " + log.name(),
           "pass it to its own topic");
     }
-    return letter
-        .value()
-        .retryAt(
-            parse(letter.topic(), letter.from() + "/" + letter.epoch() + "/" + letter.sequence()));
+    return letter.value().retry();
   }
 
   private static EventRef parse(String topic, String event) {
     try {
       return EventRef.parse(topic, event);
     } catch (MalformedException | IllegalArgumentException e) {
-      throw new KaikuException.Misconfigured(
-          "event",
-          "the ID of the event is invalid: " + e.getMessage(),
-          "copy it from the status of the subscription");
+      throw invalidId(String.valueOf(e.getMessage()));
     }
+  }
+
+  private static KaikuException invalidId(String cause) {
+    return new KaikuException.Misconfigured(
+        "event",
+        "the ID of the event is invalid: " + cause,
+        "copy it from the status of the subscription");
   }
 
   private static DeadLetter.State stateOf(InterventionState state) {

@@ -24,11 +24,13 @@ import javax.sql.DataSource;
  * connection.commit();
  * }</pre>
  *
- * <p>Each event is published at least once. All its copies have the same {@link
- * JdbcPositions#ID_HEADER}, so a consumer with {@link JdbcPositions} applies one of them.
+ * <p>Each event is published at least once. All its copies have the same {@linkplain
+ * Meta#eventId(String) ID}. An ordered topic therefore delivers only the first of those within its
+ * deduplication window, and a consumer with {@link JdbcPositions} applies only one in any case.
  *
  * <p>The events of a key are published in the order in which their transactions have committed. A
- * trigger ensures that, and {@link #open} logs a warning if it may not create the trigger.
+ * trigger ensures that, and {@link #open} logs a warning if it may not create the trigger. In an
+ * ordered topic, they are also handled in that order after another relay has taken over.
  *
  * @param <T> the event type
  */
@@ -70,7 +72,7 @@ public final class JdbcOutbox<T> {
           "pass the connection that makes the change, with auto-commit off");
     }
     String id = UUID.randomUUID().toString();
-    Batch.Entry entry = topic.entryOf(event, meta.header(JdbcPositions.ID_HEADER, id));
+    Batch.Entry entry = topic.entryOf(event, meta.eventId(id));
     EventAttributes attributes = EventAttributes.decode(entry.attributes());
     if ((attributes.key() + attributes.subject() + attributes.headers()).contains("\0")) {
       throw new KaikuException.PublishRefused(

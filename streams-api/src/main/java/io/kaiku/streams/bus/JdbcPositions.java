@@ -30,6 +30,8 @@ public final class JdbcPositions {
    * The header by which copies of an event are recognized. Of the events of a topic with the same
    * value, a subscription applies one. A {@link JdbcOutbox} sets it, and so can a publisher that
    * repeats an event after {@link io.kaiku.streams.DurableException.OutcomeUnknown}.
+   *
+   * @see Meta#eventId(String)
    */
   public static final String ID_HEADER = EventIdentity.HEADER;
 

@@ -20,12 +20,16 @@ import org.jspecify.annotations.Nullable;
 public final class LogStatus {
   private final String topic;
   private final Manifest manifest;
+  private final @Nullable PeerId leader;
+  private final long lastOffset;
   private final List<Keeper> keepers;
   private final List<Subscription> subscriptions;
 
   LogStatus(String topic, Inspection.Reports result) {
     this.topic = topic;
     this.manifest = result.manifest();
+    this.leader = result.leader();
+    this.lastOffset = result.lastOffset();
     this.keepers =
         Stream.concat(manifest.keepers().keySet().stream(), manifest.retired().stream())
             .map(
@@ -54,6 +58,29 @@ public final class LogStatus {
   /** Returns the name of the topic. */
   public String topic() {
     return topic;
+  }
+
+  /**
+   * Returns whether it is an {@linkplain DurableTopic ordered topic}, and not ordered by publisher.
+   */
+  public boolean ordered() {
+    return manifest.isOrdered();
+  }
+
+  /**
+   * Returns the peer ID of the keeper that orders new events. There is none while no majority of
+   * the keepers has elected one, or if the topic is ordered by publisher.
+   */
+  public Optional<String> leader() {
+    return Optional.ofNullable(leader).map(PeerId::toString);
+  }
+
+  /**
+   * Returns the highest {@linkplain Stored#offset offset} so far, or 0 if there is none. It is 0 in
+   * a postbox, where each recipient has its own offsets.
+   */
+  public long lastOffset() {
+    return lastOffset;
   }
 
   /** Returns the version of the topic's manifest. */
@@ -206,7 +233,10 @@ public final class LogStatus {
       return status.bytes();
     }
 
-    /** Returns the number of streams, of which each start of a publisher makes one. */
+    /**
+     * Returns the number of streams. Each start of a publisher makes one, unless the topic is
+     * {@linkplain LogStatus#ordered ordered}.
+     */
     public int streams() {
       return status.streams();
     }

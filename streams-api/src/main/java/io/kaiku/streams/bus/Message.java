@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.bytes.Bytes;
 import java.time.Instant;
 import java.util.Locale;
@@ -46,6 +47,14 @@ public interface Message<T> {
     return Optional.ofNullable(headers().get(name.toLowerCase(Locale.ROOT)));
   }
 
+  /**
+   * Returns the {@linkplain Meta#eventId(String) ID that its publisher has given it}, or an empty
+   * string.
+   */
+  default String eventId() {
+    return headers().getOrDefault(TopicSpec.ID_HEADER, "");
+  }
+
   /** Returns the CloudEvents attributes, if the headers have all required ones. */
   default Optional<CloudEventAttributes> cloudEvent() {
     return CloudEventAttributes.from(headers());
@@ -68,8 +77,20 @@ public interface Message<T> {
   long sequence();
 
   /**
+   * Returns the position of a stored event in an {@linkplain DurableTopic ordered topic}, from 1.
+   * Offsets rise in the topic's order, but can have gaps. It is 0 for a live event, and for one
+   * that was stored while its topic was ordered by publisher.
+   *
+   * @see Start#atOffset
+   */
+  default long offset() {
+    return 0;
+  }
+
+  /**
    * Returns when the event was sent, if it is ordered. That is the publisher's time for a live
-   * event, and its estimate of the keepers' time for a stored one.
+   * event, and its estimate of the keepers' time for a stored one. An event with an {@link #offset}
+   * has the time at which the keepers accepted it.
    */
   Optional<Instant> publishedAt();
 

@@ -1,9 +1,11 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.Headers;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -26,16 +28,18 @@ public final class Meta {
   /** The most headers of an event. */
   public static final int MAX_HEADERS = EventAttributes.MAX_HEADERS;
 
-  private static final Meta NONE = new Meta(EventAttributes.NONE, false);
+  private static final Meta NONE = new Meta(EventAttributes.NONE, false, false);
 
   private final EventAttributes attributes;
   private final Bytes encoded;
   private final boolean traced;
+  private final boolean hasCopiedId;
 
-  private Meta(EventAttributes attributes, boolean traced) {
+  private Meta(EventAttributes attributes, boolean traced, boolean hasCopiedId) {
     this.attributes = attributes;
     this.encoded = attributes.encode();
     this.traced = traced;
+    this.hasCopiedId = hasCopiedId;
     if (encoded.size() > EventAttributes.MAX_BYTES) {
       throw new KaikuException.Misconfigured(
           "header",
@@ -66,7 +70,7 @@ public final class Meta {
           "the key has " + bytes + " bytes, but the limit is " + EventAttributes.MAX_KEY_BYTES,
           "use a shorter key");
     }
-    return new Meta(new EventAttributes(key, "", Map.of()), false);
+    return new Meta(new EventAttributes(key, "", Map.of()), false, false);
   }
 
   /**
@@ -78,7 +82,8 @@ public final class Meta {
    */
   public Meta subject(String subject) {
     SubjectPattern.checkSubject(subject);
-    return new Meta(new EventAttributes(attributes.key(), subject, attributes.headers()), traced);
+    return new Meta(
+        new EventAttributes(attributes.key(), subject, attributes.headers()), traced, hasCopiedId);
   }
 
   /**
@@ -88,13 +93,43 @@ public final class Meta {
    * @param name an HTTP field name of up to 128 characters; it is converted to lower case
    */
   public Meta header(String name, String value) {
-    return headers(Map.of(name, value));
+    return withHeaders(
+        Headers.merge(headers(), Map.of(name, value)),
+        hasCopiedId && !name.equalsIgnoreCase(TopicSpec.ID_HEADER));
   }
 
-  /** Returns a copy with several {@linkplain #header headers}. */
+  /**
+   * Returns a copy with several {@linkplain #header headers}. Those of a received message include
+   * its ID, so call {@link #eventId(String)} afterwards if the new event is not a copy of that
+   * message.
+   */
   public Meta headers(Map<String, String> headers) {
-    Map<String, String> all = Headers.merge(attributes.headers(), headers);
-    return new Meta(new EventAttributes(attributes.key(), attributes.subject(), all), traced);
+    return withHeaders(
+        Headers.merge(headers(), headers), hasCopiedId || headers.containsKey(TopicSpec.ID_HEADER));
+  }
+
+  /**
+   * Returns a copy with an ID for the event, in the header {@code kaiku-event-id}. Of the events
+   * with one ID that an {@linkplain DurableTopic ordered topic} receives within its {@linkplain
+   * TopicDefinition#withDeduplicationWindow deduplication window}, from any publishers, its
+   * consumers and replays receive only the first. A publish whose outcome is unknown can thus be
+   * repeated. In any durable topic, {@link JdbcPositions} applies only one of them.
+   *
+   * <p>This method also removes the {@linkplain DeadLetter#meta exemption of a dead letter}.
+   *
+   * @param id unique within the topic, such as {@code order-42-cancelled}; empty for none
+   * @see Stored#duplicate
+   */
+  public Meta eventId(String id) {
+    Map<String, String> others = new LinkedHashMap<>(headers());
+    others.remove(TopicSpec.ID_HEADER);
+    others.remove(TopicSpec.REPUBLISHED_HEADER);
+    return withHeaders(
+        Headers.merge(others, id.isEmpty() ? Map.of() : Map.of(TopicSpec.ID_HEADER, id)), false);
+  }
+
+  private Meta withHeaders(Map<String, String> all, boolean isIdCopied) {
+    return new Meta(new EventAttributes(key(), subject(), all), traced, isIdCopied);
   }
 
   /** Returns a copy with the attributes of a CloudEvent, as headers. */
@@ -107,7 +142,7 @@ public final class Meta {
    * Overlay.events()} while the overlay is being watched. The events of one batch share a trace.
    */
   public Meta traced() {
-    return new Meta(attributes, true);
+    return new Meta(attributes, true, hasCopiedId);
   }
 
   /** Returns the key; empty if there is none. */
@@ -120,6 +155,11 @@ public final class Meta {
     return attributes.subject();
   }
 
+  /** Returns the {@linkplain #eventId(String) ID of the event}; empty if there is none. */
+  public String eventId() {
+    return headers().getOrDefault(TopicSpec.ID_HEADER, "");
+  }
+
   /** Returns the headers, whose names are in lower case. */
   public Map<String, String> headers() {
     return attributes.headers();
@@ -127,11 +167,21 @@ public final class Meta {
 
   /** Returns the metadata of a received event. */
   static Meta of(EventAttributes attributes) {
-    return new Meta(attributes, false);
+    return new Meta(attributes, false, false);
   }
 
   Bytes encoded() {
     return encoded;
+  }
+
+  /** Returns the ID by which keepers recognize a duplicate, or an empty string. */
+  String deduplicationId() {
+    return headers().containsKey(TopicSpec.REPUBLISHED_HEADER) ? "" : eventId();
+  }
+
+  /** Returns whether the ID came in a map of headers, and so may be that of another event. */
+  boolean hasCopiedId() {
+    return hasCopiedId;
   }
 
   boolean isTraced() {

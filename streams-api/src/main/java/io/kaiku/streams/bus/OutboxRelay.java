@@ -51,7 +51,8 @@ public final class OutboxRelay implements AutoCloseable {
 
   private CompletableFuture<Stored> publish(OutboxTable.Row row) {
     try {
-      Meta meta = Meta.key(row.key()).headers(row.headers());
+      Meta copied = Meta.key(row.key()).headers(row.headers());
+      Meta meta = copied.eventId(copied.eventId()); // The ID is the row's own.
       return topic
           .publishInTurn(
               row.payload(), row.subject().isEmpty() ? meta : meta.subject(row.subject()))

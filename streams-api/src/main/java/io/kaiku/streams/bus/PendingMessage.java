@@ -106,6 +106,11 @@ record PendingMessage<T, J extends Job<J>>(
   }
 
   @Override
+  public long offset() {
+    return message.offset();
+  }
+
+  @Override
   public Optional<Instant> publishedAt() {
     return message.publishedAt();
   }

@@ -77,14 +77,16 @@ public final class Postbox<T> {
 
   /**
    * Sends a message like {@link #send(String, Object)}, with a key, a subject or headers, which are
-   * encrypted too.
+   * encrypted too. An ordered postbox deduplicates the messages from this peer to one recipient by
+   * their {@linkplain Meta#eventId(String) ID}, of which the keepers see only a keyed hash.
    */
   public CompletionStage<Stored> send(String recipient, T message, Meta meta) {
     PeerId to = resolve(recipient);
     return log.publish(
-        () -> seal(to, plain.encode(message, meta)),
+        () -> seal(to, plain.encode(message, meta), meta.deduplicationId()),
         () -> log.runtime.module().publisher(log.name(), to, log.runtime.pubSub()),
-        log.runtime.config().maxBlockMs());
+        log.runtime.config().maxBlockMs(),
+        meta);
   }
 
   /**
@@ -146,7 +148,7 @@ public final class Postbox<T> {
   }
 
   /** The visible key is that of the sender, so that its messages are handled in order. */
-  private Batch.Entry seal(PeerId recipient, Batch.Entry message) {
+  private Batch.Entry seal(PeerId recipient, Batch.Entry message, String eventId) {
     if (message.size() > Mailbox.MAX_MESSAGE_BYTES) {
       throw new KaikuException.PublishRefused(
           log.name(),
@@ -156,9 +158,10 @@ public final class Postbox<T> {
               + Mailbox.MAX_MESSAGE_BYTES
               + ": split it");
     }
+    String visibleId = eventId.isEmpty() ? "" : cipher.blind(recipient, eventId);
     try {
       return new Batch.Entry(
-          Meta.key(log.peer.id().toString()).encoded(),
+          Meta.key(log.peer.id().toString()).eventId(visibleId).encoded(),
           cipher.seal(recipient, keyOf(recipient), message, log.runtime.tools().random()));
     } catch (MalformedException e) {
       throw new DurableException.NotStored(
@@ -216,6 +219,7 @@ public final class Postbox<T> {
         EventAttributes.decode(message.attributes()),
         opened,
         Bytes.EMPTY,
+        sealed.offset(),
         sealed.turn());
   }
 

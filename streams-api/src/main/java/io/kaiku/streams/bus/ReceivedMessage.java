@@ -22,6 +22,7 @@ record ReceivedMessage<T>(
     EventAttributes attributes,
     @Nullable OrderedEvent position,
     Bytes plainId,
+    long offset,
     @Nullable Turn turn)
     implements Message<T> {
 
@@ -32,8 +33,8 @@ record ReceivedMessage<T>(
   static <T> Message<T> of(
       Event<T> event, EventAttributes attributes, Element source, @Nullable Turn turn) {
     return source instanceof Element.Plain plain
-        ? new ReceivedMessage<>(event, attributes, null, plain.id(), turn)
-        : new ReceivedMessage<>(event, attributes, (OrderedEvent) source, Bytes.EMPTY, turn);
+        ? new ReceivedMessage<>(event, attributes, null, plain.id(), 0, turn)
+        : new ReceivedMessage<>(event, attributes, (OrderedEvent) source, Bytes.EMPTY, 0, turn);
   }
 
   @Override
@@ -126,6 +127,7 @@ record ReceivedMessage<T>(
         + from()
         + ", sequence="
         + sequence()
+        + (offset == 0 ? "" : ", offset=" + offset)
         + ", key="
         + key()
         + ", subject="

@@ -3,6 +3,7 @@ package io.kaiku.streams.bus;
 import io.kaiku.durable.actor.TopicReplay;
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.StoredEvent;
+import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -69,7 +70,7 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
         index = fromIndex;
       }
       case Replay.Missed(StreamId stream, long first, long last) ->
-          reportMissed(stream, last - first + 1);
+          reportMissed(new EventRef(stream, last), last - first + 1);
       case Replay.Failed(String cause, boolean isDenied) ->
           throw log.unavailable("a replay", cause, isDenied);
       case Replay.Completed() -> {
@@ -85,7 +86,7 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
     while (message == null && batch != null && index < batch.count()) {
       int at = index++;
       EventAttributes attributes = EventAttributes.decode(batch.entry(at).attributes());
-      if (options.matches(attributes.subject())) {
+      if (!batch.isDuplicate(at) && options.matches(attributes.subject())) {
         message =
             decoder.decode(
                 StoredEvent.of(StoredEvent.Origin.of(batch), batch, at),
@@ -97,17 +98,19 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
     return message;
   }
 
-  private void reportMissed(StreamId stream, long count) {
+  private void reportMissed(EventRef last, long count) {
     long total = missedLog.record(count, log.runtime.tools().clock().nowMs());
     if (total > 0) {
       LOG.atWarn()
           .addKeyValue("topic", log.name())
           .log(
               "a replay of topic {} omits {} events, because they have expired or no keeper has a"
-                  + " copy; latest publisher: {}",
+                  + " copy; latest {}",
               log.name(),
               total,
-              stream.author());
+              last.offset() == 0
+                  ? "publisher: " + last.stream().author()
+                  : "offset: " + last.offset());
     }
     decoder.onMissed(count);
     options.onMissed().accept(count);

@@ -1,18 +1,24 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.rpc.StartPoint;
+import io.kaiku.streams.KaikuException;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /** Where a subscription or a replay begins. Immutable. */
 public final class Start {
-  private static final Start BEGINNING = new Start(SubscriptionChange.BEGINNING);
-  private static final Start NOW = new Start(SubscriptionChange.NOW);
+  private static final Start BEGINNING = atMillis(SubscriptionChange.BEGINNING);
+  private static final Start NOW = atMillis(SubscriptionChange.NOW);
 
-  final long timeMs;
+  final StartPoint point;
 
-  private Start(long timeMs) {
-    this.timeMs = timeMs;
+  private Start(StartPoint point) {
+    this.point = point;
+  }
+
+  private static Start atMillis(long timeMs) {
+    return new Start(StartPoint.atTime(timeMs));
   }
 
   /** Returns the start before the oldest event that is kept. */
@@ -33,24 +39,46 @@ public final class Start {
     if (time.isBefore(Instant.EPOCH)) {
       return BEGINNING;
     }
-    return time.isBefore(Instant.ofEpochMilli(NOW.timeMs)) ? new Start(time.toEpochMilli()) : NOW;
+    return time.isBefore(Instant.ofEpochMilli(SubscriptionChange.NOW))
+        ? atMillis(time.toEpochMilli())
+        : NOW;
+  }
+
+  /**
+   * Returns the start before the event with an {@linkplain Message#offset offset}. It can be at
+   * most one more than the topic's last offset. The keepers refuse a higher one, and any offset in
+   * a topic that is ordered by publisher.
+   *
+   * @throws KaikuException.Misconfigured if the offset is less than 1
+   */
+  public static Start atOffset(long offset) {
+    if (offset < 1) {
+      throw new KaikuException.Misconfigured(
+          "offset",
+          "the offset is " + offset + ", but offsets begin at 1",
+          "start at the beginning or at a time if the event has no offset");
+    }
+    return new Start(StartPoint.atOffset(offset));
   }
 
   @Override
   public boolean equals(@Nullable Object other) {
-    return other instanceof Start that && timeMs == that.timeMs;
+    return other instanceof Start that && point.equals(that.point);
   }
 
   @Override
   public int hashCode() {
-    return Long.hashCode(timeMs);
+    return point.hashCode();
   }
 
   @Override
   public String toString() {
+    if (point.offset() > 0) {
+      return "offset " + point.offset();
+    }
     if (equals(BEGINNING)) {
       return "beginning";
     }
-    return equals(NOW) ? "now" : Instant.ofEpochMilli(timeMs).toString();
+    return equals(NOW) ? "now" : Instant.ofEpochMilli(point.timeMs()).toString();
   }
 }

@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.bytes.Bytes;
 import java.time.Instant;
@@ -12,11 +13,15 @@ public final class Stored {
   private final Bytes epoch;
   private final long sequence;
   private final long timeMs;
+  private final long offset;
+  private final boolean duplicate;
 
-  Stored(Batch batch, int index) {
+  Stored(Batch batch, int index, Receipt receipt) {
     this.epoch = batch.stream().epoch();
     this.sequence = batch.first() + index;
-    this.timeMs = batch.header().timeMs();
+    this.timeMs = receipt.timeMs();
+    this.offset = receipt.offsetOf(index);
+    this.duplicate = receipt.isDuplicate(index);
   }
 
   /** Returns what consumers see as {@link Message#epoch}. */
@@ -29,6 +34,23 @@ public final class Stored {
     return sequence;
   }
 
+  /**
+   * Returns what consumers see as {@link Message#offset}, or 0 if the topic is ordered by
+   * publisher. A {@link #duplicate} has an offset of its own, which is higher than that of the
+   * first copy.
+   */
+  public long offset() {
+    return offset;
+  }
+
+  /**
+   * Returns whether the topic already had an event with the same {@linkplain Meta#eventId(String)
+   * ID}. Consumers and replays then receive only that earlier event.
+   */
+  public boolean duplicate() {
+    return duplicate;
+  }
+
   /** Returns the timestamp of the event, by the keepers' clocks. */
   public Instant publishedAt() {
     return Instant.ofEpochMilli(timeMs);
@@ -36,6 +58,9 @@ public final class Stored {
 
   @Override
   public String toString() {
+    if (offset > 0) {
+      return (duplicate ? "skipped as a duplicate" : "stored") + " at offset " + offset;
+    }
     return "stored as event " + sequence + " of epoch " + epoch();
   }
 }

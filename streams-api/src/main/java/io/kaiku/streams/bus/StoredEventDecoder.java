@@ -17,6 +17,7 @@ final class StoredEventDecoder<T> {
   private final TopicLists lists;
   private StoredEvent.@Nullable Origin batch;
   private OrderedEvent.@Nullable Origin origin;
+  private long firstOffset;
   private boolean isAdmitted;
 
   StoredEventDecoder(EventDecoder<T> decoder, TopicLists lists) {
@@ -41,6 +42,7 @@ final class StoredEventDecoder<T> {
     StoredEvent.Origin from = event.origin();
     if (origin == null || !from.equals(batch)) {
       batch = from;
+      firstOffset = from.place().offset();
       isAdmitted = lists.admitsAuthor(from.stream().topic(), from.stream().author());
       origin =
           new OrderedEvent.Origin(
@@ -60,7 +62,12 @@ final class StoredEventDecoder<T> {
       onUnreadable.accept(unreadable);
       return null;
     }
-    return new ReceivedMessage<>((Event<T>) delivery, attributes, position, Bytes.EMPTY, turn);
+    var decoded = (Event<T>) delivery;
+    if (decoded.value() instanceof DeadLetter letter) {
+      letter.setOwnPlace(event.ref());
+    }
+    long offset = firstOffset == 0 ? 0 : firstOffset + event.index();
+    return new ReceivedMessage<>(decoded, attributes, position, Bytes.EMPTY, offset, turn);
   }
 
   private Delivery<T> rejected(StreamId stream, Bytes payload) {

@@ -25,30 +25,37 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Checks where the access lists of a durable topic come from, and which peers enforce them. */
 @ResourceLock(CapturedLog.LOCK)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class DurableAccessTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private final MemoryBuses buses = new MemoryBuses();
   private static final Codec<Integer> CODEC = Codec.json(Integer.class);
   private static final String FORWARDING = "durable.topic.forward-live = on\n";
 
   @TempDir private Path directory;
 
   @AfterAll
-  static void close() {
-    BUSES.close();
+  void close() {
+    buses.close();
   }
 
   @AfterEach
   void stop() {
-    BUSES.stopAll();
+    buses.stopAll();
   }
 
   private EventBus keeper(String settings, EventBus... neighbours) {
-    return BUSES.start("eu", Orders.keptIn(directory) + settings, neighbours);
+    return buses.start("eu", Orders.keptIn(directory) + order() + settings, neighbours);
+  }
+
+  /** Returns the settings for the order of the topic. */
+  String order() {
+    return "";
   }
 
   private static Set<PeerId> ids(EventBus... buses) {
@@ -81,7 +88,7 @@ class DurableAccessTest {
 
   @Test
   void listsInCodeOutlastARestartOfTheKeeperUntilOtherRulesReplaceThem() {
-    EventBus outsider = BUSES.start("eu", "");
+    EventBus outsider = buses.start("eu", "");
     EventBus before = keeper("", outsider);
     Poll.done(open(before, only(before)).publish(1));
     assertExcluded(outsider);
@@ -101,7 +108,7 @@ class DurableAccessTest {
     EventBus keeper = keeper("");
     List<Integer> seen = new CopyOnWriteArrayList<>();
     var following =
-        Orders.of(BUSES.start("eu", "", keeper))
+        Orders.of(buses.start("eu", "", keeper))
             .replay(Start.beginning())
             .following()
             .forEach(message -> seen.add(message.value()));
@@ -116,7 +123,7 @@ class DurableAccessTest {
 
   @Test
   void aListInTheSettingsLeavesTheOtherListInCodeInEffect() {
-    EventBus writer = BUSES.start("eu", "");
+    EventBus writer = buses.start("eu", "");
     EventBus keeper = keeper(list("streams.topics.orders.publishers", writer), writer);
     var unused = open(keeper, only(keeper));
 
@@ -132,9 +139,9 @@ class DurableAccessTest {
   @Tag("system")
   void aRestrictedTopicAcceptsOnlyAKeeperThatAListOrTheSettingNames() {
     EventBus keeper = keeper("");
-    EventBus wary = BUSES.start("eu", "", keeper);
-    EventBus naming = BUSES.start("eu", "", keeper);
-    EventBus configured = BUSES.start("eu", list("durable.topics.orders.keepers", keeper), keeper);
+    EventBus wary = buses.start("eu", "", keeper);
+    EventBus naming = buses.start("eu", "", keeper);
+    EventBus configured = buses.start("eu", list("durable.topics.orders.keepers", keeper), keeper);
 
     var refused = open(wary, TopicRules.signed().withPublishers(ids(wary))).publish(1);
     var unread = Orders.of(wary).replay(Start.beginning()).forEach(message -> {});
@@ -152,7 +159,7 @@ class DurableAccessTest {
   @Test
   void aRunningPublisherLeavesAKeeperThatItsNewListsDoNotName() {
     EventBus keeper = keeper("");
-    EventBus shop = BUSES.start("eu", "", keeper);
+    EventBus shop = buses.start("eu", "", keeper);
     Orders.publish(shop, 1, 1);
 
     assertThat(Orders.failureOf(open(shop, only(shop)).publish(2)))
@@ -163,7 +170,7 @@ class DurableAccessTest {
   @Test
   void aPublisherWithholdsRestrictedEventsFromAKeeperThatLetsEveryPeerRead() {
     EventBus keeper = keeper("");
-    EventBus shop = BUSES.start("eu", "", keeper);
+    EventBus shop = buses.start("eu", "", keeper);
     DurableTopic<Integer> orders = open(shop, only(shop, keeper));
 
     assertThat(Orders.failureOf(orders.publish(1)))
@@ -180,7 +187,7 @@ class DurableAccessTest {
   @Test
   void readersReportTheEventsOfAnAuthorThatWasNeverListed() {
     EventBus keeper = keeper("");
-    EventBus outsider = BUSES.start("eu", "", keeper);
+    EventBus outsider = buses.start("eu", "", keeper);
     Orders.publish(outsider, 1, 1);
     DurableTopic<Integer> orders = open(keeper, only(keeper));
     Poll.done(orders.publish(2));
@@ -206,8 +213,8 @@ class DurableAccessTest {
 
   @Test
   void theHistoryOfARemovedPublisherStaysReadable() {
-    EventBus retired = BUSES.start("eu", "");
-    EventBus reader = BUSES.start("eu", "");
+    EventBus retired = buses.start("eu", "");
+    EventBus reader = buses.start("eu", "");
     EventBus keeper = keeper(list("streams.topics.orders.publishers", retired), retired);
     Orders.publish(retired, 1, 1);
     for (int restart = 0; restart < 2; restart++) {
@@ -221,17 +228,17 @@ class DurableAccessTest {
   }
 
   /** Starts a bus that no peer can dial. */
-  private static EventBus behind(EventBus keeper) {
+  private EventBus behind(EventBus keeper) {
     EventBusBuilder builder =
         EventBus.builder().listen().seeds(keeper.peer().addresses().getFirst().toString());
-    builder.peer().system(BUSES.system());
+    builder.peer().system(buses.system());
     return builder.startBlocking();
   }
 
   @Test
   void aKeeperWithOtherReadersAndOneThatMayNotForwardAreReported() {
-    EventBus shop = BUSES.start("eu", "");
-    EventBus outsider = BUSES.start("eu", "");
+    EventBus shop = buses.start("eu", "");
+    EventBus outsider = buses.start("eu", "");
     try (var log = new CapturedLog()) {
       EventBus keeper =
           keeper(FORWARDING + list("streams.topics.orders.subscribers", shop, outsider), shop);
@@ -289,8 +296,8 @@ class DurableAccessTest {
   void keepersDoNotKeepEachOtherInTheLiveTopic() {
     EventBus first = keeper(FORWARDING);
     EventBus second =
-        BUSES.start("eu", Orders.keptIn(directory.resolve("second")) + FORWARDING, first);
-    var joined = BUSES.start("eu", "", first, second).peer().topic("orders").join();
+        buses.start("eu", Orders.keptIn(directory.resolve("second")) + FORWARDING, first);
+    var joined = buses.start("eu", "", first, second).peer().topic("orders").join();
     List<Topic> topics = List.of(first.peer().topic("orders"), second.peer().topic("orders"));
     topics.forEach(topic -> Poll.done(topic.ready(2, Duration.ofMinutes(1))));
     Poll.until(
@@ -308,7 +315,7 @@ class DurableAccessTest {
     Poll.done(open(before, only(before)).publish(1));
     Poll.done(before.stop());
     EventBus keeper = keeper(FORWARDING + "durable.keep = [orders, news]");
-    EventBus screen = BUSES.start("eu", "", keeper);
+    EventBus screen = buses.start("eu", "", keeper);
 
     var unused = screen.peer().topic("orders").join();
     unused = screen.peer().topic("news").join();

@@ -351,7 +351,8 @@ class DurableConsumerTest {
         orders.publish(
             () -> new Batch.Entry(Bytes.wrap(attributes), Bytes.utf8("not a number")),
             () -> orders.runtime.module().publisher("orders", orders.runtime.pubSub()),
-            -1));
+            -1,
+            Meta.none()));
 
     bill(keeper);
 

@@ -53,7 +53,15 @@ abstract class JdbcFixture {
   }
 
   EventBus keeperIn(String name) {
-    return buses.start("eu", Orders.keptIn(directory.resolve(name)));
+    return buses.start("eu", keptIn(name));
+  }
+
+  String keptIn(String name) {
+    return Orders.keptIn(directory.resolve(name)) + (isOrdered() ? Orders.ORDERED : "");
+  }
+
+  boolean isOrdered() {
+    return false;
   }
 
   /** Starts a consumer that gives up an event after one failure. */

@@ -32,11 +32,11 @@ class JdbcOutboxTest extends JdbcFixture {
     outbox = outboxOf(keeper);
   }
 
-  private JdbcOutbox<Integer> outboxOf(EventBus bus) throws SQLException {
+  JdbcOutbox<Integer> outboxOf(EventBus bus) throws SQLException {
     return JdbcOutbox.open(database.pool(), Orders.of(bus));
   }
 
-  private Connection begin() throws SQLException {
+  Connection begin() throws SQLException {
     Connection connection = database.direct().getConnection();
     connection.setAutoCommit(false);
     return connection;
@@ -51,7 +51,7 @@ class JdbcOutboxTest extends JdbcFixture {
     }
   }
 
-  private void awaitRows(int count) {
+  void awaitRows(int count) {
     Poll.until(count + " rows are left", () -> database.count("kaiku_outbox") == count);
   }
 
@@ -112,13 +112,13 @@ class JdbcOutboxTest extends JdbcFixture {
 
     awaitRows(0);
 
-    assertThat(Orders.replay(keeper)).containsExactly(1, 1, 2);
+    assertThat(Orders.replay(keeper)).isEqualTo(isOrdered() ? List.of(1, 2) : List.of(1, 1, 2));
     consume(keeper, BOOK);
     awaitCaughtUp(keeper);
     assertThat(database.ledger()).containsExactly(1, 2);
   }
 
-  private void killActiveRelay() {
+  void killActiveRelay() {
     database.execute(
         "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity"
             + " WHERE application_name = current_schema() AND "
@@ -181,12 +181,7 @@ class JdbcOutboxTest extends JdbcFixture {
       store.direct().setSocketTimeout(600);
       String url = ConfigUtil.quoteString(store.direct().getUrl());
       EventBus slow =
-          buses.start(
-              "eu",
-              Orders.keptIn(directory.resolve("slow"))
-                  + "durable.jdbc { user = kaiku, url = "
-                  + url
-                  + " }");
+          buses.start("eu", keptIn("slow") + "durable.jdbc { user = kaiku, url = " + url + " }");
       outbox = outboxOf(slow);
       outbox.startRelay();
       commit("one", 1);
@@ -199,7 +194,8 @@ class JdbcOutboxTest extends JdbcFixture {
       TestDatabase.execute(blocker, "ROLLBACK");
 
       awaitRows(0);
-      assertThat(Orders.replay(slow)).containsExactly(1, 2, 2, 3);
+      assertThat(Orders.replay(slow))
+          .isEqualTo(isOrdered() ? List.of(1, 2, 3) : List.of(1, 2, 2, 3));
       consume(slow, BOOK);
       awaitCaughtUp(slow);
       assertThat(database.ledger()).containsExactly(1, 2, 3);

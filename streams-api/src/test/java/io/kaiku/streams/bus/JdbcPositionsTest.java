@@ -39,7 +39,7 @@ class JdbcPositionsTest extends JdbcFixture {
     keeper = keeperIn("keeper");
   }
 
-  private void publishWithOneKey(int... numbers) {
+  void publishWithOneKey(int... numbers) {
     for (int number : numbers) {
       Poll.done(Orders.of(keeper).publish(number, Meta.key("one")));
     }
@@ -48,6 +48,7 @@ class JdbcPositionsTest extends JdbcFixture {
   @Test
   @ResourceLock(CapturedLog.LOCK)
   void anIdThatIsPassedOnToAnotherEventIsReported() {
+    keeper = buses.start("eu", keptIn("forgetful") + "durable.topic.deduplication-window = 0");
     Meta meta = Meta.key("one").header(JdbcPositions.ID_HEADER, "reused");
     Poll.done(Orders.of(keeper).publish(1, meta));
     Poll.done(Orders.of(keeper).publish(2, meta));

@@ -14,6 +14,9 @@ import java.util.stream.IntStream;
 
 /** The durable topic of the tests, whose events are numbers. */
 final class Orders {
+  /** The settings that make the topics of a new keeper ordered. */
+  static final String ORDERED = "durable.topic.order = topic\n";
+
   private Orders() {}
 
   static DurableTopic<Integer> of(EventBus bus) {
@@ -44,6 +47,12 @@ final class Orders {
     List<T> values = new ArrayList<>();
     Poll.done(replay.forEach(message -> values.add(message.value())));
     return values;
+  }
+
+  static <T> List<Message<T>> messagesOf(EventLog<T> log) {
+    List<Message<T>> messages = new ArrayList<>();
+    Poll.done(log.replay(Start.beginning()).forEach(messages::add));
+    return messages;
   }
 
   static List<Integer> replay(EventBus bus) {

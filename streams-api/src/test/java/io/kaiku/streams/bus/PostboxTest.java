@@ -24,31 +24,39 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class PostboxTest {
-  private static final MemoryBuses BUSES = new MemoryBuses();
+  private final MemoryBuses buses = new MemoryBuses();
 
   @TempDir private Path directory;
   private EventBus keeper;
 
   @AfterAll
-  static void close() {
-    BUSES.close();
+  void close() {
+    buses.close();
   }
 
   @BeforeEach
   void startKeeper() {
     keeper =
-        BUSES.start(
+        buses.start(
             "eu",
             homeOf("keeper")
-                + "durable { keep = [notes.postbox], topic.max-events-per-publisher = 200 }");
+                + "durable { keep = [notes.postbox], topic.max-events-per-publisher = 200 }\n"
+                + order());
+  }
+
+  /** Returns the settings for the order of the topic. */
+  String order() {
+    return "";
   }
 
   @AfterEach
   void stop() {
-    BUSES.stopAll();
+    buses.stopAll();
   }
 
   private String homeOf(String name) {
@@ -58,7 +66,7 @@ class PostboxTest {
   }
 
   private EventBus start(String name) {
-    return BUSES.start("eu", homeOf(name), keeper);
+    return buses.start("eu", homeOf(name), keeper);
   }
 
   private static Postbox<String> notes(EventBus bus) {
@@ -154,7 +162,7 @@ class PostboxTest {
             .source()
             .map(Message::value)
             .take(2)
-            .runWith(Sink.seq(), BUSES.system());
+            .runWith(Sink.seq(), buses.system());
     assertThat(Poll.done(letters))
         .satisfiesExactlyInAnyOrder(
             copy -> assertThat(copy.reason()).startsWith("it cannot be decrypted"),

@@ -34,7 +34,7 @@ public final class MemoryBuses implements AutoCloseable {
   public void stopAll() {
     // Consumers need their keepers for a last commit.
     started.stream()
-        .filter(bus -> PeerAccess.durableOf(bus.peer()).module().keptTopics().isEmpty())
+        .filter(bus -> !PeerAccess.durableOf(bus.peer()).module().isKeeper())
         .map(EventBus::stop)
         .toList()
         .forEach(Poll::done);

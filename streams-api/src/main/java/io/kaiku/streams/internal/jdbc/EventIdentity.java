@@ -3,6 +3,7 @@ package io.kaiku.streams.internal.jdbc;
 import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 
@@ -15,7 +16,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
  */
 public record EventIdentity(String id, String position, long publishedMs, int payloadHash) {
   /** The header that holds the ID. An event without it has its position as its ID. */
-  public static final String HEADER = "kaiku-event-id";
+  public static final String HEADER = TopicSpec.ID_HEADER;
 
   /** Creates the identity of an event whose payload is not compared. */
   public EventIdentity(String id, String position, long publishedMs) {

@@ -7,6 +7,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.crypto.HpkeKeyPair;
+import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.record.SignedEnvelope;
@@ -21,6 +22,8 @@ import java.util.random.RandomGenerator;
  */
 public final class MailboxCipher {
   private static final String DOMAIN = "kaiku-postbox-key";
+  private static final String ID_DOMAIN = "kaiku-postbox-event-id";
+  private static final int BLINDED_BYTES = 16;
   private static final Bytes KEY_TYPE = Bytes.utf8("hpke/x25519-sha256-chacha20poly1305");
 
   private final Identity identity;
@@ -72,6 +75,21 @@ public final class MailboxCipher {
     Bytes attributes = message.slice(start, start + (int) length);
     EventAttributes.check(attributes);
     return new Batch.Entry(attributes, message.slice(start + (int) length));
+  }
+
+  /**
+   * Returns a keyed hash of an event ID, by which keepers recognize the copies of a message from
+   * this peer to a recipient without learning the ID.
+   */
+  public String blind(PeerId recipient, String eventId) {
+    Bytes input =
+        Bytes.utf8(ID_DOMAIN)
+            .concat(
+                Varint.delimited(identity.encoded()),
+                Varint.delimited(info),
+                Varint.delimited(recipient.bytes()),
+                Varint.delimited(Bytes.utf8(eventId)));
+    return Sha256.of(input).slice(0, BLINDED_BYTES).hex();
   }
 
   private static Bytes parties(PeerId sender, PeerId recipient) {

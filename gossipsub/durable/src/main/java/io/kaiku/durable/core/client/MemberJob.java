@@ -86,6 +86,8 @@ public final class MemberJob extends Job<MemberJob> {
         ? missed()
             + " events from "
             + (ref().offset() == 0 ? stream.author() : "offset " + ref().offset())
-        : "the event " + ref() + (key().isEmpty() ? "" : " with the key " + key());
+        : "the event "
+            + (ref().offset() == 0 ? ref() : "at offset " + ref().offset())
+            + (key().isEmpty() ? "" : " with the key " + key());
   }
 }

@@ -85,10 +85,10 @@ public final class KeptBatch {
         PREFIX.concat(ProtoBytes.encodeDelimited(wire.build()), batch.message().encoded()));
   }
 
-  /** Decodes either form. It does not verify the signature. */
-  public static KeptBatch decode(Bytes encoded) throws MalformedException {
+  /** Returns the encoded batch within either form, without decoding it. */
+  public static Bytes signedPartOf(Bytes encoded) throws MalformedException {
     if (encoded.isEmpty() || encoded.at(0) != 0) {
-      return of(GossipMessage.decodeBatch(encoded).batch());
+      return encoded;
     }
     if (!encoded.startsWith(PREFIX)) {
       throw new MalformedException("a record has the format of a later release");
@@ -98,12 +98,24 @@ public final class KeptBatch {
     if (size > rest.size()) {
       throw new MalformedException("the header of a record extends beyond its end");
     }
+    return rest.slice((int) size);
+  }
+
+  /** Decodes either form. It does not verify the signature. */
+  public static KeptBatch decode(Bytes encoded) throws MalformedException {
+    Bytes signed = signedPartOf(encoded);
+    int headerEnd = encoded.size() - signed.size();
+    if (headerEnd == 0) {
+      return of(GossipMessage.decodeBatch(signed).batch());
+    }
+    int headerStart = headerEnd - (int) Varint.get(encoded, PREFIX.size());
     Wire.RecordHeader wire =
-        EnvelopeLimits.RECORD_HEADER.parse(rest.slice(0, (int) size), Wire.RecordHeader.parser());
+        EnvelopeLimits.RECORD_HEADER.parse(
+            encoded.slice(headerStart, headerEnd), Wire.RecordHeader.parser());
     if (wire.getBodyKind() != 0) {
       throw new MalformedException("a record has events of a kind that a later release has added");
     }
-    Batch batch = GossipMessage.decodeBatch(rest.slice((int) size)).batch();
+    Batch batch = GossipMessage.decodeBatch(signed).batch();
     StreamId stream = new ValueDecoder(batch.stream().topic()).stream(wire.getStream());
     LogStream fields = LogStream.of(stream);
     if (fields == null

@@ -1,0 +1,228 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.actor.CatalogueClient;
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.flow.ApiFutures;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import org.apache.pekko.Done;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates, changes and deletes {@linkplain DurableTopic ordered topics} while their keepers run. It
+ * is obtained from {@link EventBus#catalogue}.
+ *
+ * <pre>{@code
+ * bus.catalogue().declare(TopicDefinition.of("orders")).toCompletableFuture().join();
+ * bus.catalogue().change("orders", topic -> topic.withMaxAge(Duration.ofDays(30)));
+ * }</pre>
+ *
+ * <p>Some peer must be a {@linkplain EventBusBuilder#keepOrdered keeper of ordered topics}. Only
+ * the peers that its setting {@code kaiku.durable.catalogue.managers} admits can create, change and
+ * delete topics. Other peers can read the catalogue, but see at most themselves in each access
+ * list. A topic that the settings of its keepers name is changed and removed there.
+ *
+ * <p>This class is thread-safe, and no method blocks. A stage fails with {@link
+ * DurableException.Refused} if the request cannot be carried out. It fails with a plain {@link
+ * DurableException} after ten seconds without a keeper or a leader; the request may then have taken
+ * effect, and can be repeated.
+ */
+public final class TopicCatalogue {
+  private static final Logger LOG = LoggerFactory.getLogger(TopicCatalogue.class);
+
+  private final Peer peer;
+  private final CatalogueClient client;
+
+  TopicCatalogue(Peer peer) {
+    this.peer = peer;
+    this.client = PeerAccess.durableOf(peer).module().catalogue();
+  }
+
+  /**
+   * Creates a topic unless it exists. Every replica of a service can call this at each start, and
+   * only the call that creates the topic needs a manager.
+   *
+   * <p>It never changes an existing topic, so a restart or a rollback of an old release cannot
+   * shorten the retention or undo a change of access. It logs a warning if a stated property
+   * differs, or if the topic is ordered by publisher. To apply a definition, call {@code
+   * change(name, topic -> definition)}.
+   *
+   * @return a stage that completes when the topic can be used. It fails with {@link
+   *     DurableException.Refused} if the definition has an access list that the existing topic
+   *     lacks altogether.
+   */
+  public CompletionStage<Done> declare(TopicDefinition definition) {
+    String name = definition.name();
+    PeerAccess.assumedNamesOf(peer).checkTopic(name);
+    return call(
+            "declaring the topic " + name,
+            name,
+            () -> client.declare(name, definition.applyTo(client.defaults(name))))
+        .thenApply(
+            entry -> {
+              entry.ifPresentOrElse(
+                  found -> compare(definition, definitionOf(found)),
+                  () -> acceptUnordered(definition));
+              return Done.getInstance();
+            });
+  }
+
+  /**
+   * Changes a topic atomically. A shorter retention deletes the events beyond it.
+   *
+   * @param change returns the new definition for the current one. The properties that its result
+   *     does not state stay as they are. It must not block, and is called again if another change
+   *     has come first.
+   * @return the new definition. The stage fails with {@link DurableException.NoTopic} if the topic
+   *     does not exist.
+   */
+  public CompletionStage<TopicDefinition> change(
+      String name, UnaryOperator<TopicDefinition> change) {
+    TopicDefinition.checkName(name);
+    Objects.requireNonNull(change, "change");
+    return call(
+        "changing the topic " + name,
+        name,
+        () ->
+            client
+                .change(name, spec -> changed(name, spec, change))
+                .thenApply(TopicCatalogue::definitionOf));
+  }
+
+  /**
+   * Deletes a topic with its events, subscriptions and dead letters. A later topic with the same
+   * name inherits none of them.
+   *
+   * @return whether the topic has existed
+   */
+  public CompletionStage<Boolean> delete(String name) {
+    TopicDefinition.checkName(name);
+    return call("deleting the topic " + name, name, () -> client.delete(name));
+  }
+
+  /**
+   * Returns the definition of a topic, if the topic exists. The stage fails with {@link
+   * DurableException.Refused} if it is ordered by publisher.
+   */
+  public CompletionStage<Optional<TopicDefinition>> find(String name) {
+    TopicDefinition.checkName(name);
+    return call("finding the topic " + name, name, () -> client.find(name))
+        .thenApply(entry -> Optional.of(definitionOf(entry.orElseThrow(() -> unordered(name)))))
+        .exceptionallyCompose(
+            failure ->
+                ApiFutures.cause(failure) instanceof DurableException.NoTopic
+                    ? CompletableFuture.completedFuture(Optional.empty())
+                    : CompletableFuture.failedFuture(failure));
+  }
+
+  /** Returns the ordered topics of all known keepers, sorted by name. */
+  public CompletionStage<List<TopicDefinition>> list() {
+    return call("listing the topics", "", client::list)
+        .thenApply(entries -> entries.stream().map(TopicCatalogue::definitionOf).toList());
+  }
+
+  private static TopicDefinition definitionOf(TopicEntry entry) {
+    return TopicDefinition.from(entry.name(), entry.spec());
+  }
+
+  private static TopicSpec changed(
+      String name, TopicSpec current, UnaryOperator<TopicDefinition> change) {
+    TopicDefinition wanted = change.apply(TopicDefinition.from(name, current));
+    if (!wanted.name().equals(name)) {
+      throw new KaikuException.Misconfigured(
+          "change",
+          "the topic " + name + " cannot be renamed to " + wanted.name(),
+          "return a definition with the same name");
+    }
+    return wanted.applyTo(current);
+  }
+
+  /** Lists differ between releases during a deployment, so only a missing list is a failure. */
+  private void compare(TopicDefinition declared, TopicDefinition actual) {
+    List<String> missing = declared.listsMissingFrom(actual);
+    if (!missing.isEmpty()) {
+      throw new DurableException.Refused(
+          "the topic "
+              + declared.name()
+              + " exists without the declared list of "
+              + String.join(" and ", missing),
+          "change the topic first, because a declaration does not change it",
+          false);
+    }
+    List<String> differences = declared.differencesFrom(actual, peer.id());
+    if (!differences.isEmpty()) {
+      LOG.atWarn()
+          .addKeyValue("topic", declared.name())
+          .log(
+              "the topic {} differs from its declaration, and stays as it is: {}; change the topic"
+                  + " or the declaration",
+              declared.name(),
+              String.join(", ", differences));
+    }
+  }
+
+  /** A service can be deployed with its declarations before its topics are converted. */
+  private static void acceptUnordered(TopicDefinition declared) {
+    String name = declared.name();
+    if (!declared.listsMissingFrom(TopicDefinition.of(name)).isEmpty()) {
+      throw new DurableException.Refused(
+          "the declared access lists cannot apply to the topic "
+              + name
+              + ", which is ordered by publisher",
+          "move them to the settings of its keepers, or convert it with kaiku topics convert",
+          false);
+    }
+    LOG.atWarn()
+        .addKeyValue("topic", name)
+        .log(
+            "the declared topic {} exists and is ordered by publisher, so it has no offsets or"
+                + " deduplication, and the settings of its keepers apply; convert it with kaiku"
+                + " topics convert",
+            name);
+  }
+
+  private static DurableException unordered(String name) {
+    return new DurableException.Refused(
+        "the topic " + name + " is ordered by publisher, and so is not in the catalogue",
+        "see the settings of its keepers, or convert it with kaiku topics convert",
+        false);
+  }
+
+  private static <R> CompletionStage<R> call(
+      String operation, String name, Supplier<CompletionStage<R>> request) {
+    return ApiFutures.translated(
+        CompletableFuture.completedFuture(request).thenCompose(Supplier::get),
+        cause -> failureOf(operation, name, cause));
+  }
+
+  private static KaikuException failureOf(String operation, String name, Throwable cause) {
+    if (!(cause instanceof DurableFailure failure)) {
+      return new KaikuException.Misconfigured("topic", cause);
+    }
+    String problem = operation + " failed: " + failure.getMessage();
+    if (failure.kind() == DurableFailure.Kind.STOPPED) {
+      return new KaikuException.Stopped(operation);
+    } else if (failure.kind() == DurableFailure.Kind.NOT_FOUND) {
+      return new DurableException.NoTopic(name);
+    } else if (failure.isDenied()) {
+      return new DurableException.Refused(
+          problem, "send the request from a manager, or make this peer one", true);
+    }
+    return failure.isRefused()
+        ? new DurableException.Refused(
+            problem, "correct the request or the keepers' settings", false)
+        : new DurableException(problem, "try again when a majority of the keepers is reachable");
+  }
+}

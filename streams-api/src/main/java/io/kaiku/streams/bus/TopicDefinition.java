@@ -1,0 +1,411 @@
+package io.kaiku.streams.bus;
+
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.KaikuException;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.EnumMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The name and the properties of an {@linkplain DurableTopic ordered topic}, for the {@link
+ * TopicCatalogue}. Immutable.
+ *
+ * <pre>{@code
+ * TopicDefinition orders = TopicDefinition.of("orders").withMaxAge(Duration.ofDays(30));
+ * }</pre>
+ *
+ * <p>A definition states only the properties that have been set, and its accessors return the
+ * defaults of the others. A new topic takes those others from the settings {@code kaiku.durable} of
+ * the peer that declares it. A definition from the keepers states all properties. Invalid arguments
+ * cause a {@link KaikuException.Misconfigured}.
+ */
+public final class TopicDefinition {
+  private static final Duration MIN_AGE = Duration.ofMillis(TopicSpec.MIN_AGE_MS);
+  private static final Duration MAX_DURATION = Duration.ofMillis(Batch.MAX_NUMBER);
+  private static final TopicSpec DEFAULTS =
+      new TopicSpec(
+          new Manifest.Retention(Duration.ofDays(7).toMillis(), Long.MAX_VALUE, false),
+          Manifest.Access.OPEN,
+          0,
+          0,
+          Duration.ofMinutes(2).toMillis(),
+          0);
+
+  private final String name;
+  private final Map<Property, Object> stated;
+
+  private enum Property {
+    MAX_AGE,
+    MAX_BYTES,
+    DISCARD_OLDEST,
+    MAX_EVENTS_PER_PUBLISHER,
+    DEDUPLICATION_WINDOW,
+    COPIES,
+    DATA_CENTRES,
+    PUBLISHERS,
+    READERS,
+    MANAGERS;
+
+    Object in(TopicSpec spec) {
+      Manifest.Retention retention = spec.retention();
+      return switch (this) {
+        case MAX_AGE -> Duration.ofMillis(retention.maxAgeMs());
+        case MAX_BYTES -> retention.maxBytes() == Long.MAX_VALUE ? 0 : retention.maxBytes();
+        case DISCARD_OLDEST -> retention.discardsOldest();
+        case MAX_EVENTS_PER_PUBLISHER -> retention.maxEventsPerPublisher();
+        case DEDUPLICATION_WINDOW -> Duration.ofMillis(spec.deduplicationMs());
+        case COPIES -> spec.copies();
+        case DATA_CENTRES -> spec.dataCentres();
+        case PUBLISHERS -> PeerList.of(spec.access().publishers());
+        case READERS -> PeerList.of(spec.access().readers());
+        case MANAGERS -> PeerList.of(spec.access().managers());
+      };
+    }
+
+    @Override
+    public String toString() {
+      return name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+  }
+
+  /** An access list in its natural order, or the absence of one. */
+  private record PeerList(@Nullable List<PeerId> peers) {
+    static PeerList of(@Nullable Collection<PeerId> peers) {
+      return new PeerList(peers == null ? null : peers.stream().sorted().toList());
+    }
+
+    Optional<Set<PeerId>> toSet() {
+      return Optional.ofNullable(peers)
+          .map(all -> Collections.unmodifiableSet(new LinkedHashSet<>(all)));
+    }
+
+    /**
+     * Returns what keepers disclose of this list to a peer that does not manage their catalogue.
+     */
+    PeerList seenBy(PeerId peer) {
+      return peers == null ? this : new PeerList(peers.stream().filter(peer::equals).toList());
+    }
+
+    @Override
+    public String toString() {
+      return Objects.toString(peers, "no list");
+    }
+  }
+
+  private TopicDefinition(String name, Map<Property, Object> stated) {
+    this.name = name;
+    this.stated = stated;
+  }
+
+  /**
+   * Returns a definition that states no property.
+   *
+   * @param name up to 200 bytes of UTF-8. The topic of a {@link Postbox} is {@code <name>.postbox}.
+   * @throws KaikuException.TopicRefused if no durable topic can have this name
+   */
+  public static TopicDefinition of(String name) {
+    checkName(name);
+    return new TopicDefinition(name, new EnumMap<>(Property.class));
+  }
+
+  static TopicDefinition from(String name, TopicSpec spec) {
+    Map<Property, Object> all = new EnumMap<>(Property.class);
+    for (Property property : Property.values()) {
+      all.put(property, property.in(spec));
+    }
+    return new TopicDefinition(name, all);
+  }
+
+  static void checkName(String name) {
+    String objection = TopicEntry.objectionTo(name);
+    if (objection != null) {
+      throw new KaikuException.TopicRefused(name, objection, "use another name");
+    }
+  }
+
+  /**
+   * Returns a copy that keeps events for this time, which is at least an hour. The default is 7
+   * days.
+   */
+  public TopicDefinition withMaxAge(Duration maxAge) {
+    require(maxAge.compareTo(MIN_AGE) >= 0, Property.MAX_AGE, maxAge, "at least an hour");
+    return with(Property.MAX_AGE, limited(maxAge));
+  }
+
+  /** Returns a copy with a size limit at each keeper. The default is 0, for no limit. */
+  public TopicDefinition withMaxBytes(long maxBytes) {
+    require(maxBytes >= 0, Property.MAX_BYTES, maxBytes, "0 or more");
+    return with(Property.MAX_BYTES, maxBytes == Long.MAX_VALUE ? 0 : maxBytes);
+  }
+
+  /**
+   * Returns a copy that deletes its oldest events at the size limit, or that refuses new ones,
+   * which is the default.
+   */
+  public TopicDefinition withDiscardOldest(boolean discardOldest) {
+    return with(Property.DISCARD_OLDEST, discardOldest);
+  }
+
+  /**
+   * Returns a copy that refuses the new events of a peer while it holds this many of them. The
+   * default is 0, for no limit, or for 10,000 in a postbox.
+   */
+  public TopicDefinition withMaxEventsPerPublisher(long maxEventsPerPublisher) {
+    require(
+        maxEventsPerPublisher >= 0,
+        Property.MAX_EVENTS_PER_PUBLISHER,
+        maxEventsPerPublisher,
+        "0 or more");
+    return with(Property.MAX_EVENTS_PER_PUBLISHER, maxEventsPerPublisher);
+  }
+
+  /**
+   * Returns a copy that remembers each {@linkplain Meta#eventId(String) event ID} for this time,
+   * which must not exceed the maximum age. The default is 2 minutes, and zero turns deduplication
+   * off. A group of keepers remembers a million IDs for all its topics, beyond which publishers
+   * wait.
+   */
+  public TopicDefinition withDeduplicationWindow(Duration deduplicationWindow) {
+    require(
+        !deduplicationWindow.isNegative(),
+        Property.DEDUPLICATION_WINDOW,
+        deduplicationWindow,
+        "zero or more");
+    return with(Property.DEDUPLICATION_WINDOW, limited(deduplicationWindow));
+  }
+
+  /**
+   * Returns a copy that needs at least this many synced copies of each acknowledged event. An
+   * ordered topic always waits for a majority of its keepers, so they refuse the topic if their
+   * majority is smaller. The default is 0, for any majority.
+   */
+  public TopicDefinition withCopies(int copies) {
+    requireCount(Property.COPIES, copies);
+    return with(Property.COPIES, copies);
+  }
+
+  /**
+   * Returns a copy that needs every majority of its keepers to span this many data centres. The
+   * default is 0, for any number.
+   */
+  public TopicDefinition withDataCentres(int dataCentres) {
+    requireCount(Property.DATA_CENTRES, dataCentres);
+    return with(Property.DATA_CENTRES, dataCentres);
+  }
+
+  /**
+   * Returns a copy to which only these peers may publish.
+   *
+   * @param peers up to 1,024, or null for no list
+   */
+  public TopicDefinition withPublishers(@Nullable Set<PeerId> peers) {
+    return withList(Property.PUBLISHERS, peers);
+  }
+
+  /**
+   * Returns a copy whose stored events only these peers may read.
+   *
+   * @param peers up to 1,024, or null for no list
+   */
+  public TopicDefinition withReaders(@Nullable Set<PeerId> peers) {
+    return withList(Property.READERS, peers);
+  }
+
+  /**
+   * Returns a copy whose subscriptions only these peers may create, reset and delete. Without this
+   * list, its readers may. It gives no right to change the topic itself.
+   *
+   * @param peers up to 1,024, or null for no list
+   */
+  public TopicDefinition withManagers(@Nullable Set<PeerId> peers) {
+    return withList(Property.MANAGERS, peers);
+  }
+
+  /** Returns the name of the topic. */
+  public String name() {
+    return name;
+  }
+
+  /** Returns how long events are kept. */
+  public Duration maxAge() {
+    return (Duration) valueOf(Property.MAX_AGE);
+  }
+
+  /** Returns the size limit at each keeper, or 0 if there is none. */
+  public long maxBytes() {
+    return (long) valueOf(Property.MAX_BYTES);
+  }
+
+  /** Returns whether the oldest events are deleted at the size limit. */
+  public boolean discardOldest() {
+    return (boolean) valueOf(Property.DISCARD_OLDEST);
+  }
+
+  /** Returns the quota of each publisher, or 0 for the default. */
+  public long maxEventsPerPublisher() {
+    return (long) valueOf(Property.MAX_EVENTS_PER_PUBLISHER);
+  }
+
+  /** Returns how long an event ID is remembered. */
+  public Duration deduplicationWindow() {
+    return (Duration) valueOf(Property.DEDUPLICATION_WINDOW);
+  }
+
+  /** Returns the least number of copies, or 0 for any majority. */
+  public int copies() {
+    return (int) valueOf(Property.COPIES);
+  }
+
+  /** Returns the least number of data centres, or 0 for any. */
+  public int dataCentres() {
+    return (int) valueOf(Property.DATA_CENTRES);
+  }
+
+  /** Returns the list of publishers, if it has one. */
+  public Optional<Set<PeerId>> publishers() {
+    return listOf(Property.PUBLISHERS).toSet();
+  }
+
+  /** Returns the list of readers, if it has one. */
+  public Optional<Set<PeerId>> readers() {
+    return listOf(Property.READERS).toSet();
+  }
+
+  /** Returns the list of managers, if it has one. */
+  public Optional<Set<PeerId>> managers() {
+    return listOf(Property.MANAGERS).toSet();
+  }
+
+  /** Returns a specification with the stated properties, and with the others from a base. */
+  TopicSpec applyTo(TopicSpec base) {
+    TopicDefinition merged = from(name, base);
+    merged.stated.putAll(stated);
+    return merged.toSpec();
+  }
+
+  private TopicSpec toSpec() {
+    require(
+        deduplicationWindow().compareTo(maxAge()) <= 0,
+        Property.DEDUPLICATION_WINDOW,
+        deduplicationWindow(),
+        "at most the max-age, " + maxAge());
+    return new TopicSpec(
+        new Manifest.Retention(
+            maxAge().toMillis(),
+            maxBytes() == 0 ? Long.MAX_VALUE : maxBytes(),
+            discardOldest(),
+            maxEventsPerPublisher()),
+        new Manifest.Access(
+            listOf(Property.PUBLISHERS).peers,
+            listOf(Property.READERS).peers,
+            listOf(Property.MANAGERS).peers),
+        copies(),
+        dataCentres(),
+        deduplicationWindow().toMillis(),
+        0);
+  }
+
+  /** Returns the names of the access lists that this definition has and another lacks. */
+  List<String> listsMissingFrom(TopicDefinition actual) {
+    return Stream.of(Property.PUBLISHERS, Property.READERS, Property.MANAGERS)
+        .filter(list -> listOf(list).peers != null && actual.listOf(list).peers == null)
+        .map(Property::toString)
+        .toList();
+  }
+
+  /**
+   * Describes each stated property that differs in the definition which the keepers have sent to a
+   * peer.
+   */
+  List<String> differencesFrom(TopicDefinition actual, PeerId self) {
+    List<String> differences = new ArrayList<>();
+    stated.forEach(
+        (property, value) -> {
+          Object found = actual.valueOf(property);
+          if (!value.equals(found)
+              && !(value instanceof PeerList list && list.seenBy(self).equals(found))) {
+            differences.add(property + " is " + found + " instead of " + value);
+          }
+        });
+    return differences;
+  }
+
+  private Object valueOf(Property property) {
+    return stated.getOrDefault(property, property.in(DEFAULTS));
+  }
+
+  private PeerList listOf(Property property) {
+    return (PeerList) valueOf(property);
+  }
+
+  private TopicDefinition with(Property property, Object value) {
+    Map<Property, Object> changed = new EnumMap<>(stated);
+    changed.put(property, value);
+    return new TopicDefinition(name, changed);
+  }
+
+  private TopicDefinition withList(Property property, @Nullable Set<PeerId> peers) {
+    int size = peers == null ? 0 : peers.size();
+    require(
+        size <= Manifest.MAX_ALLOWED, property, size + " peers", "at most " + Manifest.MAX_ALLOWED);
+    return with(property, PeerList.of(peers));
+  }
+
+  /** Returns a duration as keepers store it. */
+  private static Duration limited(Duration duration) {
+    return duration.compareTo(MAX_DURATION) > 0
+        ? MAX_DURATION
+        : duration.truncatedTo(ChronoUnit.MILLIS);
+  }
+
+  private void requireCount(Property property, int count) {
+    require(
+        count >= 0 && count <= Manifest.MAX_KEEPERS,
+        property,
+        count,
+        "0 to " + Manifest.MAX_KEEPERS);
+  }
+
+  private void require(boolean condition, Property property, Object value, String allowed) {
+    if (!condition) {
+      throw new KaikuException.Misconfigured(
+          property.toString(),
+          "the " + property + " of topic " + name + " cannot be " + value,
+          "use " + allowed);
+    }
+  }
+
+  /** Returns whether another definition has the same name, and states the same properties. */
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return other instanceof TopicDefinition that
+        && name.equals(that.name)
+        && stated.equals(that.stated);
+  }
+
+  @Override
+  public int hashCode() {
+    return Objects.hash(name, stated);
+  }
+
+  @Override
+  public String toString() {
+    return "TopicDefinition(" + name + ", " + stated + ")";
+  }
+}

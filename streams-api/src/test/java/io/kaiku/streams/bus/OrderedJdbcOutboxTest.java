@@ -1,0 +1,42 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.streams.testing.TestDatabase;
+import java.sql.Connection;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/** Runs outboxes on an ordered topic, whose keeper removes the copies that relays make. */
+class OrderedJdbcOutboxTest extends JdbcOutboxTest {
+  @Override
+  boolean isOrdered() {
+    return true;
+  }
+
+  @Test
+  void anotherReplicaRepeatsNothingThatARelayHasPublishedBeforeItsCrash() throws Exception {
+    EventBus crashing = buses.start("eu", "streams.shutdown-timeout = 50ms", keeper);
+    JdbcOutbox<Integer> first = outboxOf(crashing);
+    Map<String, String> passedOn =
+        Map.of(TopicSpec.ID_HEADER, "cause", TopicSpec.REPUBLISHED_HEADER, "true");
+    try (Connection connection = begin()) {
+      for (int number : Orders.numbers(0, 29)) {
+        first.add(connection, number, Meta.key("k" + number % 10).headers(passedOn));
+      }
+      connection.commit();
+      TestDatabase.execute(connection, "SELECT FROM kaiku_outbox FOR UPDATE");
+      first.startRelay();
+      Poll.until("it deletes", () -> database.sessions("wait_event_type = 'Lock'") == 1);
+      outboxOf(buses.start("eu", "", keeper)).startRelay();
+      crashing.close();
+      killActiveRelay();
+    }
+    awaitRows(0);
+
+    assertThat(Orders.replay(keeper)).isEqualTo(Orders.numbers(0, 29));
+    assertThat(Poll.done(Orders.of(keeper).status()).lastOffset()).isEqualTo(40);
+  }
+}

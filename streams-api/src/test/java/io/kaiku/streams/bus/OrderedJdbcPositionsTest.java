@@ -1,0 +1,68 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.testing.Poll;
+import java.time.Instant;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Test;
+
+/** Runs consumers with exactly-once effects on ordered and converted topics. */
+class OrderedJdbcPositionsTest extends JdbcPositionsTest {
+  @Override
+  boolean isOrdered() {
+    return true;
+  }
+
+  @Test
+  void rowsHaveTheTimestampsByWhichTheKeeperExpiresTheirEvents() {
+    Stored stored = Poll.done(Orders.of(keeper).publish(1));
+    consume(keeper, BOOK);
+    awaitCaughtUp(keeper);
+
+    Instant atKeeper =
+        Poll.done(Orders.of(keeper).status()).keepers().getFirst().oldest().orElseThrow();
+    assertThat(stored.publishedAt()).isEqualTo(atKeeper);
+    assertThat(database.column("SELECT published_ms FROM kaiku_positions"))
+        .containsExactly(Long.toString(atKeeper.toEpochMilli()));
+  }
+
+  @Test
+  void rowsAndDeadLettersStayValidAcrossAConversion() {
+    keeper =
+        buses.start(
+            "eu", Orders.keptIn(directory.resolve("old")) + "durable.catalogue.enabled = on");
+    DurableTopic<Integer> orders = Orders.of(keeper);
+    var isFixed = new AtomicBoolean();
+    consume(
+        keeper,
+        (message, connection) -> {
+          BOOK.on(message, connection);
+          assertThat(message.value() != 2 || isFixed.get()).isTrue();
+        });
+    publishWithOneKey(1, 2);
+    Poll.done(orders.publish(3, Meta.key("one").eventId("third")));
+    awaitCaughtUp(keeper);
+
+    Poll.done(
+        PeerAccess.durableOf(keeper.peer())
+            .module()
+            .catalogue()
+            .convert("orders", false, progress -> {}));
+    Poll.done(orders.publish(3, Meta.key("one").eventId("third")));
+    publishWithOneKey(4);
+    awaitCaughtUp(keeper);
+    isFixed.set(true);
+    Poll.done(orders.retryDeadLetters(Orders.messagesOf(orders.deadLetters())));
+    Poll.until("the dead letter is applied", () -> database.ledger().contains(2));
+    Poll.done(orders.resetSubscription("ledger", Start.beginning()));
+    publishWithOneKey(5);
+    awaitCaughtUp(keeper);
+
+    assertThat(database.ledger()).containsExactly(1, 3, 4, 2, 5);
+    assertThat(Orders.messagesOf(orders))
+        .map(Message::offset)
+        .containsExactly(0L, 0L, 0L, 1L, 2L, 3L);
+  }
+}

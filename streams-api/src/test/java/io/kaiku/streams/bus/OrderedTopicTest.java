@@ -1,0 +1,257 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.tuple;
+
+import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
+
+/** Uses ordered topics of one keeper. The tests share buses, and each declares a topic. */
+@ResourceLock(CapturedLog.LOCK)
+class OrderedTopicTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static EventBus keeper;
+  private static EventBus shop;
+
+  @BeforeAll
+  static void start(@TempDir Path directory) {
+    keeper = BUSES.start("eu", Orders.keptIn(directory) + "durable.catalogue.enabled = on");
+    shop = BUSES.start("eu", "", keeper);
+  }
+
+  @AfterAll
+  static void close() {
+    BUSES.close();
+  }
+
+  private static DurableTopic<String> declare(String name) {
+    Poll.done(keeper.catalogue().declare(TopicDefinition.of(name)));
+    return open(shop, name);
+  }
+
+  private static DurableTopic<String> open(EventBus bus, String name) {
+    return bus.topic(name, Codec.utf8()).durable();
+  }
+
+  @Test
+  void aRepeatedIdUsesAnOffsetButReachesNoReader() {
+    DurableTopic<String> topic = declare("ids");
+    Meta meta = Meta.key("42").eventId("created");
+    Stored first = Poll.done(topic.publish("created", meta));
+    Stored copy = Poll.done(open(keeper, "ids").publish("copy", meta));
+    Stored next = Poll.done(topic.publish("paid", meta.eventId("")));
+
+    assertThat(List.of(first, copy, next))
+        .extracting(Stored::offset, Stored::duplicate)
+        .containsExactly(tuple(1L, false), tuple(2L, true), tuple(3L, false));
+    List<Message<String>> handled = new CopyOnWriteArrayList<>();
+    topic
+        .consumer("billing")
+        .startAcknowledging(
+            message -> {
+              handled.add(message);
+              message.acknowledge();
+            });
+    Poll.until("both are handled", () -> handled.size() >= 2);
+    for (var read : List.of(handled, Orders.messagesOf(topic))) {
+      assertThat(read)
+          .extracting(
+              Message::value,
+              Message::offset,
+              Message::eventId,
+              Message::from,
+              Message::sequence,
+              Message::missed)
+          .containsExactly(
+              tuple("created", 1L, "created", shop.id(), 1L, 0L),
+              tuple("paid", 3L, "", shop.id(), 2L, 0L));
+      assertThat(read.getLast().publishedAt()).contains(next.publishedAt());
+    }
+    assertThat(Poll.done(topic.status()))
+        .returns(true, LogStatus::ordered)
+        .returns(Optional.of(keeper.id()), LogStatus::leader)
+        .returns(3L, LogStatus::lastOffset);
+  }
+
+  @Test
+  void onlyAnIdThatCameWithCopiedHeadersCausesAWarning() {
+    DurableTopic<String> topic = declare("copied");
+    Meta copied =
+        Meta.none().headers(Meta.none().eventId("cause").headers()).header("tenant", "acme");
+    try (var log = new CapturedLog()) {
+      Poll.done(topic.publish("first", copied));
+      Poll.done(topic.publish("first", copied.eventId("cause")));
+      assertThat(log.lines()).noneMatch(line -> line.contains("topic copied skips"));
+
+      Poll.done(topic.publish("second", copied));
+      log.awaitLine("topic copied skips", "Meta.eventId");
+    }
+  }
+
+  @Test
+  void readersStartAndAreResetByOffset() {
+    DurableTopic<String> topic = declare("offsets");
+    Stream.of("a", "b", "c").map(topic::publish).toList().forEach(Poll::done);
+
+    assertThat(Orders.valuesOf(topic.replay(Start.atOffset(2)))).containsExactly("b", "c");
+    assertThat(Orders.valuesOf(topic.replay(Start.atOffset(4)))).isEmpty();
+    assertThat(Orders.failureOf(topic.replay(Start.atOffset(5)).forEach(message -> {})))
+        .hasMessageContaining("beyond the end");
+    assertThatThrownBy(() -> Start.atOffset(0)).hasMessageContaining("begin at 1");
+
+    List<String> handled = new CopyOnWriteArrayList<>();
+    topic.consumer("audit").from(Start.atOffset(3)).start(message -> handled.add(message.value()));
+    Poll.until("the last is handled", () -> !handled.isEmpty());
+    Poll.done(topic.resetSubscription("audit", Start.atOffset(2)));
+    Poll.until("two are repeated", () -> handled.size() >= 3);
+    assertThat(handled).containsExactly("c", "b", "c");
+  }
+
+  @Test
+  void aTopicThatIsOrderedByPublisherHasNoOffsetsAndKeepsCopies() {
+    DurableTopic<Integer> orders = Orders.of(shop);
+    for (int copy = 0; copy < 2; copy++) {
+      assertThat(Poll.done(orders.publish(1, Meta.none().eventId("same"))))
+          .returns(0L, Stored::offset)
+          .returns(false, Stored::duplicate);
+    }
+
+    assertThat(Orders.messagesOf(orders)).map(Message::offset).containsExactly(0L, 0L);
+    assertThat(Poll.done(orders.status()))
+        .returns(false, LogStatus::ordered)
+        .returns(Optional.empty(), LogStatus::leader);
+    assertThat(
+            List.of(
+                orders.createSubscription("audit", Start.atOffset(1)),
+                orders.replay(Start.atOffset(1)).forEach(message -> {}),
+                orders.skip("audit", "1")))
+        .allSatisfy(
+            stage -> assertThat(Orders.failureOf(stage)).hasMessageContaining("no offsets"));
+  }
+
+  /**
+   * The event has no key, and its offset differs from its sequence number, so their buckets differ.
+   */
+  @Test
+  void aBlockedEventIsSkippedByOffsetAndRetriedWithinTheWindow() {
+    DurableTopic<String> topic = declare("blocked");
+    Poll.done(open(keeper, "blocked").publish("good"));
+    Poll.done(topic.publish("bad", Meta.none().eventId("bad")));
+    var isFixed = new AtomicBoolean();
+    List<Long> handled = new CopyOnWriteArrayList<>();
+    topic
+        .consumer("billing")
+        .retry(2, Duration.ofHours(1))
+        .start(
+            message -> {
+              assertThat(message.value().equals("good") || isFixed.get()).isTrue();
+              handled.add(message.offset());
+            });
+    Supplier<List<BlockedEvent>> blocked =
+        () ->
+            Poll.done(topic.status()).subscriptions().stream()
+                .flatMap(each -> each.blocked().stream())
+                .toList();
+    Poll.until("it is blocked", () -> !blocked.get().isEmpty());
+
+    assertThat(blocked.get())
+        .extracting(BlockedEvent::id, BlockedEvent::offset)
+        .containsExactly(tuple("2", 2L));
+    assertThat(Orders.failureOf(topic.skip("typo", "2")))
+        .isInstanceOf(DurableException.NoSubscription.class);
+    assertThat(Poll.done(topic.skip("billing", "1"))).isFalse();
+    assertThat(Poll.done(topic.skip("billing", "2"))).isTrue();
+    List<Message<DeadLetter>> letters = awaitDeadLetters(topic, 1);
+    assertThat(letters.getFirst().from()).isEqualTo(shop.id());
+    assertThat(letters.getFirst().value())
+        .returns(shop.id(), DeadLetter::from)
+        .returns(1L, DeadLetter::sequence)
+        .returns(2L, DeadLetter::offset);
+    assertThat(Poll.done(topic.deadLetterStates(letters))).containsExactly(DeadLetter.State.OPEN);
+
+    isFixed.set(true);
+    Poll.done(topic.retryDeadLetters(letters));
+    Poll.until(
+        "it is resolved",
+        () -> Poll.done(topic.deadLetterStates(letters)).contains(DeadLetter.State.RESOLVED));
+    assertThat(handled).containsExactly(1L, 2L);
+  }
+
+  @Test
+  void aRepublishedDeadLetterIsNeverADuplicate() {
+    DurableTopic<String> topic = declare("republished");
+    Meta full = Meta.key("k").eventId("full");
+    while (full.headers().size() < Meta.MAX_HEADERS) {
+      full = full.header("h" + full.headers().size(), "");
+    }
+    for (Meta meta : List.of(Meta.key("k").eventId("own"), Meta.key("k"), full)) {
+      Poll.done(topic.publish("bad", meta));
+    }
+    topic.consumer("billing").startAcknowledging(message -> message.giveUp("it is bad"));
+
+    for (int count : List.of(3, 6)) {
+      for (Message<DeadLetter> letter : awaitDeadLetters(topic, count)) {
+        assertThat(Poll.done(topic.publish("bad", letter.value().meta())).duplicate()).isFalse();
+      }
+    }
+
+    assertThat(awaitDeadLetters(topic, 12))
+        .filteredOn(letter -> letter.value().meta().eventId().equals("own"))
+        .hasSize(4);
+  }
+
+  private static List<Message<DeadLetter>> awaitDeadLetters(DurableTopic<?> topic, int count) {
+    return Poll.done(
+        topic
+            .deadLetters()
+            .replay(Start.beginning())
+            .following()
+            .source()
+            .take(count)
+            .runWith(Sink.seq(), BUSES.system()));
+  }
+
+  @Test
+  void aPostboxDeduplicatesForEachSenderWithoutDisclosingTheId() {
+    DurableTopic<String> sealed = declare("notes.postbox");
+    Postbox<String> own = shop.postbox("notes", Codec.utf8());
+    Postbox<String> other = keeper.postbox("notes", Codec.utf8());
+    List<Message<String>> received = new CopyOnWriteArrayList<>();
+    Poll.done(own.receive(received::add).ready());
+    Meta meta = Meta.none().eventId("secret");
+    String largest = "x".repeat(Mailbox.MAX_MESSAGE_BYTES - meta.encoded().size());
+
+    assertThat(
+            Stream.of(other, other, own)
+                .map(sender -> Poll.done(sender.send(shop.id(), largest, meta)).duplicate()))
+        .containsExactly(false, true, false);
+
+    Poll.until("both have arrived", () -> received.size() >= 2);
+    assertThat(received)
+        .extracting(Message::from, Message::offset, Message::eventId)
+        .containsExactly(tuple(keeper.id(), 1L, "secret"), tuple(shop.id(), 3L, "secret"));
+    assertThat(Orders.messagesOf(shop.topic(sealed.name(), Codec.bytes()).durable()))
+        .map(Message::eventId)
+        .hasSize(2)
+        .allMatch(id -> id.matches("\\p{XDigit}{32}"));
+  }
+}

@@ -1,0 +1,269 @@
+package io.kaiku.streams.bus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
+
+/** Manages topics at run time. The tests share buses, and each has its own topics. */
+@ResourceLock(CapturedLog.LOCK)
+class TopicCatalogueTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+  private static final Duration MONTH = Duration.ofDays(30);
+  private static EventBus keeper;
+  private static EventBus manager;
+  private static EventBus outsider;
+  private static TopicCatalogue catalogue;
+
+  @BeforeAll
+  static void start(@TempDir Path directory) {
+    manager = BUSES.start("eu", "durable.topics.configured.max-age = 30d");
+    EventBusBuilder builder =
+        EventBus.builder()
+            .listen("/memory/0")
+            .dataFolder(directory)
+            .keepOrdered("fixed")
+            .keep("unordered")
+            .config("kaiku.durable.catalogue.managers = [\"" + manager.id() + "\"]");
+    builder.peer().system(BUSES.system());
+    keeper = builder.startBlocking();
+    Poll.done(manager.peer().connect(keeper.peer().addresses().getFirst()));
+    outsider = BUSES.start("eu", "", keeper);
+    catalogue = manager.catalogue();
+  }
+
+  @AfterAll
+  static void close() {
+    keeper.close();
+    BUSES.close();
+  }
+
+  private static TopicDefinition find(String name) {
+    return Poll.done(catalogue.find(name)).orElseThrow();
+  }
+
+  private static DurableTopic<String> open(EventBus bus, String name) {
+    return bus.topic(name, Codec.utf8()).durable();
+  }
+
+  private static void assertRefused(CompletionStage<?> stage, boolean isDenied, String text) {
+    assertThat(Orders.failureOf(stage))
+        .hasMessageContaining(text)
+        .isInstanceOfSatisfying(
+            DurableException.Refused.class,
+            refused -> assertThat(refused.isDenied()).isEqualTo(isDenied));
+  }
+
+  @Test
+  void concurrentDeclarationsCreateOneTopicWithEveryProperty() {
+    TopicDefinition all =
+        TopicDefinition.of("all")
+            .withMaxAge(MONTH)
+            .withMaxBytes(1 << 30)
+            .withDiscardOldest(true)
+            .withMaxEventsPerPublisher(9)
+            .withDeduplicationWindow(Duration.ofMinutes(9))
+            .withCopies(1)
+            .withDataCentres(1)
+            .withPublishers(Set.of(manager.peer().id()))
+            .withReaders(Set.of(outsider.peer().id(), keeper.peer().id()))
+            .withManagers(Set.of());
+    try (var log = new CapturedLog()) {
+      Stream.of(manager, keeper, manager)
+          .map(bus -> bus.catalogue().declare(all))
+          .toList()
+          .forEach(Poll::done);
+      Poll.done(outsider.catalogue().declare(all));
+      assertThat(log.lines()).noneMatch(line -> line.contains("topic all differs"));
+    }
+
+    assertThat(Poll.done(catalogue.list()))
+        .containsOnlyOnce(all)
+        .map(TopicDefinition::name)
+        .contains("fixed")
+        .doesNotContain("unordered")
+        .isSorted();
+    assertThat(Poll.done(outsider.catalogue().find("all")).orElseThrow().readers())
+        .contains(Set.of(outsider.peer().id()));
+  }
+
+  @Test
+  void unstatedPropertiesComeFromTheSettingsOfTheDeclaringPeer() {
+    TopicDefinition plain = TopicDefinition.of("plain");
+    Poll.done(catalogue.declare(plain));
+    Poll.done(catalogue.declare(TopicDefinition.of("configured")));
+
+    assertThat(find("plain").differencesFrom(plain, manager.peer().id())).isEmpty();
+    assertThat(find("configured").maxAge()).isEqualTo(MONTH);
+  }
+
+  @Test
+  void aRolledBackDeclarationWarnsAndChangesNothing() {
+    TopicDefinition earlier =
+        TopicDefinition.of("rolled")
+            .withMaxAge(Duration.ofHours(1))
+            .withReaders(Set.of(outsider.peer().id()));
+    Poll.done(catalogue.declare(earlier));
+    TopicDefinition later =
+        Poll.done(
+            catalogue.change(
+                "rolled",
+                topic -> topic.withMaxAge(MONTH).withReaders(Set.of(keeper.peer().id()))));
+
+    try (var log = new CapturedLog()) {
+      Poll.done(catalogue.declare(earlier));
+      log.awaitLine(
+          "topic rolled differs",
+          "max-age is PT720H instead of PT1H",
+          "readers is [" + keeper.id());
+    }
+    assertRefused(
+        catalogue.declare(earlier.withPublishers(Set.of())),
+        false,
+        "without the declared list of publishers");
+    assertThat(find("rolled")).isEqualTo(later);
+  }
+
+  @Test
+  void concurrentChangesAreAllApplied() {
+    Poll.done(catalogue.declare(TopicDefinition.of("raced").withMaxAge(MONTH)));
+
+    Stream.of(manager, keeper, manager)
+        .map(
+            bus ->
+                bus.catalogue()
+                    .change(
+                        "raced",
+                        topic -> topic.withReaders(with(topic.readers().orElse(Set.of()), bus))))
+        .toList()
+        .forEach(Poll::done);
+    Poll.done(catalogue.change("raced", topic -> TopicDefinition.of("raced").withCopies(1)));
+
+    assertThat(find("raced"))
+        .returns(
+            Optional.of(Set.of(manager.peer().id(), keeper.peer().id())), TopicDefinition::readers)
+        .returns(1, TopicDefinition::copies)
+        .returns(MONTH, TopicDefinition::maxAge);
+  }
+
+  private static Set<PeerId> with(Set<PeerId> peers, EventBus added) {
+    return Stream.concat(peers.stream(), Stream.of(added.peer().id())).collect(Collectors.toSet());
+  }
+
+  @Test
+  void declaredListsAreEnforcedUntilAChangeRemovesThem() {
+    Set<PeerId> listed = Set.of(manager.peer().id());
+    Poll.done(
+        catalogue.declare(TopicDefinition.of("secret").withPublishers(listed).withReaders(listed)));
+    Poll.done(open(manager, "secret").publish("plan"));
+    DurableTopic<String> spied = open(outsider, "secret");
+
+    assertThat(
+            List.of(
+                spied.publish("forged"),
+                spied.replay(Start.beginning()).forEach(message -> {}),
+                spied.deadLetters().replay(Start.beginning()).forEach(message -> {}),
+                spied.createSubscription("spy", Start.now())))
+        .allSatisfy(
+            stage -> assertThat(Orders.failureOf(stage)).hasMessageContaining("access list"));
+
+    Poll.done(catalogue.change("secret", topic -> topic.withReaders(null)));
+    assertThat(Orders.messagesOf(spied)).map(Message::value).containsExactly("plan");
+  }
+
+  @Test
+  void aRecreatedTopicInheritsNothing() {
+    DurableTopic<String> topic = open(manager, "reborn");
+    for (String event : List.of("old", "new")) {
+      Poll.done(catalogue.declare(TopicDefinition.of("reborn")));
+      assertThat(Poll.done(topic.publish(event, Meta.none().eventId("same"))).offset()).isOne();
+      assertThat(Orders.messagesOf(topic)).map(Message::value).containsExactly(event);
+      assertThat(Poll.done(topic.status()).subscriptions()).isEmpty();
+      Poll.done(topic.createSubscription("audit", Start.now()));
+      assertThat(Poll.done(catalogue.delete("reborn"))).isTrue();
+    }
+
+    assertThat(Poll.done(catalogue.delete("reborn"))).isFalse();
+    assertThat(Poll.done(catalogue.find("reborn"))).isEmpty();
+    assertThat(Orders.failureOf(catalogue.change("reborn", same -> same)))
+        .isInstanceOf(DurableException.NoTopic.class);
+  }
+
+  @Test
+  void onlyManagersCreateChangeAndDelete() {
+    Poll.done(catalogue.declare(TopicDefinition.of("guarded")));
+    TopicCatalogue denied = outsider.catalogue();
+
+    Stream.of(
+            denied.declare(TopicDefinition.of("own")),
+            denied.change("guarded", topic -> topic.withMaxAge(MONTH)),
+            denied.delete("guarded"))
+        .forEach(stage -> assertRefused(stage, true, "catalogue.managers"));
+  }
+
+  @Test
+  void theTopicsOfTheSettingsCanOnlyBeDeclared() {
+    Poll.done(catalogue.declare(TopicDefinition.of("fixed")));
+    assertRefused(catalogue.delete("fixed"), false, "in the settings of its keepers");
+
+    TopicDefinition unordered = TopicDefinition.of("unordered");
+    try (var log = new CapturedLog()) {
+      Poll.done(catalogue.declare(unordered));
+      log.awaitLine("declared topic unordered", "kaiku topics convert");
+    }
+    Stream.of(
+            catalogue.declare(unordered.withReaders(Set.of())),
+            catalogue.find("unordered"),
+            catalogue.change("unordered", same -> same),
+            catalogue.delete("unordered"))
+        .forEach(stage -> assertRefused(stage, false, "ordered by publisher"));
+  }
+
+  @Test
+  void invalidDefinitionsAreRejectedWithTheirCause() {
+    TopicDefinition topic = TopicDefinition.of("invalid");
+
+    assertThatThrownBy(() -> TopicDefinition.of("orders.dead")).hasMessageContaining("reserved");
+    assertThatThrownBy(() -> topic.withMaxAge(Duration.ofMinutes(59)))
+        .hasMessageContaining("at least an hour");
+    assertThatThrownBy(() -> topic.withMaxBytes(-1)).hasMessageContaining("max-bytes");
+    assertThat(Orders.failureOf(catalogue.declare(topic.withDeduplicationWindow(MONTH))))
+        .isInstanceOf(KaikuException.Misconfigured.class)
+        .hasMessageContaining("at most the max-age");
+    assertThat(Orders.failureOf(catalogue.change("fixed", old -> topic)))
+        .hasMessageContaining("cannot be renamed");
+    assertRefused(catalogue.declare(topic.withCopies(2)), false, "requires 2 copies");
+  }
+
+  @Test
+  @Tag("long")
+  void aServiceDeclaresHundredsOfTopicsAtOnce() {
+    List<String> names = Orders.numbers(1, 300).stream().map(number -> "many" + number).toList();
+    for (int start = 0; start < 2; start++) {
+      names.stream().map(TopicDefinition::of).map(catalogue::declare).toList().forEach(Poll::done);
+    }
+
+    assertThat(Poll.done(catalogue.list())).map(TopicDefinition::name).containsAll(names);
+    assertThat(Poll.done(open(outsider, names.getLast()).publish("tea")).offset()).isOne();
+  }
+}
