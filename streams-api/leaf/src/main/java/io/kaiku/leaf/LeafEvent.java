@@ -13,6 +13,7 @@ import java.util.Map;
 public final class LeafEvent {
   private final StreamId stream;
   private final long number;
+  private final long offset;
   private final long timeMs;
   private final EventAttributes attributes;
   private final Bytes payload;
@@ -20,6 +21,7 @@ public final class LeafEvent {
   LeafEvent(StoredEvent event, Batch.Entry entry) {
     this.stream = event.origin().stream();
     this.number = event.number();
+    this.offset = event.ref().offset();
     this.timeMs = event.origin().timeMs();
     this.attributes = EventAttributes.decode(entry.attributes());
     this.payload = entry.payload().compact();
@@ -58,6 +60,14 @@ public final class LeafEvent {
   /** Returns when it was published, by the clocks of the keepers. */
   public Instant time() {
     return Instant.ofEpochMilli(timeMs);
+  }
+
+  /**
+   * Returns its position in an ordered topic or mailbox, from 1, or 0 if it was stored while the
+   * topic was ordered by publisher.
+   */
+  public long offset() {
+    return offset;
   }
 
   /** Returns a text that is unique in the topic, and is the same if the event is repeated. */

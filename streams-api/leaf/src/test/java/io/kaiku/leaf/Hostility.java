@@ -16,6 +16,8 @@ import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Generation;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.store.Ranges;
@@ -25,6 +27,7 @@ import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.leaf.HostileGateway.Script;
@@ -33,7 +36,9 @@ import io.kaiku.leaf.core.GatewayEnd;
 import io.kaiku.uplink.core.UplinkResponse;
 import java.io.EOFException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -55,6 +60,7 @@ record Hostility(String name, boolean reads, String reason, Script script) {
 
   private static final PeerId KEEPER = GatewayEnd.IDENTITY.peerId();
   private static final Generation GENERATION = new Generation(1, 1, 1);
+  private static final StreamId LOG = new LogStream(1, 0, 1, 0, 1).idIn(TOPIC);
   private static final Cursor CURSOR = new Cursor(1, 1);
   static final String TIMEOUT = "within the timeout";
   private static final String TOO_MANY_STREAMS = "more than 1024 streams";
@@ -88,6 +94,35 @@ record Hostility(String name, boolean reads, String reason, Script script) {
             "a batch of unknown fields",
             "unknown fields",
             read -> page(read, states(0, 1, 1), List.of(Bytes.fromHex("7800".repeat(500_000))))),
+        ordered(
+            "a record of unknown fields",
+            "unknown fields",
+            read ->
+                recordPage(
+                    read,
+                    List.of(
+                        record(1, Bytes.EMPTY, batch(0, 1, 1, Bytes.EMPTY, 1))
+                            .encoded()
+                            .concat(Bytes.fromHex("7800".repeat(500_000)))))),
+        ordered(
+            "a record with a long header",
+            "beyond its end",
+            read -> recordPage(read, List.of(Bytes.fromHex("0001ff7f")))),
+        ordered(
+            "records that are no chain",
+            "rolled back",
+            read ->
+                recordPage(
+                    read,
+                    read.wants().stream()
+                        .map(
+                            want ->
+                                record(
+                                        want.first(),
+                                        Bytes.EMPTY,
+                                        batch(0, want.first(), 1, Bytes.EMPTY, 1))
+                                    .encoded())
+                        .toList())),
         keeper(
             "a batch of headers",
             "keys, subjects and headers",
@@ -126,6 +161,8 @@ record Hostility(String name, boolean reads, String reason, Script script) {
                     read,
                     states(read.request() % 16 * 64, 64, 64),
                     batchFor(read, 4_096, Bytes.EMPTY, 250))),
+        ordered("the largest records", ENOUGH, chain(1 << 20)),
+        ordered("records of ever new publishers", ENOUGH, chain(10_000)),
         keeper(
             "batches of ever new streams",
             TOO_MANY_STREAMS,
@@ -154,7 +191,49 @@ record Hostility(String name, boolean reads, String reason, Script script) {
   /** Returns a keeper that follows the protocol, except for its pages. */
   static Hostility keeper(String name, String reason, Function<Read, Page> pages) {
     return reading(
-        name, reason, forever(victim -> victim.respond(respond(victim.request(), pages))));
+        name, reason, forever(victim -> victim.respond(respond(victim.request(), 0, pages))));
+  }
+
+  /** Returns such a keeper of an ordered topic. */
+  private static Hostility ordered(String name, String reason, Function<Read, Page> pages) {
+    return reading(
+        name, reason, forever(victim -> victim.respond(respond(victim.request(), 1, pages))));
+  }
+
+  /** Returns the pages of an endless chain of records, each from a new start of a publisher. */
+  private static Function<Read, Page> chain(int payloadBytes) {
+    Map<Long, Bytes> hashes = new HashMap<>();
+    return read -> {
+      List<Bytes> records = new ArrayList<>();
+      for (var want : read.wants()) {
+        long last = Math.min(want.last(), want.first() + (500_000 / payloadBytes));
+        for (long number = want.first(); number <= last; number++) {
+          KeptBatch next =
+              record(
+                  number,
+                  hashes.getOrDefault(number - 1, Bytes.EMPTY),
+                  batch(number, 1, 1, Bytes.EMPTY, payloadBytes));
+          hashes.put(number, next.hash());
+          records.add(next.encoded());
+        }
+      }
+      return recordPage(read, records);
+    };
+  }
+
+  private static Page recordPage(Read read, List<Bytes> records) {
+    return page(
+        read, List.of(new StreamState(LOG, Ranges.of(1, 1L << 39), Ranges.EMPTY, 1, 1)), records);
+  }
+
+  private static KeptBatch record(long number, Bytes previous, Bytes batch) {
+    try {
+      return KeptBatch.of(
+          new KeptBatch.Header(LOG, number, 1, 1, 0, 0, Bytes.EMPTY, previous),
+          KeptBatch.decode(batch).signed());
+    } catch (MalformedException e) {
+      throw new AssertionError(e);
+    }
   }
 
   private static Script accepted(Script script) {
@@ -200,7 +279,8 @@ record Hostility(String name, boolean reads, String reason, Script script) {
     return new UplinkResponse.Result(number, UplinkResponse.Status.CONFIRMED, "");
   }
 
-  private static DurableMessage respond(DurableMessage request, Function<Read, Page> pages) {
+  private static DurableMessage respond(
+      DurableMessage request, long topicId, Function<Read, Page> pages) {
     return switch (request) {
       case Describe describe -> {
         var manifest =
@@ -211,7 +291,8 @@ record Hostility(String name, boolean reads, String reason, Script script) {
                 1,
                 1,
                 new Manifest.Retention(1_000, 1_000, false),
-                Manifest.Access.OPEN);
+                Manifest.Access.OPEN,
+                topicId);
         yield new Description(
             describe.client(), describe.sentMs(), manifest, 1, Bytes.wrap(new byte[16]), null);
       }

@@ -87,6 +87,31 @@ class LeafReadTest {
   }
 
   @Test
+  void anOrderedTopicAndPostboxHaveOffsetsAndNoDuplicates() throws IOException {
+    Peer gateway =
+        backend.start(keeper(directory.resolve("store")).keepOrdered(TOPIC, "notes.postbox"));
+    EventBus bus = EventBus.of(gateway);
+    List<LeafEvent> events = new ArrayList<>();
+
+    try (Leaf leaf =
+        leaf(home(), gateway).subscribe(TOPIC, events::add).postbox("notes", events::add).open()) {
+      leaf.sync();
+      for (String text : List.of("open", "open", "close", "close")) {
+        Meta meta = Meta.none().eventId(text);
+        done(bus.topic(TOPIC, Codec.utf8()).durable().publish(text, meta));
+        done(bus.postbox("notes", Codec.utf8()).send(leaf.id().toString(), text, meta));
+      }
+      leaf.sync();
+      leaf.sync();
+    }
+
+    assertThat(events)
+        .map(event -> event.offset() + " " + event.text())
+        .containsExactly("1 open", "3 close", "1 open", "3 close");
+    assertThat(events).map(LeafEvent::from).containsOnly(gateway.id());
+  }
+
+  @Test
   void aMessageOfThePostboxIsAnsweredInTheSameSync() throws Exception {
     Peer gateway = backend.start(keeper(directory.resolve("store"), "notes.postbox"));
     BlockingQueue<String> replies = Backend.subscribe(gateway, "replies");

@@ -7,10 +7,10 @@ import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.gossipsub.core.rpc.Batch;
-import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -109,8 +109,8 @@ public final class ReadGuard {
   }
 
   private void checkBatch(Bytes encoded) throws MalformedException {
-    BATCH.check(encoded);
-    Batch batch = GossipMessage.decodeBatch(encoded).batch();
+    BATCH.check(KeptBatch.signedPartOf(encoded));
+    KeptBatch batch = KeptBatch.decode(encoded);
     int attributesBytes =
         IntStream.range(0, batch.count()).map(at -> batch.entry(at).attributes().size()).sum();
     if (attributesBytes > Batch.MAX_BYTES) {
