@@ -30,5 +30,10 @@
       <artifactId>junit-jupiter-api</artifactId>
       <scope>provided</scope>
     </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-keeper-group</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 </project>

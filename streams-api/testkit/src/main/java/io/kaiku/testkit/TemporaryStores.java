@@ -25,8 +25,10 @@ final class TemporaryStores {
     return root.resolve(bus.toString());
   }
 
+  /** Deletes the store of a bus, and the log of its keeper group, which lies beside it. */
   void delete(PeerId bus) {
     deleteTree(directoryOf(bus));
+    deleteTree(root.resolve(bus + "-group-log"));
   }
 
   void deleteAll() {

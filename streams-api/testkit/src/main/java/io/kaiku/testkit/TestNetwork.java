@@ -2,6 +2,7 @@ package io.kaiku.testkit;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.actor.DurableSettings;
+import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
@@ -15,6 +16,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
+import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.internal.access.PeerAccess;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -23,6 +25,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -67,6 +70,7 @@ public final class TestNetwork implements AutoCloseable {
       kaiku.streams.overlay = off
       kaiku.durable { keep = [], jdbc.url = "", topic.keepers = [], topic.delay-leases = off }
       kaiku.durable { topic.retired = [], topics = null, topics = {} }
+      kaiku.durable.catalogue { enabled = off, managers = all, prefixes = [] }
       """;
 
   private final TemporaryStores stores = new TemporaryStores();
@@ -74,7 +78,7 @@ public final class TestNetwork implements AutoCloseable {
       ActorSystem.create(Behaviors.empty(), "kaiku-test", PekkoSettings.config());
   private final Map<String, Member> members = new LinkedHashMap<>();
 
-  /** The setting that lists the keepers, by topic. */
+  /** The settings with the keepers and the order, by topic. */
   private final Map<String, String> manifests = new LinkedHashMap<>();
 
   private int lastKeeper;
@@ -172,8 +176,9 @@ public final class TestNetwork implements AutoCloseable {
   }
 
   /**
-   * Starts the keepers of some durable topics. They are buses like any other, and their stores are
-   * deleted with the network. If there are several, an event is acknowledged once two have it.
+   * Starts the keepers of some durable topics that are ordered by publisher. They are buses like
+   * any other, and their stores are deleted with the network. If there are several, an event is
+   * acknowledged once two have it.
    *
    * @param count 1 to 9
    * @return their names: {@code keeper-1}, {@code keeper-2} and so on
@@ -189,6 +194,64 @@ public final class TestNetwork implements AutoCloseable {
               + " of "
               + List.of(topics));
     }
+    return startAll(addKeepers(count, "publisher", topics));
+  }
+
+  /**
+   * Starts one keeper of ordered topics, like {@link #keepOrdered(int, String...)}, and returns its
+   * name.
+   */
+  public String keepOrdered(String... topics) {
+    return keepOrdered(1, topics).getFirst();
+  }
+
+  /**
+   * Starts the keepers of some ordered topics, and of those that any bus {@linkplain
+   * EventBus#catalogue creates at run time}. They are buses like any other, and their stores are
+   * deleted with the network.
+   *
+   * <p>Several keepers form a group, which takes a few seconds and needs the dependency {@code
+   * io.kaiku:kaiku-keeper-group}. An event is then acknowledged once a majority has it.
+   *
+   * @param count 1 to 7
+   * @param topics may be empty; these topics cannot be changed or deleted at run time
+   * @return their names: {@code keeper-1}, {@code keeper-2} and so on
+   * @throws IllegalStateException if an earlier call has started keepers of one of the topics, or
+   *     the group cannot be founded
+   */
+  public synchronized List<String> keepOrdered(int count, String... topics) {
+    if (count < 1 || count > GroupPlan.MAX_KEEPERS) {
+      throw new IllegalArgumentException(
+          "expected 1 to " + GroupPlan.MAX_KEEPERS + " keepers, but got " + count);
+    }
+    List<Member> keepers = addKeepers(count, "topic", topics);
+    String fellows = "kaiku.durable.topic.keepers = " + idsOf(keepers);
+    keepers.forEach(keeper -> keeper.options = builder -> builder.keepOrdered().config(fellows));
+    List<String> names = startAll(keepers);
+    if (count > 1) {
+      foundGroup(keepers, topics);
+    }
+    return names;
+  }
+
+  private static void foundGroup(List<Member> keepers, String... topics) {
+    SequencedMap<PeerId, String> places = new LinkedHashMap<>();
+    keepers.forEach(keeper -> places.put(keeper.identity.peerId(), ""));
+    Peer founder = keepers.getFirst().peer();
+    await(
+        PeerAccess.durableOf(founder)
+            .module()
+            .catalogue()
+            .found(founder.id(), new GroupPlan(places, ""), progress -> {}),
+        "founding the keeper group");
+    for (String topic : topics) {
+      await(
+          EventBus.of(founder).catalogue().declare(TopicDefinition.of(topic)),
+          "creating the topic " + topic);
+    }
+  }
+
+  private List<Member> addKeepers(int count, String order, String... topics) {
     for (String topic : topics) {
       DurableSettings.checkName(topic);
       if (manifests.containsKey(topic)) {
@@ -196,14 +259,27 @@ public final class TestNetwork implements AutoCloseable {
       }
     }
     List<Member> keepers = Stream.generate(this::addKeeper).limit(count).toList();
-    List<String> ids =
-        keepers.stream()
-            .map(keeper -> ConfigUtil.quoteString(keeper.identity.peerId().toString()))
-            .toList();
     for (String topic : topics) {
       manifests.put(
-          topic, "kaiku.durable.topics." + ConfigUtil.quoteString(topic) + ".keepers = " + ids);
+          topic,
+          "kaiku.durable.topics."
+              + ConfigUtil.quoteString(topic)
+              + " { order = "
+              + order
+              + ", keepers = "
+              + idsOf(keepers)
+              + " }");
     }
+    return keepers;
+  }
+
+  private static List<String> idsOf(List<Member> keepers) {
+    return keepers.stream()
+        .map(keeper -> ConfigUtil.quoteString(keeper.identity.peerId().toString()))
+        .toList();
+  }
+
+  private List<String> startAll(List<Member> keepers) {
     List<String> names = keepers.stream().map(keeper -> keeper.name).toList();
     names.forEach(this::bus);
     return names;
@@ -367,9 +443,7 @@ public final class TestNetwork implements AutoCloseable {
     }
     try {
       // A consumer whose keepers have gone would wait until its last commit times out.
-      stopAll(
-          peers.stream()
-              .filter(peer -> PeerAccess.durableOf(peer).module().keptTopics().isEmpty()));
+      stopAll(peers.stream().filter(peer -> !PeerAccess.durableOf(peer).module().isKeeper()));
       stopAll(peers.stream());
     } finally {
       system.terminate();
