@@ -4,6 +4,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.spring.DurableConsumers.State;
 import io.kaiku.streams.PeerChange;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.internal.access.PeerAccess;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
@@ -14,6 +15,7 @@ import java.util.concurrent.ConcurrentHashMap;
 final class BusHealth {
   private final EventBus bus;
   private final DurableConsumers consumers;
+  private final TopicDeclarations declarations;
   private final StalledSubscriptions stalled;
   private final CompletableFuture<?> stopped;
   private final Set<PeerId> connected = ConcurrentHashMap.newKeySet();
@@ -22,9 +24,14 @@ final class BusHealth {
   /**
    * @param expectsPeers whether the bus has seeds
    */
-  BusHealth(EventBus bus, DurableConsumers consumers, boolean expectsPeers) {
+  BusHealth(
+      EventBus bus,
+      DurableConsumers consumers,
+      TopicDeclarations declarations,
+      boolean expectsPeers) {
     this.bus = bus;
     this.consumers = consumers;
+    this.declarations = declarations;
     this.stalled = new StalledSubscriptions(consumers, System::nanoTime);
     this.stopped = bus.peer().stopped().toCompletableFuture();
     this.joined = !expectsPeers;
@@ -49,7 +56,10 @@ final class BusHealth {
    */
   String status() {
     Map<String, State> states = consumers.states();
-    if (stopped.isDone() || bus.storeFailure().isPresent() || states.containsValue(State.ENDED)) {
+    if (stopped.isDone()
+        || bus.storeFailure().isPresent()
+        || declarations.hasRefusal()
+        || states.containsValue(State.ENDED)) {
       return "DOWN";
     }
     return joined && !states.containsValue(State.STARTING) ? "UP" : "OUT_OF_SERVICE";
@@ -65,6 +75,14 @@ final class BusHealth {
       details.put("stalled", stalls);
     }
     bus.storeFailure().ifPresent(cause -> details.put("storeFailure", cause));
+    PeerAccess.durableOf(bus.peer())
+        .module()
+        .keeperProblem()
+        .ifPresent(cause -> details.put("keeperProblem", cause));
+    var undeclared = declarations.problems();
+    if (!undeclared.isEmpty()) {
+      details.put("undeclaredTopics", undeclared);
+    }
     return details;
   }
 

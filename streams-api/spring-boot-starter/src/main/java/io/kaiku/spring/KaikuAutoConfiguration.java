@@ -1,6 +1,7 @@
 package io.kaiku.spring;
 
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.TopicDefinition;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.observation.ObservationRegistry;
@@ -20,7 +21,7 @@ import org.springframework.util.function.SingletonSupplier;
 
 /**
  * Creates the bus and the beans around it. Declare an {@link EventBus} bean to use another bus, as
- * in a test.
+ * in a test. The topic of each {@link TopicDefinition} bean is declared before the listeners start.
  */
 @AutoConfiguration
 @EnableConfigurationProperties(KaikuProperties.class)
@@ -67,6 +68,15 @@ public class KaikuAutoConfiguration {
   }
 
   @Bean
+  TopicDeclarations kaikuTopicDeclarations(
+      EventBus bus, ObjectProvider<TopicDefinition> beans, KaikuProperties properties) {
+    return new TopicDeclarations(
+        beans.orderedStream().toList(),
+        properties.getDurable().getDeclare(),
+        topic -> bus.catalogue().declare(topic));
+  }
+
+  @Bean
   KaikuLifecycle kaikuLifecycle(
       ConfigurableApplicationContext context,
       EventBus bus,
@@ -81,8 +91,12 @@ public class KaikuAutoConfiguration {
   }
 
   @Bean
-  BusHealth kaikuBusHealth(EventBus bus, DurableConsumers consumers, KaikuProperties properties) {
-    return new BusHealth(bus, consumers, !properties.getSeeds().isEmpty());
+  BusHealth kaikuBusHealth(
+      EventBus bus,
+      DurableConsumers consumers,
+      TopicDeclarations declarations,
+      KaikuProperties properties) {
+    return new BusHealth(bus, consumers, declarations, !properties.getSeeds().isEmpty());
   }
 
   @Configuration(proxyBeanMethods = false)

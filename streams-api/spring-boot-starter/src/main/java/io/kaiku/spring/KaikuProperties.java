@@ -194,8 +194,20 @@ public class KaikuProperties {
 
   /** The properties under {@code kaiku.bus.durable}. */
   public static class Durable {
-    /** Durable topics whose events this service stores. */
+    /** Durable topics whose events this service stores, by default ordered by publisher. */
     private List<String> keep = new ArrayList<>();
+
+    /**
+     * Durable topics whose events this service stores in one order. It then also keeps the topics
+     * that are created at run time.
+     */
+    private List<String> keepOrdered = new ArrayList<>();
+
+    /**
+     * Ordered topics that are created at the start unless they exist. A TopicDefinition bean does
+     * the same, and can state properties.
+     */
+    private List<String> declare = new ArrayList<>();
 
     /** Directory in which the events are stored. The default is "events" in the data directory. */
     private @Nullable String directory;
@@ -215,6 +227,22 @@ public class KaikuProperties {
 
     public void setKeep(List<String> keep) {
       this.keep = keep;
+    }
+
+    public List<String> getKeepOrdered() {
+      return keepOrdered;
+    }
+
+    public void setKeepOrdered(List<String> keepOrdered) {
+      this.keepOrdered = keepOrdered;
+    }
+
+    public List<String> getDeclare() {
+      return declare;
+    }
+
+    public void setDeclare(List<String> declare) {
+      this.declare = declare;
     }
 
     public @Nullable String getDirectory() {
@@ -244,6 +272,9 @@ public class KaikuProperties {
     private void applyTo(EventBusBuilder builder) {
       if (!keep.isEmpty()) {
         builder.keep(keep.toArray(String[]::new));
+      }
+      if (!keepOrdered.isEmpty()) {
+        builder.keepOrdered(keepOrdered.toArray(String[]::new));
       }
       given(directory).ifPresent(path -> set(builder, "directory", path));
       if (!keepers.isEmpty()) {

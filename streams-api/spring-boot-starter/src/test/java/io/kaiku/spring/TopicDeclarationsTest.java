@@ -1,0 +1,128 @@
+package io.kaiku.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.TopicDefinition;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.testkit.Inbox;
+import io.kaiku.testkit.TestNetwork;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.actuate.health.HealthIndicator;
+
+class TopicDeclarationsTest {
+  private static final TopicDefinition ORDERS =
+      TopicDefinition.of("orders").withMaxAge(Duration.ofDays(30));
+
+  private final DurableException refusal =
+      new DurableException.Refused("it is no manager", "make it one", true);
+
+  static class Billing {
+    final Inbox<String> billed = new Inbox<>();
+
+    @KaikuDurableListener(topic = "orders", subscription = "billing")
+    void bill(Message<String> order) {
+      billed.on(order);
+    }
+  }
+
+  @Test
+  void theTopicsOfBeansAndPropertiesExistWhenTheApplicationHasStarted(@TempDir Path store) {
+    Sources.application()
+        .withPropertyValues(
+            "kaiku.bus.durable.keep-ordered=audit",
+            "kaiku.bus.durable.declare=orders,refunds",
+            "kaiku.bus.durable.directory=" + store)
+        .withBean(TopicDefinition.class, () -> ORDERS)
+        .withBean(Billing.class)
+        .run(
+            context -> {
+              assertThat(
+                      context
+                          .getBean(EventBus.class)
+                          .catalogue()
+                          .list()
+                          .toCompletableFuture()
+                          .join())
+                  .map(topic -> topic.name() + " " + topic.maxAge().toDays())
+                  .containsExactly("audit 7", "orders 30", "refunds 7");
+              context
+                  .getBean(KaikuTemplate.class)
+                  .publishDurably("orders", "tea")
+                  .toCompletableFuture()
+                  .join();
+              assertThat(context.getBean(Billing.class).billed.take().offset()).isOne();
+            });
+  }
+
+  @Test
+  void aRefusalAndContradictoryBeansFailTheStart() {
+    var refused =
+        new TopicDeclarations(
+            List.of(ORDERS, ORDERS), List.of(), topic -> CompletableFuture.failedFuture(refusal));
+
+    assertThatThrownBy(refused::start)
+        .isInstanceOf(KaikuException.Misconfigured.class)
+        .hasMessage(refusal.getMessage());
+    assertThatThrownBy(
+            () ->
+                new TopicDeclarations(
+                    List.of(ORDERS, ORDERS.withCopies(2)),
+                    List.of(),
+                    CompletableFuture::completedFuture))
+        .hasMessageContaining("two beans define the topic orders");
+  }
+
+  @Test
+  void aRefusalAfterAnOutageIsReported() {
+    var repeated = new CompletableFuture<Boolean>();
+    var results =
+        List.of(
+                CompletableFuture.failedFuture(new DurableException("no keeper responds", "wait")),
+                repeated)
+            .iterator();
+    var declarations = new TopicDeclarations(List.of(ORDERS), List.of(), topic -> results.next());
+
+    declarations.start();
+    assertThat(declarations.hasRefusal()).isFalse();
+    assertThat(declarations.problems()).containsOnlyKeys("orders");
+    repeated.completeExceptionally(refusal);
+
+    assertThat(declarations.hasRefusal()).isTrue();
+    declarations.stop();
+  }
+
+  @Test
+  @Tag("long")
+  void theKeeperMayStartAfterTheApplication() {
+    try (var network = new TestNetwork()) {
+      Sources.application()
+          .withBean(EventBus.class, () -> network.bus("billing"))
+          .withBean(TopicDefinition.class, () -> ORDERS)
+          .withBean(Billing.class)
+          .run(
+              context -> {
+                assertThat(context.getBean(HealthIndicator.class).health().getDetails())
+                    .containsKey("undeclaredTopics");
+
+                EventBus keeper = network.bus(network.keepOrdered());
+                DurableTopic<String> orders = keeper.topic("orders", Codec.utf8()).durable();
+                network.awaitCaughtUp(orders, "billing");
+                orders.publish("tea").toCompletableFuture().join();
+
+                assertThat(context.getBean(Billing.class).billed.take().value()).isEqualTo("tea");
+              });
+    }
+  }
+}
