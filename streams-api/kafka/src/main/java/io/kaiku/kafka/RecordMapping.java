@@ -136,8 +136,13 @@ final class RecordMapping {
     headers.put(TIMESTAMP, Long.toString(record.timestamp()));
     headers.compute(KafkaBridge.TOMBSTONE, (name, old) -> record.value() == null ? "true" : null);
     headers.compute(BASE64, (name, old) -> binary.isEmpty() ? null : String.join(" ", binary));
-    return withSpellings(
-        (subject == null ? meta : meta.subject(subject)).headers(headers), spellings);
+    // Setting the ID by its name marks it as this event's own.
+    meta =
+        meta.headers(headers)
+            .header(
+                JdbcPositions.ID_HEADER,
+                Objects.requireNonNull(headers.get(JdbcPositions.ID_HEADER)));
+    return withSpellings(subject == null ? meta : meta.subject(subject), spellings);
   }
 
   private Meta withSpellings(Meta meta, Set<String> spellings) {

@@ -53,7 +53,8 @@ final class Site {
   private final ActorSystem<?> system;
   private final Deque<AutoCloseable> resources = new ConcurrentLinkedDeque<>();
 
-  Site(ListSource source, Path directory, ActorSystem<?> system, Broker kafka) throws IOException {
+  Site(ListSource source, String order, Path directory, ActorSystem<?> system, Broker kafka)
+      throws IOException {
     this.source = source;
     this.directory = directory;
     this.system = system;
@@ -75,7 +76,7 @@ final class Site {
                     .identity(identity)
                     .listen(CommandPeer.LOOPBACK)
                     .uplinkRelay(true)
-                    .config("kaiku.durable.topic.forward-live = on")
+                    .config("kaiku.durable.topic { forward-live = on, order = " + order + " }")
                     .config(ACKNOWLEDGEMENTS)
                     .config(
                         "kaiku.durable.directory = "
