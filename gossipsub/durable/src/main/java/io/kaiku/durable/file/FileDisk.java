@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.disk.Disk;
 import java.io.IOException;
 import java.nio.channels.AsynchronousFileChannel;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -16,6 +17,7 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
@@ -33,6 +35,12 @@ public final class FileDisk implements Disk {
   private static final int HIGHEST_FILE_LIMIT = 4_096;
 
   private static final int SYNC_THREADS = 16;
+
+  // When the space of a deleted file is freed in the background, and for how many files at a time.
+  private static final long LARGE_FILE_BYTES = 1 << 20;
+  private static final long AMPLE_SPACE_BYTES = 1 << 30;
+  private static final int MAX_RELEASES = 4;
+
   private static final Duration DESCRIPTOR_TIMEOUT = Duration.ofMinutes(1);
 
   private final Path root;
@@ -41,7 +49,7 @@ public final class FileDisk implements Disk {
   private final LinkedHashMap<String, OpenFile> files = new LinkedHashMap<>(16, 0.75f, true);
   private final DescriptorShortage shortage;
 
-  /** Its queue holds at most one sync for each open file. */
+  /** Its queue holds at most one sync for each open file, and the releases. */
   private final ThreadPoolExecutor syncThreads =
       new ThreadPoolExecutor(
           SYNC_THREADS,
@@ -51,6 +59,7 @@ public final class FileDisk implements Disk {
           new LinkedBlockingQueue<>(),
           Thread.ofPlatform().daemon().name("kaiku-store-sync-", 1).factory());
 
+  private final Semaphore releases = new Semaphore(MAX_RELEASES);
   private boolean closed;
 
   private FileDisk(Path root, DirectoryLock lock, int maxOpenFiles) {
@@ -244,12 +253,46 @@ public final class FileDisk implements Disk {
 
   @Override
   public void delete(String file) throws IOException {
+    Path path = resolve(file);
+    if (Files.isDirectory(path)) {
+      awaitReleases(); // NFS keeps a name for each deleted file that is still open.
+    } else if (size(file) >= LARGE_FILE_BYTES && canReleaseLater()) {
+      deleteAndReleaseLater(file);
+      return;
+    }
     // An open file would keep its space.
     OpenFile open = files.remove(file);
     if (open != null) {
       open.close();
     }
-    Files.deleteIfExists(resolve(file));
+    Files.deleteIfExists(path);
+  }
+
+  private boolean canReleaseLater() {
+    return releases.availablePermits() > 0
+        && root.getFileSystem().equals(FileSystems.getDefault())
+        && isPosix(root)
+        && root.toFile().getUsableSpace() >= AMPLE_SPACE_BYTES;
+  }
+
+  /**
+   * Freeing the pages and blocks of a file is slow, and happens when its last descriptor closes.
+   */
+  private void deleteAndReleaseLater(String name) throws IOException {
+    OpenFile file = file(name, false);
+    Files.delete(resolve(name));
+    files.remove(name);
+    releases.acquireUninterruptibly();
+    syncThreads.execute(
+        () -> {
+          file.close();
+          releases.release();
+        });
+  }
+
+  private void awaitReleases() {
+    releases.acquireUninterruptibly(MAX_RELEASES);
+    releases.release(MAX_RELEASES);
   }
 
   @Override

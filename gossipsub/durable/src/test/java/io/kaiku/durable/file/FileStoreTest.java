@@ -137,6 +137,23 @@ class FileStoreTest extends EventStoreContract {
   }
 
   @Test
+  void largeFilesAreClosedAfterTheirDeletion() throws IOException {
+    try (FileDisk other = FileDisk.open(parent.resolve("other"))) {
+      other.createDirectory("topic");
+      for (int i = 0; i < 10; i++) {
+        other.create("topic/large");
+        assertThat(other.read("topic/large", 0, 1)).isEqualTo(Bytes.EMPTY);
+        other.write("topic/large", 2 << 20, KEY);
+        other.flush("topic/large");
+        other.delete("topic/large");
+      }
+      other.delete("topic");
+      assertThat(other.list("")).isEmpty();
+      assertThat(other.openFiles()).isZero();
+    }
+  }
+
+  @Test
   void doesNotAcknowledgeWritesToADeletedFile() throws IOException {
     topic.append(event(A, 1));
     for (Path file : files(directory)) {
