@@ -71,7 +71,7 @@ final class StoreLocation {
   /** Locks and opens the store for writing, and throws if there is none. */
   EventStore openExisting() {
     if (isDatabase()) {
-      return database().open();
+      return database().reopen();
     }
     // The keeper's options keep its reserve, which a change may need on a full disk.
     return LogStore.open(
