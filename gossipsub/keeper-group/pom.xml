@@ -23,6 +23,7 @@
     <dependency>
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-durable</artifactId>
+      <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>org.apache.ratis</groupId>
