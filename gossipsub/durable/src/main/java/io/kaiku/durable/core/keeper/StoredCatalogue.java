@@ -150,6 +150,9 @@ public final class StoredCatalogue {
       Keeper earlier = unordered.keepers.get(topic);
       if (earlier != null) {
         earlier.context.isSealed = true;
+        // Batches that wait for their sync are still acknowledged, so the ends must include them.
+        earlier.context.store.sync();
+        earlier.streams.onSynced();
         earlier.streams.save();
       }
       if (entry.isOrdered()
