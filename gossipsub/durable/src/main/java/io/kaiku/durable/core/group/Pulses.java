@@ -38,8 +38,8 @@ final class Pulses {
   private final Barriers barriers;
   private final long incarnation;
 
-  /** The marks of other members that the log has been found not to contain. */
-  private final Map<PeerId, Mark> diverged = new HashMap<>();
+  /** The incarnations of the other members that have applied entries which the log lacks. */
+  private final Map<PeerId, Long> diverged = new HashMap<>();
 
   private long dueMs = Long.MIN_VALUE;
 
@@ -95,9 +95,7 @@ final class Pulses {
     Pulse.Verdict verdict = Pulse.Verdict.NONE;
     if (context.leading() != null && context.membership.isMember() && context.isFellow(keeper)) {
       verdict =
-          last != null && last.status().mark().equals(diverged.get(keeper))
-              ? Pulse.Verdict.DIVERGED
-              : Pulse.Verdict.WANTED;
+          last != null && hasDiverged(keeper, last) ? Pulse.Verdict.DIVERGED : Pulse.Verdict.WANTED;
     }
     boolean isKnown = last != null && last.topics().seen().incarnation() == incarnation;
     List<String> changed = new ArrayList<>();
@@ -138,6 +136,10 @@ final class Pulses {
                 barriers.token(),
                 verdict,
                 topics)));
+  }
+
+  private boolean hasDiverged(PeerId keeper, Pulse pulse) {
+    return Objects.equals(diverged.get(keeper), pulse.topics().cursor().incarnation());
   }
 
   private void dismiss(PeerId keeper, Pulse.Verdict verdict) {
@@ -258,12 +260,12 @@ final class Pulses {
       proposer.add(new LogCommand.Barrier(pulse.barrier()));
     }
     Mark mark = pulse.status().mark();
-    if (!sequencer.hasApplied(mark) && !mark.equals(diverged.get(from))) {
+    if (!sequencer.hasApplied(mark) && !hasDiverged(from, pulse)) {
       barriers.await(
           from,
           () -> {
             if (context.sequencer != null && !context.sequencer.hasApplied(mark)) {
-              diverged.put(from, mark);
+              diverged.put(from, pulse.topics().cursor().incarnation());
               context.emit(
                   Envelope.GROUP,
                   new KeeperEvent.Loss(

@@ -2,7 +2,6 @@ package io.kaiku.durable.core.order;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
-import io.kaiku.durable.core.rpc.Mark;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.proto.LogWire;
@@ -18,7 +17,7 @@ import java.util.List;
 /**
  * An entry of the log, and its encoding.
  *
- * @param reign see {@link Mark}
+ * @param reign the random number that its leader chose when it was elected
  * @param number counts the entries that were proposed in that reign
  * @param clockMs the time of day by the keepers' clocks
  * @param ageMs the running time of the log: how long it has had a leader, by monotonic clocks.

@@ -39,7 +39,7 @@ public final class Sequencer {
   private final NavigableMap<String, TopicEntry> entries = new TreeMap<>();
   private final Map<String, TopicTables> topics = new TreeMap<>();
 
-  /** The recent reigns, by the index of their first entry. */
+  /** The recent reigns, each by the index after the last entry of the previous one. */
   private final NavigableMap<Long, Long> reigns = new TreeMap<>();
 
   private Roster roster;
@@ -111,13 +111,21 @@ public final class Sequencer {
 
   /** Returns the last entry that was applied. */
   public Mark mark() {
-    return reigns.isEmpty() ? Mark.START : new Mark(index, reigns.lastEntry().getValue());
+    return reigns.isEmpty() ? Mark.START : markOf(index, reigns.lastEntry());
+  }
+
+  /**
+   * The beginning of a reign counts too, because a member with entries that the log has lost can go
+   * on to apply the next reign.
+   */
+  private static Mark markOf(long index, Map.Entry<Long, Long> reign) {
+    return new Mark(index, reign.getValue() + reign.getKey());
   }
 
   /** Returns whether an entry has been applied, or is too old to tell. */
   public boolean hasApplied(Mark mark) {
     Map.Entry<Long, Long> reign = reigns.floorEntry(mark.index());
-    return mark.index() <= index && (reign == null || reign.getValue() == mark.reign());
+    return mark.index() <= index && (reign == null || markOf(mark.index(), reign).equals(mark));
   }
 
   /** Applies the entry that follows the {@link #mark}. */
@@ -149,8 +157,8 @@ public final class Sequencer {
   }
 
   private void advance(long entryIndex, LogEntry entry) {
-    if (reigns.isEmpty() || mark().reign() != entry.reign()) {
-      reigns.put(entryIndex, entry.reign());
+    if (reigns.isEmpty() || reigns.lastEntry().getValue() != entry.reign()) {
+      reigns.put(index + 1, entry.reign());
       if (reigns.size() > MAX_REIGNS) {
         reigns.pollFirstEntry();
       }

@@ -6,7 +6,8 @@ import io.kaiku.kernel.bytes.MalformedException;
 /**
  * Identifies an entry of a log, and with it all entries before it.
  *
- * @param reign the random number that its leader chose when it was elected
+ * @param reign the random number that its leader chose when it was elected, plus the index at which
+ *     that reign began
  */
 public record Mark(long index, long reign) {
   public static final Mark START = new Mark(0, 0);
