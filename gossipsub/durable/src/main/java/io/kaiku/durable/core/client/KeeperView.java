@@ -290,7 +290,17 @@ final class KeeperView {
     Refusal refusal = refusalOf(keeper, nowMs);
     return isReachable(keeper, nowMs)
         && refusal != Refusal.STORE_FAILED
-        && refusal != Refusal.NOT_KEPT;
+        && refusal != Refusal.NOT_KEPT
+        && !hasEarlierTopic(keeper);
+  }
+
+  /**
+   * Returns whether a keeper has yet to learn that the topic has been converted, or deleted and
+   * created again.
+   */
+  boolean hasEarlierTopic(PeerId keeper) {
+    Manifest other = contacts.containsKey(keeper) ? contactOf(keeper).manifest : null;
+    return manifest != null && other != null && other.topicId() != manifest.topicId();
   }
 
   /**

@@ -219,7 +219,7 @@ public final class Replay
 
   /** Asks a keeper that has just responded for the start and the end, until they are known. */
   private void locate(PeerId keeper, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
-    if (view.keepers().contains(keeper)) {
+    if (view.keepers().contains(keeper) && !view.hasEarlierTopic(keeper)) {
       if (!located) {
         out.send(keeper, new Locate(view.client, START_REQUEST, "", start));
       }

@@ -341,7 +341,10 @@ final class StreamReader {
     primary = primary == null ? view.nearest(nowMs) : primary;
     for (PeerId keeper : view.keepers()) {
       Source source = sources.computeIfAbsent(keeper, same -> new Source());
-      if (nowMs >= source.dueMs && !source.paused && view.isReachable(keeper, nowMs)) {
+      if (nowMs >= source.dueMs
+          && !source.paused
+          && view.isReachable(keeper, nowMs)
+          && !view.hasEarlierTopic(keeper)) {
         request(keeper, source, nowMs, out);
       }
     }
