@@ -46,9 +46,10 @@ import org.jspecify.annotations.Nullable;
 final class DurableWorld {
   static final String TOPIC = "orders";
   static final long EPOCH_MS = 1_800_000_000_000L;
+  static final long DAY_MS = 86_400_000;
+  static final StartPoint BEGINNING = StartPoint.atTime(SubscriptionChange.BEGINNING);
   static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
-  static final Manifest.Retention WEEK =
-      new Manifest.Retention(7 * 86_400_000L, Long.MAX_VALUE, false);
+  static final Manifest.Retention WEEK = new Manifest.Retention(7 * DAY_MS, Long.MAX_VALUE, false);
   static final TopicSpec SPEC = specOf(WEEK, Manifest.Access.OPEN);
 
   final SimNetwork<Object, Envelope, Object, Object> net;
@@ -64,7 +65,7 @@ final class DurableWorld {
 
   /** The limits with which keepers start. Checkpoints are frequent. */
   CatalogueConfig.Limits limits =
-      new CatalogueConfig.Limits(16 << 10, 5_000, 4_096, 100_000, 10_000);
+      new CatalogueConfig.Limits(64 << 10, 5_000, 4_096, 100_000, 10_000);
 
   long leaseDelayMs = DurableMessage.Leases.DURATION_MS;
 
@@ -96,9 +97,11 @@ final class DurableWorld {
     this(seed, keeperCount, WEEK, Manifest.Access.OPEN);
   }
 
-  /** Starts a lone keeper or a group with an ordered topic. */
+  /** Starts a lone keeper or a group with an ordered topic. The keepers grant leases at once. */
   static DurableWorld ordered(long seed, int keeperCount) {
-    return new DurableWorld(seed).startOrdered(keeperCount, SPEC);
+    var world = new DurableWorld(seed);
+    world.leaseDelayMs = 0;
+    return world.startOrdered(keeperCount, SPEC);
   }
 
   /** Starts a lone keeper or a group, and creates the topic at run time. */
@@ -304,11 +307,15 @@ final class DurableWorld {
   }
 
   SubscriptionChange.Result change(Kind kind, long startMs) {
+    return change(kind, StartPoint.atTime(startMs));
+  }
+
+  SubscriptionChange.Result change(Kind kind, StartPoint start) {
     var client =
         new SimClient<>(
             this,
             SubscriptionChange::new,
-            new SubscriptionChange.Request(kind, "billing", List.of(), startMs));
+            new SubscriptionChange.Request(kind, "billing", List.of(), start));
     runUntil("a change has a result", () -> !client.events.isEmpty());
     client.kill();
     return client.events.getFirst();
@@ -364,13 +371,31 @@ final class DurableWorld {
 
   /** Replays up to the end, which it must reach. */
   List<Event> replayToEnd(String topic, StartPoint start) {
-    List<Replay.Event> events = finish(startReplay(topic, start));
+    return complete(startReplay(topic, start));
+  }
+
+  /** Replays a whole topic from one keeper. */
+  List<Event> replayAt(SimKeeper keeper, String topic) {
+    var replay = startReplay(topic, BEGINNING);
+    replay.mutedTo = peer -> !peer.equals(keeper.id);
+    return complete(replay);
+  }
+
+  private List<Event> complete(SimClient<?, ?, Replay.Event> replay) {
+    List<Replay.Event> events = finish(replay);
     assertThat(events.getLast()).isEqualTo(new Replay.Completed());
     return read(events);
   }
 
+  /** Checks that a keeper alone serves every event of the topic once and in order. */
+  void assertComplete(SimKeeper keeper) {
+    assertThat(checker.verdictOf(replayAt(keeper, TOPIC)))
+        .as("replay from %s", keeper.name())
+        .matches(Verdict::isExactlyOnce);
+  }
+
   Verdict verdictOfReplay() {
-    return checker.verdictOf(replayToEnd(TOPIC, StartPoint.atTime(SubscriptionChange.BEGINNING)));
+    return checker.verdictOf(replayToEnd(TOPIC, BEGINNING));
   }
 
   /** Returns the events of a replay, and passes their places to the checker. */

@@ -5,20 +5,29 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.durable.core.client.Inspection;
 import io.kaiku.durable.core.client.Intervention;
 import io.kaiku.durable.core.client.Replay;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Ack;
+import io.kaiku.durable.core.rpc.DurableMessage.Announce;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
+import io.kaiku.durable.core.rpc.DurableMessage.Forwarded;
 import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Located;
+import io.kaiku.durable.core.rpc.DurableMessage.Manage;
+import io.kaiku.durable.core.rpc.DurableMessage.Managed;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.simkit.SeedRunner;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -41,16 +50,7 @@ class MessageFuzzTest {
               world,
               (config, own) -> new Replay(config, 0, true),
               new Replay.Demand(Long.MAX_VALUE));
-          Set<Class<?>> kinds = new HashSet<>();
-          world.processes.forEach(
-              process ->
-                  process.tamper =
-                      message -> {
-                        kinds.add(message.getClass());
-                        return world.random.nextInt(10) == 0
-                            ? mutate(message, world.random)
-                            : message;
-                      });
+          Set<Class<?>> kinds = mutateSome(world);
 
           world.publishFor(13_000);
           new SimClient<>(
@@ -66,6 +66,62 @@ class MessageFuzzTest {
           assertThat(kinds)
               .contains(Append.class, Page.class, Heartbeat.class, Grant.class, Located.class);
         });
+  }
+
+  @Test
+  void mutatedMessagesOfOrderedTopicsCrashNoMachine() {
+    SeedRunner.each(2, MessageFuzzTest::fuzzGroup);
+  }
+
+  @Test
+  @Tag("long")
+  void manyMutatedMessagesOfOrderedTopicsCrashNoMachine() {
+    SeedRunner.each(60, MessageFuzzTest::fuzzGroup);
+  }
+
+  private static void fuzzGroup(long seed) {
+    var world = DurableWorld.ordered(seed, 3);
+    SimPublisher direct = world.addPublisher();
+    world.addPublisher(forwarded -> forwarded.mutedTo = world.keeper(0).id::equals);
+    world.addMember();
+    new SimClient<>(
+        world,
+        (config, own) -> new Replay(config, StartPoint.atOffset(1), true),
+        new Replay.Demand(Long.MAX_VALUE));
+    List<CatalogueRequest> requests =
+        List.of(
+            CatalogueRequest.status(),
+            CatalogueRequest.list(""),
+            CatalogueRequest.declare("other", DurableWorld.SPEC),
+            CatalogueRequest.change(
+                DurableWorld.TOPIC,
+                world.operator().find(DurableWorld.TOPIC).version(),
+                DurableWorld.SPEC),
+            world.operator().requestFor(SimOperator.planOf(world.keepers, "")));
+    Set<Class<?>> kinds = mutateSome(world);
+
+    for (int i = 0; i < 30; i++) {
+      requests.forEach(request -> world.operator().send(world.any(world.keepers), request));
+      direct.publishWithIdOf(direct.publishWithIdOf(null));
+      world.publishFor(200);
+    }
+
+    assertThat(kinds)
+        .contains(
+            Announce.class, Manage.class, Managed.class, Forwarded.class, Ack.class, Page.class);
+  }
+
+  /** Mutates a tenth of the messages from now on. The result collects the kinds that are sent. */
+  private static Set<Class<?>> mutateSome(DurableWorld world) {
+    Set<Class<?>> kinds = new HashSet<>();
+    for (SimProcess<?, ?, ?> process : world.processes) {
+      process.tamper =
+          message -> {
+            kinds.add(message.getClass());
+            return world.random.nextInt(10) == 0 ? mutate(message, world.random) : message;
+          };
+    }
+    return kinds;
   }
 
   private static DurableMessage mutate(DurableMessage message, RandomGenerator random) {

@@ -22,7 +22,6 @@ import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.Batch;
-import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -208,14 +207,9 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   void force() {
     List<GroupLog.Event> entries = logFiles == null ? List.of() : logFiles.events();
     changeStore(
-        stopped -> {
-          try {
+        stopped ->
             StoppedKeeper.force(
-                stopped, entries.iterator(), world.random, clockMs(world.net.nowMs()));
-          } catch (MalformedException e) {
-            throw new AssertionError(e);
-          }
-        });
+                stopped, entries::forEach, world.random, clockMs(world.net.nowMs())));
     logFiles = null;
   }
 

@@ -24,7 +24,7 @@ final class SimOperator extends SimProcess<SimOperator.Command, Void, Managed> {
   private @Nullable CatalogueReply reply;
 
   /** Sends a request to some keepers. */
-  record Command(List<PeerId> keepers, CatalogueRequest request) {}
+  record Command(List<PeerId> keepers, long number, CatalogueRequest request) {}
 
   SimOperator(DurableWorld world) {
     super(world, "eu");
@@ -38,7 +38,7 @@ final class SimOperator extends SimProcess<SimOperator.Command, Void, Managed> {
       if (in instanceof In.Do(Command command)) {
         for (PeerId keeper : command.keepers) {
           out.dial(keeper);
-          out.send(keeper, new Envelope(topic, new Manage(1, lastRequest, command.request)));
+          out.send(keeper, new Envelope(topic, new Manage(1, command.number, command.request)));
         }
       } else if (in instanceof In.Received(PeerId from, Envelope(String name, Managed response))) {
         out.emit(response);
@@ -48,7 +48,7 @@ final class SimOperator extends SimProcess<SimOperator.Command, Void, Managed> {
 
   @Override
   Command startCommand() {
-    return new Command(List.of(), CatalogueRequest.status());
+    return new Command(List.of(), 0, CatalogueRequest.status());
   }
 
   @Override
@@ -60,7 +60,7 @@ final class SimOperator extends SimProcess<SimOperator.Command, Void, Managed> {
   void send(SimKeeper keeper, CatalogueRequest request) {
     lastRequest++;
     reply = null;
-    command(new Command(List.of(keeper.id), request));
+    command(new Command(List.of(keeper.id), lastRequest, request));
   }
 
   /** Sends a request once, and returns the reply. Silence counts as unavailable. */

@@ -2,6 +2,7 @@ package io.kaiku.durable.core;
 
 import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -173,6 +174,15 @@ abstract class SimProcess<C, T, E> {
 
   void kill() {
     world.net.kill(peer());
+  }
+
+  /** Introduces itself to the keepers as release 1.0 does. */
+  void actAsFirstRelease() {
+    tamper =
+        message ->
+            message instanceof Describe request
+                ? new Describe(request.client(), request.sentMs(), request.version(), false)
+                : message;
   }
 
   void freeze() {

@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.random.RandomGenerator;
-import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Publishes numbered events, and passes their results to the checker. */
@@ -32,6 +32,7 @@ final class SimPublisher
   /** The events of this start that have no result. */
   final Set<Long> open = new HashSet<>();
 
+  final List<Event> acknowledged = new ArrayList<>();
   final List<Receipt> receipts = new ArrayList<>();
   long stored;
   @Nullable Mailbox mailbox;
@@ -71,6 +72,41 @@ final class SimPublisher
     for (int i = 0; i < events && isAlive(); i++) {
       publish(world.random.nextInt(8) == 0 ? "" : "k" + world.random.nextInt(keys), "");
     }
+  }
+
+  /** Publishes events that must be stored, and returns how long that took. */
+  long store(int events) {
+    long before = stored;
+    publish(events);
+    long tookMs = awaitResults();
+    assertThat(stored - before)
+        .as("stored, with the failures %s and %s", notStored, unknown)
+        .isGreaterThanOrEqualTo(events);
+    return tookMs;
+  }
+
+  /** Publishes an event in each interval until it is killed. */
+  void publishEvery(long intervalMs) {
+    publish(1);
+    later(intervalMs, () -> publishEvery(intervalMs));
+  }
+
+  long awaitResults() {
+    return world.runUntil("the events have a result", open::isEmpty);
+  }
+
+  /** Publishes an event that must not be acknowledged, and returns the cause. */
+  String refusal() {
+    notStored.clear();
+    unknown.clear();
+    publish(1);
+    awaitResults();
+    assertThat(failures()).isNotEmpty();
+    return failures().getLast();
+  }
+
+  List<String> failures() {
+    return Stream.concat(notStored.stream(), unknown.stream()).toList();
   }
 
   void publish(String key, String subject) {
@@ -120,14 +156,11 @@ final class SimPublisher
         receipts.add(receipt);
         stored += batch.count();
         close(tokens);
-        IntStream.range(0, batch.count())
-            .forEach(
-                index ->
-                    checker()
-                        .acknowledged(
-                            eventAt(batch, index),
-                            receipt.offsetOf(index),
-                            receipt.isDuplicate(index)));
+        for (int at = 0; at < batch.count(); at++) {
+          acknowledged.add(eventAt(batch, at));
+          checker()
+              .acknowledged(acknowledged.getLast(), receipt.offsetOf(at), receipt.isDuplicate(at));
+        }
       }
       case DurablePublisher.NotStored(List<Long> tokens, String cause, boolean isDenied) -> {
         close(tokens);
