@@ -2,9 +2,14 @@ package io.kaiku.streams.internal.store;
 
 import io.kaiku.durable.admin.StoreAdmin;
 import io.kaiku.durable.core.keeper.TopicAudit;
+import io.kaiku.durable.core.rpc.LogStream;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.gossipsub.core.rpc.StreamId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.DoubleConsumer;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The operations of {@link StoreAdmin}, with results that name no type of its module. All methods
@@ -35,10 +40,12 @@ public final class EventStores {
   /**
    * A stream with damaged or missing events.
    *
+   * @param publisher null in an ordered topic, where the sequences are offsets
    * @param events their number, or 0 if the damage hides it
    * @param sequences their first ranges, such as {@code [3-5, 9-9]}
    */
-  public record DamagedStream(String publisher, String epoch, long events, String sequences) {}
+  public record DamagedStream(
+      @Nullable String publisher, String epoch, long events, String sequences) {}
 
   /** See {@link StoreAdmin#list}. */
   public static Report list(String store) {
@@ -55,6 +62,32 @@ public final class EventStores {
     return convert(new StoreAdmin(progress).copy(from, to));
   }
 
+  /** See {@link StoreAdmin#remove}. */
+  public static List<String> remove(String store, String topic) {
+    return StoreAdmin.remove(store, topic);
+  }
+
+  private static DamagedStream convert(StreamId stream, Ranges events) {
+    boolean isOrdered = LogStream.of(stream) != null;
+    Ranges first = events.limit(MAX_INTERVALS);
+    return new DamagedStream(
+        isOrdered ? null : stream.author().toString(),
+        stream.epoch().hex(),
+        events.count(),
+        isOrdered ? offsetsOf(stream, first) : first.toString());
+  }
+
+  private static String offsetsOf(StreamId stream, Ranges events) {
+    return IntStream.range(0, events.size())
+        .mapToObj(
+            i ->
+                LogStream.offsetOf(stream, events.first(i))
+                    + "-"
+                    + LogStream.offsetOf(stream, events.last(i)))
+        .toList()
+        .toString();
+  }
+
   private static Report convert(StoreAdmin.Report report) {
     return new Report(
         report.topics().stream().map(EventStores::convert).toList(), report.damagedFiles());
@@ -62,16 +95,7 @@ public final class EventStores {
 
   private static StoredTopic convert(TopicAudit.Result topic) {
     List<DamagedStream> damaged = new ArrayList<>();
-    topic
-        .damaged()
-        .forEach(
-            (stream, events) ->
-                damaged.add(
-                    new DamagedStream(
-                        stream.author().toString(),
-                        stream.epoch().hex(),
-                        events.count(),
-                        events.limit(MAX_INTERVALS).toString())));
+    topic.damaged().forEach((stream, events) -> damaged.add(convert(stream, events)));
     return new StoredTopic(
         topic.name(),
         topic.events(),

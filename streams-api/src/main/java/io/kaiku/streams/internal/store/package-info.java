@@ -1,5 +1,5 @@
 /**
- * The access of the command line to event stores.
+ * The access of the command line to event stores and keeper groups.
  *
  * <p><b>Internal.</b> Any release may change or remove these types.
  */

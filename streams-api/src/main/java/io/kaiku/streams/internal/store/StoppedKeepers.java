@@ -1,0 +1,101 @@
+package io.kaiku.streams.internal.store;
+
+import com.typesafe.config.ConfigFactory;
+import io.kaiku.durable.actor.StoreSettings;
+import io.kaiku.durable.admin.GroupAdmin;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.file.FileSnapshot;
+import io.kaiku.kernel.id.PeerId;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SequencedMap;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * The operations of {@link GroupAdmin} on the files of a stopped keeper. All methods block, and
+ * throw an unchecked exception whose message is meant for the user.
+ */
+public final class StoppedKeepers {
+  private static final String EVENTS = "events";
+
+  private StoppedKeepers() {}
+
+  /**
+   * Where a keeper has its data.
+   *
+   * @param directory its data directory, or the directory of its store if it has none
+   * @param store the JDBC URL or the directory of a store outside the data directory, or an empty
+   *     string
+   */
+  public record Place(Path directory, String store) {
+    private String location() {
+      return store.isEmpty() ? directory.toString() : store;
+    }
+
+    private boolean hasTopics() {
+      Path given = Path.of(location());
+      return (FileSnapshot.isStore(given) || FileSnapshot.isStore(given.resolve(EVENTS)))
+          && !EventStores.list(location()).topics().isEmpty();
+    }
+
+    /**
+     * Returns the directory of the group's log, also if a store within a data directory is named.
+     */
+    private Path log() {
+      Path given = directory.toAbsolutePath().normalize();
+      if (!FileSnapshot.isStore(given)) {
+        return logOf(Optional.of(given));
+      }
+      Path beside = logOf(Optional.empty());
+      return given.endsWith(EVENTS) && Files.notExists(beside)
+          ? logOf(Optional.ofNullable(given.getParent()))
+          : beside;
+    }
+
+    private Path logOf(Optional<Path> dataDirectory) {
+      var settings =
+          ConfigFactory.parseMap(
+                  Map.of("directory", directory.toAbsolutePath().normalize().toString()))
+              .withFallback(ConfigFactory.defaultReference().getConfig("kaiku.durable"));
+      return StoreSettings.groupLogOf(settings, dataDirectory).orElseThrow();
+    }
+  }
+
+  /** See {@link GroupAdmin.Recovery}. */
+  public record Recovery(
+      SortedMap<String, Long> lastOffsets, List<PeerId> formerKeepers, List<String> warnings) {}
+
+  /**
+   * See {@link GroupAdmin#found}.
+   *
+   * @param names the keepers as in {@link KeeperGroups}, beginning with the stopped one
+   */
+  public static boolean found(Place place, List<String> names, String preferredDataCentre) {
+    List<NamedKeeper> named = NamedKeeper.parseAll(names);
+    SequencedMap<PeerId, String> keepers = new TreeMap<>();
+    named.forEach(keeper -> keepers.put(keeper.id(), keeper.dataCentreOr("")));
+    if (place.hasTopics()) {
+      throw new IllegalArgumentException(
+          place.location()
+              + " already has topics; start its keeper, and use kaiku group add, or kaiku group"
+              + " found without --offline");
+    }
+    return GroupAdmin.found(
+        place.location(), named.getFirst().id(), new GroupPlan(keepers, preferredDataCentre));
+  }
+
+  /** See {@link GroupAdmin#force}. */
+  public static Recovery force(Place place) {
+    GroupAdmin.Recovery result = GroupAdmin.force(place.location(), place.log());
+    return new Recovery(result.lastOffsets(), result.formerKeepers(), result.warnings());
+  }
+
+  /** See {@link GroupAdmin#rejoin}. */
+  public static boolean rejoin(Place place) {
+    return GroupAdmin.rejoin(place.location(), place.log());
+  }
+}
