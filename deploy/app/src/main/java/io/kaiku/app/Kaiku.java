@@ -35,6 +35,7 @@ import io.kaiku.app.demo.DemoCommand;
 import io.kaiku.app.demo.DemoConsumerCommand;
 import io.kaiku.app.demo.DemoPeerCommand;
 import io.kaiku.app.durable.DeadLettersCommand;
+import io.kaiku.app.durable.GroupCommand;
 import io.kaiku.app.durable.ReplayCommand;
 import io.kaiku.app.durable.StoreCommand;
 import io.kaiku.app.durable.SubscriptionCommand;
@@ -78,6 +79,7 @@ import picocli.CommandLine.ScopeType;
     })
 public final class Kaiku {
   private static final Set<String> NEED_ALL_COMMANDS = Set.of("completion", "train");
+  private static final Map<String, String> ALIASES = Map.of("topics", "topic");
   private static final Map<String, Class<?>> BUILT_IN = new LinkedHashMap<>();
 
   static {
@@ -95,6 +97,7 @@ public final class Kaiku {
     BUILT_IN.put("topic", TopicCommand.class);
     BUILT_IN.put("subscription", SubscriptionCommand.class);
     BUILT_IN.put("dead-letters", DeadLettersCommand.class);
+    BUILT_IN.put("group", GroupCommand.class);
     BUILT_IN.put("store", StoreCommand.class);
     BUILT_IN.put("request", RequestCommand.class);
     BUILT_IN.put("reply", ReplyCommand.class);
@@ -159,7 +162,7 @@ public final class Kaiku {
   /** Returns a parser that ignores the environment and the configuration file. */
   private static CommandLine parser(String[] arguments) {
     var commandLine = new CommandLine(new Kaiku());
-    var first = arguments.length == 0 ? "" : arguments[0];
+    var first = arguments.length == 0 ? "" : ALIASES.getOrDefault(arguments[0], arguments[0]);
     boolean needsAll = NEED_ALL_COMMANDS.contains(first);
     var commands = needsAll || !BUILT_IN.containsKey(first) ? allCommands() : BUILT_IN;
     if (!needsAll && commands.containsKey(first)) {

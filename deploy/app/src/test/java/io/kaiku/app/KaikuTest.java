@@ -9,7 +9,7 @@ import picocli.CommandLine;
 class KaikuTest {
   @Test
   void registeredNamesMatchTheAnnotations() {
-    all().forEach((name, command) -> assertThat(command.getCommandName()).isEqualTo(name));
+    all().forEach((name, command) -> assertThat(command.getCommandSpec().names()).contains(name));
   }
 
   @Test

@@ -16,8 +16,13 @@ import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.net.HttpURLConnection;
 import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.BiPredicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +37,9 @@ final class AdminClient {
 
   /** The read timeout. It exceeds the 10 s between the keep-alive comments of the event stream. */
   private static final int READ_TIMEOUT_MS = 30_000;
+
+  /** A change may need several requests to keepers, each of which has ten seconds. */
+  private static final Duration CHANGE_TIMEOUT = Duration.ofMinutes(2);
 
   private static final JsonMapper JSON =
       JsonMapper.builder().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES).build();
@@ -106,6 +114,50 @@ final class AdminClient {
   /** Sends a POST request with a token and returns the response body. */
   String post(String path, TokenFile token, byte[] body) {
     return request(path, token, body);
+  }
+
+  /**
+   * Sends a request with a JSON body, and returns the response. It uses {@link HttpClient}, which
+   * takes longer to load than {@link HttpURLConnection}, but supports PATCH.
+   */
+  JsonNode send(String method, String path, TokenFile token, String body) {
+    var request =
+        HttpRequest.newBuilder(URI.create(url(path)))
+            .timeout(CHANGE_TIMEOUT)
+            .header("Content-Type", "application/json")
+            .method(method, HttpRequest.BodyPublishers.ofString(body));
+    if (token.isConfigured()) {
+      request.header("Authorization", token.authorization());
+    }
+    try (var client =
+        HttpClient.newBuilder()
+            .version(HttpClient.Version.HTTP_1_1)
+            .connectTimeout(Duration.ofMillis(CONNECT_TIMEOUT_MS))
+            .build()) {
+      var response = client.send(request.build(), HttpResponse.BodyHandlers.ofString());
+      JsonNode result = json(response.body());
+      String error = result.path("error").asText("the node gave no reason");
+      return switch (response.statusCode()) {
+        case HttpURLConnection.HTTP_OK -> result;
+        case HttpURLConnection.HTTP_UNAUTHORIZED ->
+            throw new CommandException(
+                ExitCode.FAILED,
+                "this needs the node's token; pass the same --admin-token-file as the node uses");
+        case HttpURLConnection.HTTP_BAD_REQUEST ->
+            throw new CommandException(ExitCode.USAGE, withoutSetting(error));
+        default -> throw new CommandException(ExitCode.FAILED, withoutSetting(error));
+      };
+    } catch (IOException e) {
+      throw unreachable(e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new CommandException(ExitCode.FAILED, "the request was interrupted", e);
+    }
+  }
+
+  /** Removes the name in the Java API with which the message of an exception ends. */
+  private static String withoutSetting(String error) {
+    return error.replaceFirst(" \\[[a-z][\\w.]*]$", "");
   }
 
   JsonNode json(String text) {
@@ -209,7 +261,7 @@ final class AdminClient {
         "cannot reach a node at "
             + url("/")
             + " ("
-            + cause.getMessage()
+            + Objects.requireNonNullElse(cause.getMessage(), "the connection failed")
             + "); check that it is running with this --admin address",
         cause);
   }

@@ -21,6 +21,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** The routes of durable topics, as specified in {@code openapi.json}. */
 final class DurableApi {
@@ -32,7 +34,9 @@ final class DurableApi {
 
   private final EventBus bus;
   private final Semaphore pendingBytes = new Semaphore(MAX_PENDING_BYTES);
+  private final CatalogueCache catalogue;
   private final DurableStatusEndpoint status;
+  private final ManagementEndpoint management;
   private final ReplayEndpoint replays = new ReplayEndpoint();
   private final ConsumeEndpoint consumers = new ConsumeEndpoint();
   private final PageEndpoint pages = new PageEndpoint();
@@ -40,15 +44,31 @@ final class DurableApi {
 
   DurableApi(EventBus bus) {
     this.bus = bus;
-    this.status = new DurableStatusEndpoint(bus);
+    this.catalogue = new CatalogueCache(bus);
+    this.status = new DurableStatusEndpoint(bus, catalogue);
+    this.management = new ManagementEndpoint(bus, catalogue);
   }
 
   List<HttpRoute> routes() {
+    return Stream.concat(
+            eventRoutes().stream(),
+            Stream.of(ManagementRequest.values()).map(this::managementRoute))
+        .toList();
+  }
+
+  private HttpRoute managementRoute(ManagementRequest request) {
+    return route(
+            request.method, request.path, request.scope(), call -> management.serve(request, call))
+        .withParameters(request.parameters().toArray(String[]::new));
+  }
+
+  private List<HttpRoute> eventRoutes() {
     return List.of(
-        route("GET", "/api/durable", Scope.READ, status::serveAll),
+        route("GET", "/api/durable", Scope.READ, status::serveAll)
+            .withParameters("match", "limit", "page"),
         route("GET", TOPIC, Scope.READ, status::serveOne),
         topicRoute("POST", TOPIC + "/events", this::publish)
-            .withParameters("key", "subject", "header")
+            .withParameters("key", "subject", "header", "eventId")
             .withBody(Body.PAYLOAD),
         topicRoute("GET", TOPIC + "/events", replays::serveEvents)
             .withParameters("from", "subject", "limit", "follow"),
@@ -127,26 +147,39 @@ final class DurableApi {
   }
 
   private void publish(HttpCall call, DurableTopic<Bytes> topic) {
+    String id = call.parameters().single("eventId");
     call.respondWith(
-        PublishEndpoint.publish(call, (payload, meta) -> store(topic, payload, meta))
+        PublishEndpoint.publish(
+                call,
+                (payload, meta) -> store(topic, payload, id.isEmpty() ? meta : meta.eventId(id)))
             .thenApply(DurableFormat::stored));
   }
 
   /** Refuses an unknown topic, because its publisher would last as long as the node. */
   private CompletionStage<Stored> store(DurableTopic<Bytes> topic, Bytes payload, Meta meta) {
-    if (!bus.isDurable(topic.name())) {
-      return CompletableFuture.failedStage(
-          new DurableException.NotStored(
-              topic.name(), "no peer of the network is known to keep the topic"));
-    }
+
     if (!pendingBytes.tryAcquire(payload.size())) {
       return CompletableFuture.failedStage(
           new DurableException.NotStored(
               topic.name(), "too many events are waiting for their keepers"));
     }
-    return topic
-        .publishInTurn(payload, meta)
+    return catalogue
+        .isDurable(topic.name())
+        .handle(
+            (exists, failure) -> {
+              if (failure != null || !exists) {
+                throw new DurableException.NotStored(topic.name(), whyUnknown(failure));
+              }
+              return topic;
+            })
+        .thenCompose(known -> known.publishInTurn(payload, meta))
         .whenComplete((stored, failure) -> pendingBytes.release(payload.size()));
+  }
+
+  private static String whyUnknown(@Nullable Throwable failure) {
+    return failure != null && ErrorReporter.unwrap(failure) instanceof DurableException cause
+        ? cause.reason()
+        : "no peer of the network is known to keep the topic";
   }
 
   private void publishAgain(HttpCall call, DurableTopic<Bytes> topic) {

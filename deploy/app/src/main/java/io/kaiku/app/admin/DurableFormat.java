@@ -28,7 +28,9 @@ final class DurableFormat {
   }
 
   private static Start parseStart(String text) {
-    return text.isEmpty() ? Start.beginning() : Start.at(parseTime(text));
+    return text.isEmpty()
+        ? Start.beginning()
+        : LogFormat.parseStart(text, DurableFormat::parseTime);
   }
 
   /** Rejects a local time, because the zone of the client is not known. */
@@ -47,7 +49,9 @@ final class DurableFormat {
     return JsonFields.document()
         .put("epoch", stored.epoch())
         .put("sequence", stored.sequence())
-        .put("publishedMs", stored.publishedAt().toEpochMilli());
+        .put("publishedMs", stored.publishedAt().toEpochMilli())
+        .put("offset", EventFormat.zeroToNull(stored.offset()))
+        .put("duplicate", stored.duplicate());
   }
 
   static JsonFields message(Message<Bytes> message) {

@@ -4,13 +4,16 @@ import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
 /**
  * Responds with the status of durable topics. Its routes may be open to everybody, so it uses only
@@ -24,36 +27,64 @@ final class DurableStatusEndpoint {
   private static final int LIST_WINDOW = MAX_PENDING / 2;
 
   private final EventBus bus;
+  private final CatalogueCache catalogue;
   private final Map<String, CompletableFuture<JsonFields>> pending = new ConcurrentHashMap<>();
 
-  DurableStatusEndpoint(EventBus bus) {
+  DurableStatusEndpoint(EventBus bus, CatalogueCache catalogue) {
+    this.catalogue = catalogue;
     this.bus = bus;
   }
 
-  /** Lists the known topics, each with its status or with the reason why that is missing. */
+  /**
+   * Lists a page of the known topics, each with its status or with the reason why that is missing.
+   */
   void serveAll(HttpCall call) {
+    HttpParameters given = call.parameters();
+    String match = given.single("match").toLowerCase(Locale.ROOT);
+    long limit = given.number("limit", 1, Integer.MAX_VALUE).orElse(Integer.MAX_VALUE);
+    long page = given.number("page", 1, Integer.MAX_VALUE).orElse(1);
+    call.respondWith(catalogue.refresh().thenCompose(done -> list(match, limit, page)));
+  }
+
+  private CompletionStage<JsonFields> list(String match, long limit, long wantedPage) {
+    List<String> names =
+        Stream.concat(bus.durableTopics().stream(), catalogue.topics().keySet().stream())
+            .filter(name -> name.toLowerCase(Locale.ROOT).contains(match))
+            .distinct()
+            .sorted()
+            .toList();
+    long page = Math.clamp(Math.ceilDiv(names.size(), limit), 1, wantedPage);
     List<CompletableFuture<JsonFields>> entries = new ArrayList<>();
-    for (String name : bus.durableTopics()) {
+    for (String name : names.stream().skip((page - 1) * limit).limit(limit).toList()) {
       int predecessor = entries.size() - LIST_WINDOW;
       entries.add(
           predecessor < 0
               ? entryOf(name)
               : entries.get(predecessor).thenCompose(done -> entryOf(name)));
     }
-    call.respondWith(
-        CompletableFuture.allOf(entries.toArray(CompletableFuture[]::new))
-            .thenApply(
-                all ->
-                    JsonFields.document()
-                        .put("topics", entries.stream().map(CompletableFuture::join).toList())));
+    return CompletableFuture.allOf(entries.toArray(CompletableFuture[]::new))
+        .thenApply(
+            all ->
+                JsonFields.document()
+                    .put("topics", entries.stream().map(CompletableFuture::join).toList())
+                    .put("total", names.size())
+                    .put("page", page));
   }
 
   void serveOne(HttpCall call) {
-    if (bus.isDurable(call.variable())) {
-      call.respondWith(statusOf(call.variable()));
-    } else {
-      call.reject(404, "no keeper of the topic " + call.variable() + " is known to this node");
-    }
+    String name = call.variable();
+    call.respondWith(
+        catalogue
+            .refresh()
+            .thenCompose(done -> catalogue.isDurable(name))
+            .thenCompose(
+                exists -> {
+                  if (!exists) {
+                    throw new HttpCall.NotFound(
+                        "no keeper of the topic " + name + " is known to this node");
+                  }
+                  return statusOf(name);
+                }));
   }
 
   private CompletableFuture<JsonFields> entryOf(String name) {
@@ -96,6 +127,12 @@ final class DurableStatusEndpoint {
           "the status of " + MAX_PENDING + " topics is already being requested", "try again later");
     }
     var topic = bus.topic(name, Codec.bytes()).durable();
-    return topic.status().thenCombine(topic.deadLetters().status(), DurableFormat::status);
+    TopicDefinition settings = catalogue.topics().get(name);
+    return topic
+        .status()
+        .thenCombine(topic.deadLetters().status(), DurableFormat::status)
+        .thenApply(
+            status ->
+                status.put("settings", settings == null ? null : TopicFormat.summary(settings)));
   }
 }

@@ -125,6 +125,8 @@ record HttpCall(
       case Rejected rejected -> rejected.status;
       case NotFound missing -> 404;
       case DurableException.NoSubscription missing -> 404;
+      case DurableException.NoTopic missing -> 404;
+      case DurableException.Refused refused -> refused.isDenied() ? 403 : 409;
       case DurableException.OutcomeUnknown unknown -> 504;
       case DurableException failed -> failed.isDenied() ? 403 : 503;
       case KaikuException.BacklogFull full -> 503;

@@ -41,6 +41,9 @@ final class HttpParameters {
 
   private final Map<String, List<String>> values = new LinkedHashMap<>();
 
+  /** The fields of a JSON object that are null or an empty array. */
+  private final Set<String> blanks = new HashSet<>();
+
   private HttpParameters() {}
 
   static HttpParameters ofQuery(@Nullable String query) {
@@ -86,6 +89,9 @@ final class HttpParameters {
         add(name, item.asText());
       }
     }
+    if (!values.containsKey(name)) {
+      blanks.add(name);
+    }
   }
 
   private void add(String name, String value) {
@@ -96,9 +102,15 @@ final class HttpParameters {
   HttpParameters plus(HttpParameters other) {
     var result = new HttpParameters();
     for (var source : List.of(this, other)) {
+      result.blanks.addAll(source.blanks);
       source.values.forEach((name, list) -> list.forEach(value -> result.add(name, value)));
     }
     return result;
+  }
+
+  /** Returns whether a JSON object has this field without a value. */
+  boolean isBlank(String name) {
+    return blanks.contains(name);
   }
 
   Set<String> names() {

@@ -37,6 +37,12 @@ final class PageEndpoint {
   /** It exceeds the ten seconds after which a replay names the keepers that do not respond. */
   private static final Duration TIMEOUT = Duration.ofSeconds(15);
 
+  /**
+   * Takes the place of the publisher in the positions of an ordered topic, and sorts after any
+   * PeerId.
+   */
+  private static final String BY_OFFSET = "offset";
+
   private final BlockingRequests scans = new BlockingRequests("searches");
 
   void serveEvents(HttpCall call, DurableTopic<Bytes> topic) {
@@ -136,8 +142,10 @@ final class PageEndpoint {
       Instant time = message.publishedAt().orElseThrow();
       return !time.isAfter(until)
           && page.offer(
-              new Position(
-                  time.toEpochMilli(), message.from() + message.epoch(), message.sequence()),
+              message.offset() > 0
+                  ? new Position(time.toEpochMilli(), BY_OFFSET, message.offset())
+                  : new Position(
+                      time.toEpochMilli(), message.from() + message.epoch(), message.sequence()),
               sizeOf.applyAsInt(message.value()),
               filter.test(message) ? toItem.apply(message) : null,
               System.nanoTime() - startNanos > MAX_SCAN_NANOS);

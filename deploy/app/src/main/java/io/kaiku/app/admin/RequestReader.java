@@ -33,7 +33,8 @@ final class RequestReader {
   private static final int MAX_FORM_BYTES = 256 << 10;
 
   /** The parameters that mean nothing on other routes, where the URL of a webhook may have them. */
-  private static final Set<String> LOCAL_NAMES = Set.of("delivery", "event", "letter", "reason");
+  private static final Set<String> LOCAL_NAMES =
+      Set.of("delivery", "event", "letter", "reason", "eventid", "match", "page");
 
   /** The query parameters that tools add: cache busters, request IDs and tracking tags. */
   private static final Pattern EXTRA =
@@ -70,6 +71,9 @@ final class RequestReader {
       route.parameters().forEach(name -> vocabulary.add(name.toLowerCase(Locale.ROOT)));
     }
     vocabulary.removeAll(LOCAL_NAMES);
+    for (ManagementRequest request : ManagementRequest.values()) {
+      request.parameters().forEach(name -> vocabulary.remove(name.toLowerCase(Locale.ROOT)));
+    }
   }
 
   /** Returns the call with its parameters. Throws or fails with the reason for a rejection. */
@@ -154,10 +158,13 @@ final class RequestReader {
     if (manages || OTHER_ACTION.matcher(name).matches() || route.variables().contains(name)) {
       return true;
     }
+    // The URL of a webhook may have a name such as event or event_id, which resembles eventId.
     return !route.parameters().isEmpty()
         && (vocabulary.contains(name)
             || FOREIGN.matcher(name).matches()
-            || Spelling.closestMatch(name, route.parameters()).isPresent());
+            || Spelling.closestMatch(name, route.parameters())
+                .filter(meant -> !meant.equals("eventId"))
+                .isPresent());
   }
 
   /** Checks the headers with a known meaning. Clients and proxies add any number of others. */

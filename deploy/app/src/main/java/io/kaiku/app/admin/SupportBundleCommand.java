@@ -112,6 +112,7 @@ public final class SupportBundleCommand implements Callable<Integer> {
     pending.put("peers.json", fetch(() -> node.get("/api/peers")));
     pending.put("topics.json", fetch(() -> node.get("/api/topics")));
     pending.put("overlay.json", fetch(() -> node.get("/api/overlay")));
+    pending.put("groups.json", fetch(() -> node.get("/api/group")));
     pending.put("metrics.txt", fetch(() -> node.get("/metrics")));
     var diagnosis = fetch(() -> diagnosis(token)).thenApply(node::json);
     pending.put(

@@ -1,6 +1,7 @@
 package io.kaiku.app.cli;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,6 +23,12 @@ public final class JsonFields {
 
   public static JsonFields event(String name) {
     return new JsonFields().put("event", name);
+  }
+
+  /** Adds all fields of a JSON object. */
+  public JsonFields putAll(JsonNode object) {
+    object.forEachEntry(values::put);
+    return this;
   }
 
   /** Adds a number, string, boolean, list, nested object or null. */

@@ -38,6 +38,11 @@ public final class OptionDefaults implements IDefaultValueProvider {
   private static final String PREFIX = "KAIKU_";
   private static final Pattern QUOTED = Pattern.compile("([\"']).*\\1", Pattern.DOTALL);
 
+  /**
+   * Options whose variables resemble names that deployments may already use, such as KAIKU_KEEPERS.
+   */
+  private static final Set<String> COMMON_WORDS = Set.of("keeper");
+
   private final Map<String, String> environment;
   private final Predicate<String> isReadElsewhere;
   private final Set<String> warnings = new TreeSet<>();
@@ -103,10 +108,18 @@ public final class OptionDefaults implements IDefaultValueProvider {
     return DeprecatedNames.of(option)
         .filter(
             flag ->
-                command.commandLine().getParseResult().expandedArgs().stream()
-                        .anyMatch(argument -> (argument + "=").startsWith(flag + "="))
+                isTyped(command, flag)
                     || (command.defaultValueProvider() instanceof OptionDefaults defaults
                         && defaults.isSet(flag.substring("--".length()))));
+  }
+
+  /**
+   * Returns whether the arguments of a parsed command have an option, as opposed to its
+   * environment.
+   */
+  public static boolean isTyped(CommandSpec command, String flag) {
+    return command.commandLine().getParseResult().expandedArgs().stream()
+        .anyMatch(argument -> (argument + "=").startsWith(flag + "="));
   }
 
   private boolean isSet(String name) {
@@ -212,12 +225,12 @@ public final class OptionDefaults implements IDefaultValueProvider {
   private void checkSpelling(OptionSpec option, String originalName) {
     var suggestion = "; did you mean " + variable(option) + "?";
     var misspelt = similarUnknownVariable(option.command(), variable(originalName));
-    if (misspelt.isPresent()) {
+    if (misspelt.isPresent() && !COMMON_WORDS.contains(originalName)) {
       throw new ParameterException(
           option.command().commandLine(),
           "unknown environment variable " + misspelt.get() + suggestion);
     }
-    if (!originalName.equals(name(option))) {
+    if (misspelt.isPresent() || !originalName.equals(name(option))) {
       similarUnknownVariable(option.command(), variable(option))
           .ifPresent(
               similar ->
@@ -265,10 +278,11 @@ public final class OptionDefaults implements IDefaultValueProvider {
 
   /**
    * Returns whether the environment or the file may set an option. That excludes {@code --help} and
-   * {@code --version}, because a container image may well define {@code KAIKU_VERSION}.
+   * {@code --version}, because a container image may well define {@code KAIKU_VERSION}. It also
+   * excludes {@code --event-id}, because a lasting ID would make all later events duplicates.
    */
   private static boolean isSettable(OptionSpec option) {
-    return !option.usageHelp() && !option.versionHelp();
+    return !option.usageHelp() && !option.versionHelp() && !name(option).equals("event-id");
   }
 
   private static String name(OptionSpec option) {

@@ -9,10 +9,13 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.DurableException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PingSummary;
 import io.kaiku.streams.Standby;
 import io.kaiku.streams.internal.AddressParser;
+import io.kaiku.streams.internal.store.GroupReport;
+import io.kaiku.streams.internal.store.KeeperGroups;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -106,6 +109,7 @@ public final class DoctorCommand implements Callable<Integer> {
         nat.checkPortMapping();
       }
       checkStandbys(peer, report);
+      checkKeepers(new KeeperGroups(peer), report);
     }
     return report.hasFailed() ? ExitCode.FAILED : ExitCode.OK;
   }
@@ -128,6 +132,28 @@ public final class DoctorCommand implements Callable<Integer> {
                 + standby.role()
                 + (isServing ? ", which has too few dedicated servers; restore them" : ""));
       }
+    }
+  }
+
+  /**
+   * Reports the keeper groups. Their faults are warnings, because they are not those of this host.
+   */
+  private static void checkKeepers(KeeperGroups groups, DoctorReport report) {
+    if (!groups.isAnyKnown()) {
+      return;
+    }
+    try {
+      for (GroupReport group : groups.status("")) {
+        // A keeper needs no group for topics that are ordered by publisher.
+        Status otherwise = group.role() == GroupReport.Role.WAITING ? Status.NOTE : Status.WARN;
+        report.add(
+            group.isHealthy() ? Status.OK : otherwise,
+            "keepers",
+            group.summary() + (group.isHealthy() ? "" : "; see `kaiku group status`"));
+        group.warnings().forEach(warning -> report.add(Status.WARN, "keepers", warning));
+      }
+    } catch (DurableException e) {
+      report.add(Status.WARN, "keepers", e.reason());
     }
   }
 

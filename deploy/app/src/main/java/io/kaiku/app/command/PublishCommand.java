@@ -25,6 +25,7 @@ import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Published;
 import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.store.KeeperGroups;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.FileDescriptor;
@@ -36,6 +37,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -95,6 +97,14 @@ public final class PublishCommand implements Callable<Integer> {
   private String key = "";
 
   @Option(
+      names = "--event-id",
+      paramLabel = "ID",
+      description =
+          "With --durable: an ordered topic stores one event with this ID within its deduplication"
+              + " window, so the command can be repeated. Further events get ID#2, ID#3 and so on.")
+  private @Nullable String eventId;
+
+  @Option(
       names = "--subject",
       paramLabel = "SUBJECT",
       description = "The subject of the events, such as eu.placed, by which subscribers filter.")
@@ -132,6 +142,10 @@ public final class PublishCommand implements Callable<Integer> {
           "with --durable, an event must be one line that is not empty; remove its line breaks, for"
               + " example with jq -c");
     }
+    if (eventId != null && (!durable || eventId.isEmpty())) {
+      throw new CommandException(
+          ExitCode.USAGE, "--event-id needs --durable, and an ID that is not empty");
+    }
     if (wait.toMillis() < 1) {
       throw new CommandException(ExitCode.USAGE, "--wait must be at least 1ms");
     }
@@ -158,7 +172,7 @@ public final class PublishCommand implements Callable<Integer> {
       }
       var joined = topicOptions.topic(live, topic);
       if (durable) {
-        new DurablePublication(joined.durable(), meta)
+        new DurablePublication(joined.durable(), meta, Objects.requireNonNullElse(eventId, ""))
             .run(input(), output, () -> options.throwIfSeedsAreDown(peer));
         return ExitCode.OK;
       }
@@ -201,7 +215,7 @@ public final class PublishCommand implements Callable<Integer> {
       }
       options.throwIfSeedsAreDown(peer);
       return Optional.of(
-          EventBus.of(peer).isDurable(topic)
+          isDurable(peer)
               ? new CommandException(
                   ExitCode.FAILED,
                   "no peer subscribes to the durable topic "
@@ -209,6 +223,18 @@ public final class PublishCommand implements Callable<Integer> {
                       + "; add --durable to store the events",
                   notReady)
               : notReady);
+    }
+  }
+
+  /** Keepers do not announce the topics that were created at run time, so it asks for those. */
+  private boolean isDurable(Peer peer) {
+    var bus = EventBus.of(peer);
+    try {
+      return bus.isDurable(topic)
+          || (new KeeperGroups(peer).isAnyKnown()
+              && Blocking.join(bus.catalogue().find(topic)).isPresent());
+    } catch (KaikuException e) {
+      return false;
     }
   }
 

@@ -72,7 +72,7 @@ final class CatchUpDemo implements AutoCloseable {
             .seeds(seed)
             .name("keeper")
             .dataCentre(DATA_CENTRE)
-            .keep(TOPIC)
+            .keepOrdered(TOPIC)
             .config(ConfigFactory.parseMap(Map.of("kaiku.durable.directory", store.toString())))
             .startBlocking();
     topic = EventBus.of(keeper).topic(TOPIC, Codec.bytes()).durable();

@@ -14,6 +14,7 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.EventReplay;
 import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.internal.flow.Blocking;
@@ -22,6 +23,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -129,7 +131,7 @@ public final class DeadLettersCommand extends CommandGroup {
           () ->
               String.format(
                   Locale.ROOT,
-                  "%s  %s, after %s: %s%n  event %s%n  id    %s%n  by    %s%n  state %s",
+                  "%s  %s, after %s: %s%n  event %s%n  id    %s%n  by    %s%n  state %s%s",
                   Table.time(message.publishedAt()),
                   Output.escapeLine(letter.subscription()),
                   Output.count(letter.attempts(), "attempt"),
@@ -137,7 +139,25 @@ public final class DeadLettersCommand extends CommandGroup {
                   Output.escapeLine(EventFormat.payload(letter.bytes())),
                   LogFormat.idOf(message),
                   message.from(),
-                  state));
+                  state,
+                  detailsOf(letter)));
+    }
+
+    /** Returns a line with the key, the ID and the offset of the event, as far as it has them. */
+    private static String detailsOf(DeadLetter letter) {
+      var details =
+          new StringJoiner(", ", System.lineSeparator() + "  with  ", "").setEmptyValue("");
+      Meta meta = letter.meta();
+      if (!meta.key().isEmpty()) {
+        details.add("key " + Output.escapeLine(meta.key()));
+      }
+      if (!meta.eventId().isEmpty()) {
+        details.add("event ID " + Output.escapeLine(meta.eventId()));
+      }
+      if (letter.offset() > 0) {
+        details.add("offset " + letter.offset());
+      }
+      return details.toString();
     }
   }
 
@@ -297,7 +317,8 @@ public final class DeadLettersCommand extends CommandGroup {
           JsonFields.event("republished")
               .put("id", LogFormat.idOf(message))
               .put("epoch", stored.epoch())
-              .put("sequence", stored.sequence()),
+              .put("sequence", stored.sequence())
+              .put("offset", EventFormat.zeroToNull(stored.offset())),
           () -> LogFormat.idOf(message) + " " + stored + ", given up by " + message.from());
     }
   }

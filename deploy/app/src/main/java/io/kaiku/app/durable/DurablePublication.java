@@ -5,12 +5,14 @@ import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.peer.EventFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Stored;
 import java.io.IOException;
 import java.io.InputStream;
 import org.jspecify.annotations.Nullable;
@@ -26,9 +28,12 @@ public final class DurablePublication {
 
   private final DurableTopic<Bytes> topic;
   private final Meta meta;
+  private final String eventId;
 
   private long submitted;
   private long stored;
+  private long duplicates;
+  private long lastOffset;
   private long notStored;
   private long unknown;
   private long bytesInFlight;
@@ -42,8 +47,12 @@ public final class DurablePublication {
   /** The last line that is stored, or may be. */
   private long lastSent;
 
-  /** Creates a publication that gives each event the same metadata. */
-  public DurablePublication(DurableTopic<Bytes> topic, Meta meta) {
+  /**
+   * Creates a publication that gives each event the same metadata. The event ID may be empty, and
+   * is numbered from the second line on.
+   */
+  public DurablePublication(DurableTopic<Bytes> topic, Meta meta, String eventId) {
+    this.eventId = eventId;
     this.topic = topic;
     this.meta = meta;
   }
@@ -67,14 +76,31 @@ public final class DurablePublication {
             .put("stored", stored)
             .put("notStored", notStored)
             .put("unknown", unknown)
+            .put("duplicates", duplicates)
+            .put("lastOffset", EventFormat.zeroToNull(lastOffset))
             .put("resumeAt", failure == null ? null : firstFailed),
-        () -> "stored " + Output.count(stored, "event") + " in " + topic.name());
+        this::summary);
     if (failure != null) {
       if (lastSent == 0) {
         explain.run();
       }
       throw error(failure);
     }
+  }
+
+  private String summary() {
+    String text =
+        "stored "
+            + Output.count(stored - duplicates, "event")
+            + " in "
+            + topic.name()
+            + (lastOffset > 0 ? ", up to offset " + lastOffset : "");
+    if (duplicates > 0) {
+      return text + "; it already had " + Output.count(duplicates, "event") + " with the same ID";
+    }
+    return stored > 0 && lastOffset == 0 && !eventId.isEmpty()
+        ? text + "; it is ordered by publisher, and so does not deduplicate"
+        : text;
   }
 
   private void read(InputStream input) {
@@ -98,18 +124,27 @@ public final class DurablePublication {
     if (failure != null) {
       return false;
     }
-    var result = topic.publishInTurn(event, meta);
+    var result =
+        topic.publishInTurn(
+            event,
+            eventId.isEmpty()
+                ? meta
+                : meta.eventId(submitted == 0 ? eventId : eventId + "#" + (submitted + 1)));
     long line = ++submitted;
     bytesInFlight += event.size();
-    var unused = result.whenComplete((position, cause) -> onResult(line, event.size(), cause));
+    var unused =
+        result.whenComplete((position, cause) -> onResult(line, event.size(), position, cause));
     return true;
   }
 
-  private synchronized void onResult(long line, int bytes, @Nullable Throwable wrapped) {
+  private synchronized void onResult(
+      long line, int bytes, @Nullable Stored position, @Nullable Throwable wrapped) {
     Throwable cause = wrapped == null ? null : ErrorReporter.unwrap(wrapped);
     bytesInFlight -= bytes;
-    if (cause == null) {
+    if (position != null) {
       stored++;
+      duplicates += position.duplicate() ? 1 : 0;
+      lastOffset = position.duplicate() ? lastOffset : Math.max(lastOffset, position.offset());
       lastSent = Math.max(lastSent, line);
     } else if (cause instanceof DurableException.OutcomeUnknown) {
       unknown++;
@@ -139,7 +174,12 @@ public final class DurablePublication {
 
   private CommandException error(Throwable cause) {
     String events = firstFailed == 1 ? "the events" : "the events from line " + firstFailed + " on";
-    String reason = reasonOf(cause);
+    String reason =
+        reasonOf(cause)
+            + (eventId.isEmpty()
+                ? ""
+                : ". IDs follow the line numbers, so with the same --event-id, repeat the whole"
+                    + " input");
     return lastSent < firstFailed
         ? new CommandException(
             ExitCode.NOT_STORED,

@@ -12,13 +12,22 @@ import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
-/** The option that makes a node a keeper, and the defaults with which it survives a restart. */
+/** The options that make a node a keeper, and the defaults with which it survives a restart. */
 public final class KeeperOptions {
   /** The data directory of a keeper that is given none. */
   static final String DEFAULT_DIRECTORY = "kaiku-data";
 
   private static final int DEFAULT_PORT = 4001;
   private static final String LISTEN = "kaiku.node.listen";
+  private static final String ORDER = "kaiku.durable.topic.order";
+
+  @Option(
+      names = "--keeper",
+      description =
+          "Store the ordered topics that `kaiku topics create` makes, with the defaults of --keep."
+              + " New topics in --keep are then ordered too, unless the settings name another"
+              + " order.")
+  private boolean isKeeper;
 
   @Option(
       names = "--keep",
@@ -26,7 +35,8 @@ public final class KeeperOptions {
       arity = "1..*",
       split = ",",
       description =
-          "Store the events of these durable topics. The data directory then defaults to ./"
+          "Store the events of these durable topics, which without --keeper are ordered only by"
+              + " publisher. The data directory then defaults to ./"
               + DEFAULT_DIRECTORY
               + ", and the port to "
               + DEFAULT_PORT
@@ -35,7 +45,7 @@ public final class KeeperOptions {
 
   /** Makes a peer keep the topics, with a PeerId and a port that outlast a restart. */
   public PeerBuilder configure(PeerBuilder builder, PeerOptions options) {
-    if (topics.isEmpty()) {
+    if (topics.isEmpty() && !isKeeper) {
       return builder;
     }
     Config settings = ConfigFactory.load();
@@ -48,12 +58,18 @@ public final class KeeperOptions {
         && ConfigFactory.defaultOverrides().withOnlyPath(LISTEN).isEmpty()) {
       builder.listen(options.wildcardAddresses(DEFAULT_PORT));
     }
-    return builder.keep(topics.toArray(String[]::new));
+    if (isKeeper) {
+      builder.keepOrdered();
+      if ("reference.conf".equals(settings.getValue(ORDER).origin().resource())) {
+        builder.config(ORDER + " = topic");
+      }
+    }
+    return topics.isEmpty() ? builder : builder.keep(topics.toArray(String[]::new));
   }
 
   /** Prints where the events are stored. */
   public void announce(PeerOptions options, Output output) {
-    if (topics.isEmpty()) {
+    if (topics.isEmpty() && !isKeeper) {
       return;
     }
     Config settings = ConfigFactory.load();
@@ -64,9 +80,10 @@ public final class KeeperOptions {
         JsonFields.event("keeping").put("topics", topics).put("store", store),
         () ->
             "keeping "
-                + String.join(", ", topics)
+                + (topics.isEmpty() ? "ordered topics" : String.join(", ", topics))
                 + " in "
                 + store
+                + (isKeeper ? "; `kaiku topics create` makes a topic" : "")
                 + "; `kaiku pub --durable` stores events");
   }
 

@@ -1,6 +1,7 @@
 package io.kaiku.app.durable;
 
 import io.kaiku.app.cli.TimeConverter;
+import io.kaiku.app.peer.LogFormat;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.internal.TimeParser;
 import java.time.Instant;
@@ -9,15 +10,18 @@ import java.time.ZoneId;
 /** Parses where a subscription or a replay starts. */
 public final class StartConverter extends TimeConverter<Start> {
   /** The label of an option that uses this converter. */
-  public static final String LABEL = "beginning|now|TIME";
+  public static final String LABEL = "beginning|now|offset:N|TIME";
 
   /** The sentence that explains the label. */
   public static final String HELP =
-      "TIME is an age such as 90s, 1h30m or 7d, a local time such as 2026-03-01 or"
-          + " 2026-03-01T08:30, one with a zone such as 2026-03-01T08:30:00Z, or milliseconds since"
-          + " the Unix epoch.";
+      "Only ordered topics have offsets. TIME is an age such as 90s, 1h30m or 7d, a local time such"
+          + " as 2026-03-01 or 2026-03-01T08:30, one with a zone such as 2026-03-01T08:30:00Z, or"
+          + " milliseconds since the Unix epoch.";
 
   public StartConverter() {
-    super(text -> Start.at(TimeParser.start(text, Instant.now(), ZoneId.systemDefault())));
+    super(
+        text ->
+            LogFormat.parseStart(
+                text, time -> TimeParser.start(time, Instant.now(), ZoneId.systemDefault())));
   }
 }

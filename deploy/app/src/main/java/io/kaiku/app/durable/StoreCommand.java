@@ -10,6 +10,7 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.internal.store.EventStores;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -22,8 +23,14 @@ import picocli.CommandLine.Parameters;
 /** The {@code kaiku store} commands, which verify and copy stores, and give up lost events. */
 @Command(
     name = "store",
-    description = "Verify or back up the store of a keeper, or give up lost events.",
-    subcommands = {StoreCommand.Verify.class, StoreCommand.Backup.class, StoreCommand.GiveUp.class},
+    description = "Verify, back up or restore the store of a keeper, or give up lost events.",
+    subcommands = {
+      StoreCommand.Verify.class,
+      StoreCommand.Backup.class,
+      StoreCommand.Restore.class,
+      StoreCommand.Remove.class,
+      StoreCommand.GiveUp.class
+    },
     footer = {
       "",
       "Examples: kaiku store verify kaiku-data",
@@ -83,13 +90,30 @@ public final class StoreCommand extends CommandGroup {
         () ->
             String.format(
                 Locale.ROOT,
-                "damaged or missing: %s of %s from %s, epoch %s",
+                "damaged or missing: %s of %s%s",
                 stream.events() == 0
                     ? "an unknown number of events (or a write that a crash has cut off)"
                     : Output.count(stream.events(), "event") + " " + stream.sequences(),
                 Output.escapeLine(topic),
-                stream.publisher(),
-                stream.epoch()));
+                stream.publisher() == null
+                    ? ", by offset"
+                    : " from " + stream.publisher() + ", epoch " + stream.epoch()));
+  }
+
+  /** Copies a store, prints what it holds, and throws if it is damaged. */
+  private static EventStores.Report copy(String source, String target, Output output) {
+    EventStores.Report report;
+    try (var progress = new ProgressLine(output, "copying and verifying")) {
+      report = EventStores.copy(source, target, progress);
+    }
+    if (!printFindings(report, output)) {
+      throw new CommandException(
+          ExitCode.FAILED,
+          "the source is damaged, so the copy in "
+              + target
+              + " has only what is intact; check the source's disk");
+    }
+    return report;
   }
 
   private static long eventsIn(EventStores.Report report) {
@@ -132,8 +156,8 @@ public final class StoreCommand extends CommandGroup {
   @Command(
       name = "backup",
       description =
-          "Copy a store, also while its keeper runs, and verify the copy. To restore it, start a"
-              + " keeper with --data-dir TARGET. The key is not copied.")
+          "Copy a store, also while its keeper runs, and verify the copy. One member's backup has"
+              + " all topics of its group. The key is not copied.")
   static final class Backup implements Callable<Integer> {
     @Parameters(
         index = "0",
@@ -154,26 +178,83 @@ public final class StoreCommand extends CommandGroup {
     @Override
     public Integer call() {
       var output = outputOptions.output();
-      EventStores.Report report;
-      try (var progress = new ProgressLine(output, "copying and verifying")) {
-        report = EventStores.copy(source, target, progress);
-      }
-      if (!printFindings(report, output)) {
-        throw new CommandException(
-            ExitCode.FAILED,
-            "the source is damaged, so the copy in "
-                + target
-                + " has only what is intact; check the source's disk");
-      }
+      EventStores.Report report = copy(source, target, output);
       output.event(
           JsonFields.event("backup").put("target", target).put("events", eventsIn(report)),
           () ->
               "copied and verified "
                   + Output.count(eventsIn(report), "event")
-                  + "; to restore them, start `kaiku node --keep TOPIC` with "
+                  + "; to restore them, use `kaiku store restore`, or start the keeper with "
                   + (target.startsWith("jdbc:") ? "kaiku.durable.jdbc.url = " : "--data-dir ")
                   + target);
       return ExitCode.OK;
+    }
+  }
+
+  @Command(
+      name = "restore",
+      description =
+          "Copy a backup to the place of a keeper's store, and verify it. The backup stays as it"
+              + " is.")
+  static final class Restore implements Runnable {
+    @Parameters(
+        index = "0",
+        paramLabel = "BACKUP",
+        description = "The TARGET of `kaiku store backup`.")
+    private String backup = "";
+
+    @Parameters(
+        index = "1",
+        paramLabel = "TARGET",
+        description = "A data directory or a JDBC URL that holds no store.")
+    private String target = "";
+
+    @Mixin private final OutputOptions outputOptions = new OutputOptions();
+
+    @Override
+    public void run() {
+      var output = outputOptions.output();
+      long events = eventsIn(copy(backup, target, output));
+      output.event(
+          JsonFields.event("restored").put("target", target).put("events", events),
+          () ->
+              "restored and verified "
+                  + Output.count(events, "event")
+                  + "; start the keeper with its former key. A member of a group then fetches the"
+                  + " rest from the others; if they are lost too, run `kaiku group force` first");
+    }
+  }
+
+  @Command(
+      name = "remove",
+      description =
+          "Delete a topic that is ordered by publisher from the store of a stopped keeper. Remove"
+              + " it from the keeper's settings too.")
+  static final class Remove implements Runnable {
+    @Parameters(
+        index = "0",
+        paramLabel = "STORE",
+        description =
+            "The data directory of the keeper, the directory of its store, or its JDBC URL.")
+    private String store = "";
+
+    @Parameters(index = "1", paramLabel = "TOPIC", description = "The topic.")
+    private String topic = "";
+
+    @Mixin private final Confirmation confirmation = new Confirmation();
+    @Mixin private final OutputOptions outputOptions = new OutputOptions();
+
+    @Override
+    public void run() {
+      confirmation.require(
+          () ->
+              "this would delete this keeper's events, subscriptions and dead letters of " + topic);
+      List<String> removed = EventStores.remove(store, topic);
+      outputOptions
+          .output()
+          .event(
+              JsonFields.event("removed").put("topics", removed),
+              () -> "removed " + String.join(" and ", removed));
     }
   }
 

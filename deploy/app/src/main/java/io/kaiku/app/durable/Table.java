@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -15,6 +16,12 @@ import java.util.stream.Stream;
 /** Rows that are printed as aligned columns, or as one JSON object each. */
 final class Table {
   private static final List<String> UNITS = List.of("B", "KiB", "MiB", "GiB", "TiB");
+  private static final List<Map.Entry<String, Integer>> TIME_UNITS =
+      List.of(
+          Map.entry("d", 86_400_000),
+          Map.entry("h", 3_600_000),
+          Map.entry("m", 60_000),
+          Map.entry("s", 1_000));
 
   private final List<List<String>> rows = new ArrayList<>();
   private final List<JsonFields> objects = new ArrayList<>();
@@ -60,6 +67,15 @@ final class Table {
         unit == 0 ? "%.0f %s" : "%.1f %s",
         (double) bytes / (1L << (10 * unit)),
         UNITS.get(unit));
+  }
+
+  /** Formats a duration in its largest whole unit, in a form that options accept. */
+  static String duration(long ms) {
+    return TIME_UNITS.stream()
+        .filter(unit -> ms >= unit.getValue() && ms % unit.getValue() == 0)
+        .findFirst()
+        .map(unit -> (ms / unit.getValue()) + unit.getKey())
+        .orElse(ms + "ms");
   }
 
   /** Formats a time for a cell, in a form that {@code --from} accepts. */

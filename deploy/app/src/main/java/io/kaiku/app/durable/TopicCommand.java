@@ -3,32 +3,36 @@ package io.kaiku.app.durable;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
-import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.peer.LogFormat;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.internal.flow.Blocking;
-import io.kaiku.streams.internal.store.EventStores;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Locale;
 import java.util.StringJoiner;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Parameters;
 
-/** The {@code kaiku topic} commands, which describe durable topics. */
+/** The {@code kaiku topic} commands, which manage and describe durable topics. */
 @Command(
     name = "topic",
-    description =
-        "Show the keepers and subscriptions of a durable topic, or the topics of a store.",
-    subcommands = {TopicCommand.Status.class, TopicCommand.ListTopics.class},
+    aliases = "topics",
+    description = "Create, list, inspect, change, delete and convert durable topics.",
+    subcommands = {
+      CatalogueCommands.Create.class,
+      CatalogueCommands.ListTopics.class,
+      CatalogueCommands.Show.class,
+      TopicCommand.Status.class,
+      CatalogueCommands.Change.class,
+      CatalogueCommands.Delete.class,
+      CatalogueCommands.Convert.class
+    },
     footer = {
       "",
-      "Examples: kaiku topic status orders --seed 127.0.0.1:4001",
-      "          kaiku topic list kaiku-data"
+      "Examples: kaiku topics create orders --max-age 30d --seed 127.0.0.1:4001",
+      "          kaiku topics status orders --seed 127.0.0.1:4001",
+      "          kaiku topics list kaiku-data"
     })
 public final class TopicCommand extends CommandGroup {
   @Command(
@@ -59,7 +63,10 @@ public final class TopicCommand extends CommandGroup {
                   keeper ->
                       keeper.retired()
                           || (keeper.problem().isEmpty() && keeper.unavailable() == 0));
-      return isHealthy && deadLetterProblems.isEmpty() ? ExitCode.OK : ExitCode.FAILED;
+      boolean lacksLeader = status.ordered() && status.leader().isEmpty();
+      return isHealthy && !lacksLeader && deadLetterProblems.isEmpty()
+          ? ExitCode.OK
+          : ExitCode.FAILED;
     }
 
     private static void printManifest(
@@ -72,13 +79,23 @@ public final class TopicCommand extends CommandGroup {
           () ->
               String.format(
                   Locale.ROOT,
-                  "%s, version %d: an event is acknowledged by %s in %s, and kept for %s%s%n",
+                  "%s, version %d: an event is acknowledged by %s in %s, and kept for %s%s%n%s%n",
                   status.topic(),
                   status.version(),
                   Output.count(status.copies(), "keeper"),
                   Output.count(status.dataCentres(), "data centre"),
                   hours % 24 == 0 ? Output.count(hours / 24, "day") : Output.count(hours, "hour"),
-                  maxBytes.isPresent() ? ", up to " + Table.size(maxBytes.getAsLong()) : ""));
+                  maxBytes.isPresent() ? ", up to " + Table.size(maxBytes.getAsLong()) : "",
+                  orderOf(status)));
+    }
+
+    private static String orderOf(LogStatus status) {
+      return status.ordered()
+          ? "order: topic; last offset: "
+              + (status.lastOffset() == 0 ? "none" : status.lastOffset())
+              + "; leader: "
+              + status.leader().orElse("none, so publishers wait")
+          : "order: publisher";
     }
 
     private static void printWarnings(
@@ -125,22 +142,6 @@ public final class TopicCommand extends CommandGroup {
                 + ", see `kaiku store give-up`");
       }
       return notes.toString();
-    }
-  }
-
-  @Command(
-      name = "list",
-      description = "List the topics of a store on this machine. Its keeper may be running.")
-  static final class ListTopics implements Callable<Integer> {
-    @Parameters(paramLabel = "DIR", arity = "0..1", description = StoreCommand.DIRECTORY_HELP)
-    private String directory = KeeperOptions.DEFAULT_DIRECTORY;
-
-    @Mixin private final OutputOptions outputOptions = new OutputOptions();
-
-    @Override
-    public Integer call() {
-      StoreCommand.printTopics(EventStores.list(directory), outputOptions.output());
-      return ExitCode.OK;
     }
   }
 }

@@ -51,7 +51,9 @@ public final class EventFormat {
         .put("subject", emptyToNull(message.subject()))
         .put("headers", message.headers())
         .put("epoch", message.ordered() ? message.epoch() : null)
-        .put("sequence", message.ordered() ? message.sequence() : null);
+        .put("sequence", message.ordered() ? message.sequence() : null)
+        .put("offset", zeroToNull(message.offset()))
+        .put("eventId", emptyToNull(message.eventId()));
   }
 
   /** Adds a payload: as text, or in Base64 if it is not UTF-8. */
@@ -126,7 +128,8 @@ public final class EventFormat {
             + (message.from().isEmpty() ? "" : " from " + message.from())
             + (message.ordered()
                 ? ", epoch " + message.epoch() + ", sequence " + message.sequence()
-                : ", not ordered"));
+                : ", not ordered")
+            + (message.offset() > 0 ? ", offset " + message.offset() : ""));
     if (!message.key().isEmpty()) {
       appendLine(lines, "key " + message.key());
     }
@@ -157,6 +160,11 @@ public final class EventFormat {
   /** Returns the JSON value of a time. */
   public static @Nullable Long millis(Optional<Instant> time) {
     return time.map(Instant::toEpochMilli).orElse(null);
+  }
+
+  /** Returns the JSON value of a number that is 0 if absent. */
+  public static @Nullable Long zeroToNull(long number) {
+    return number == 0 ? null : number;
   }
 
   /** Returns the JSON value of a text that is empty if absent. */

@@ -7,9 +7,12 @@ import io.kaiku.streams.bus.DeadLetter;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.Start;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -19,6 +22,7 @@ import java.util.stream.Stream;
  */
 public final class LogFormat {
   private static final String DEAD = ".dead";
+  private static final Pattern OFFSET = Pattern.compile("offset[:= ]([1-9][0-9]{0,14})");
   private static final Pattern LETTER_ID = Pattern.compile("([0-9]{1,18})-[0-9a-f]+");
 
   private LogFormat() {}
@@ -40,6 +44,20 @@ public final class LogFormat {
     return isDeadLetters(name) ? name.substring(0, name.length() - DEAD.length()) : name;
   }
 
+  /** Parses a start, which is {@code offset:N} or a time. */
+  public static Start parseStart(String text, Function<String, Instant> timeParser) {
+    String start = text.strip().toLowerCase(Locale.ROOT);
+    if (!start.startsWith("offset")) {
+      return Start.at(timeParser.apply(text));
+    }
+    var offset = OFFSET.matcher(start);
+    if (!offset.matches()) {
+      throw new IllegalArgumentException(
+          "'" + text + "' is not an offset such as offset:42; the first is 1");
+    }
+    return Start.atOffset(Long.parseLong(offset.group(1)));
+  }
+
   /** Returns the timestamp in the ID of a dead letter. */
   public static Instant timeOfLetter(String id) {
     var parts = LETTER_ID.matcher(id);
@@ -52,7 +70,9 @@ public final class LogFormat {
 
   /** Returns the {@link BlockedEvent#id} that a stored event has while it is blocked. */
   public static String eventIdOf(Message<?> event) {
-    return event.from() + "/" + event.epoch() + "/" + event.sequence();
+    return event.offset() > 0
+        ? Long.toString(event.offset())
+        : event.from() + "/" + event.epoch() + "/" + event.sequence();
   }
 
   /** Adds the result of retrying dead letters to some fields. */
@@ -77,6 +97,8 @@ public final class LogFormat {
             .put("from", letter.from())
             .put("epoch", letter.epoch())
             .put("sequence", letter.sequence())
+            .put("offset", EventFormat.zeroToNull(letter.offset()))
+            .put("eventId", EventFormat.emptyToNull(meta.eventId()))
             .put("publishedMs", letter.publishedAt().toEpochMilli())
             .put("key", EventFormat.emptyToNull(meta.key()))
             .put("subject", EventFormat.emptyToNull(meta.subject()))
@@ -87,6 +109,9 @@ public final class LogFormat {
   /** Adds the manifest of a topic to some fields. */
   public static JsonFields withManifest(JsonFields fields, LogStatus topic) {
     return fields
+        .put("order", topic.ordered() ? "topic" : "publisher")
+        .put("leader", topic.leader().orElse(null))
+        .put("lastOffset", EventFormat.zeroToNull(topic.lastOffset()))
         .put("version", topic.version())
         .put("copies", topic.copies())
         .put("dataCentres", topic.dataCentres())
@@ -159,6 +184,7 @@ public final class LogFormat {
     return fields
         .put("subscription", subscription)
         .put("id", event.id())
+        .put("offset", EventFormat.zeroToNull(event.offset()))
         .put("key", EventFormat.emptyToNull(event.key()))
         .put("publishedMs", event.publishedAt().toEpochMilli())
         .put("attempts", event.attempts())

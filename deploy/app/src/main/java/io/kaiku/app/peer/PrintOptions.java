@@ -25,8 +25,8 @@ public final class PrintOptions {
   @Option(
       names = "--metadata",
       description =
-          "Print the publisher, epoch, sequence number, key, subject and headers before each"
-              + " event. JSON always has them.")
+          "Print the publisher, epoch, sequence number, offset, key, subject and headers before"
+              + " each event. JSON always has them.")
   private boolean metadata;
 
   /** Rejects a negative count. */

@@ -60,6 +60,7 @@ class AdminAccessTest {
         boolean adminOnly =
             !route.method().equals("GET")
                 || path.equals("/api/diagnosis")
+                || path.equals("/api/catalogue/topic")
                 || path.endsWith("/page")
                 || path.endsWith("/blocked")
                 || path.endsWith("/events")

@@ -1,0 +1,155 @@
+package io.kaiku.app.admin;
+
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.peer.EventFormat;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.DurableException;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.bus.LogStatus;
+import io.kaiku.streams.bus.TopicCatalogue;
+import io.kaiku.streams.bus.TopicDefinition;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.store.GroupReport;
+import io.kaiku.streams.internal.store.KeeperGroups;
+import java.util.Collections;
+import java.util.Locale;
+import java.util.Optional;
+
+/** Carries out {@link ManagementRequest}s as one peer. Its methods block. Thread-safe. */
+final class Management {
+  private final EventBus bus;
+  private final TopicCatalogue catalogue;
+  private final KeeperGroups groups;
+
+  Management(EventBus bus) {
+    this.bus = bus;
+    this.catalogue = bus.catalogue();
+    this.groups = new KeeperGroups(bus.peer());
+  }
+
+  JsonFields apply(ManagementRequest request, String topic, HttpParameters given) {
+    String via = given.single("via");
+    return switch (request) {
+      case LIST_TOPICS ->
+          JsonFields.document()
+              .put(
+                  "topics",
+                  Blocking.join(catalogue.list()).stream().map(TopicFormat::summary).toList());
+      case SHOW_TOPIC -> TopicFormat.complete(find(topic));
+      case CREATE_TOPIC -> create(topic, given);
+      case CHANGE_TOPIC -> change(topic, given);
+      case DELETE_TOPIC -> given.flag("dryRun") ? contentOf(topic) : delete(topic);
+      case CONVERT_TOPIC ->
+          JsonFields.document()
+              .put("name", topic)
+              .put("progress", EventFormat.emptyToNull(groups.convert(topic, given.flag("force"))));
+      case LIST_GROUPS ->
+          JsonFields.document()
+              .put("groups", groups.status(via).stream().map(Management::toJson).toList());
+      case FOUND_GROUP -> toJson(groups.found(given.all("keeper"), given.single("prefer")));
+      case ADD_KEEPERS -> toJson(groups.add(via, given.all("keeper")));
+      case REPLACE_KEEPER ->
+          toJson(groups.replace(via, required(given, "old"), required(given, "new")));
+      case REMOVE_KEEPERS -> toJson(groups.remove(via, given.all("keeper")));
+      case PREFER_DATA_CENTRE -> toJson(groups.prefer(via, required(given, "dataCentre")));
+    };
+  }
+
+  private static String required(HttpParameters given, String name) {
+    if (!given.names().contains(name)) {
+      throw new IllegalArgumentException("the parameter " + name + " is missing");
+    }
+    return given.single(name);
+  }
+
+  private TopicDefinition find(String name) {
+    return Blocking.join(catalogue.find(name)).orElseThrow(() -> missing(name));
+  }
+
+  private static HttpCall.Rejected missing(String name) {
+    return new HttpCall.Rejected(
+        404, "the topic " + name + " does not exist; kaiku topics list shows the topics");
+  }
+
+  /**
+   * Fails if the topic exists and contradicts the request, which would otherwise seem to have
+   * applied.
+   */
+  private JsonFields create(String name, HttpParameters given) {
+    TopicDefinition wanted = TopicFormat.apply(given, TopicDefinition.of(name));
+    Optional<TopicDefinition> before = Blocking.join(catalogue.find(name));
+    if (before.isEmpty()) {
+      var unused = Blocking.join(catalogue.declare(wanted));
+    }
+    TopicDefinition topic = before.orElseGet(() -> find(name));
+    if (before.isPresent() && !TopicFormat.apply(given, topic).equals(topic)) {
+      throw new HttpCall.Rejected(
+          409,
+          "the topic "
+              + name
+              + " already exists with other settings; change them with kaiku topics change");
+    }
+    return TopicFormat.complete(topic).put("result", before.isEmpty() ? "created" : "unchanged");
+  }
+
+  private JsonFields change(String name, HttpParameters given) {
+    // Malformed settings fail before the keepers are asked.
+    var unused = TopicFormat.apply(given, TopicDefinition.of(name));
+    if (Collections.disjoint(given.names(), TopicFormat.PARAMETERS)) {
+      throw new IllegalArgumentException("give at least one setting to change");
+    }
+    return TopicFormat.complete(
+            Blocking.join(catalogue.change(name, topic -> TopicFormat.apply(given, topic))))
+        .put("result", "changed");
+  }
+
+  private JsonFields delete(String name) {
+    return JsonFields.document()
+        .put("name", name)
+        .put("result", Blocking.join(catalogue.delete(name)) ? "deleted" : "absent");
+  }
+
+  /** Returns what deleting a topic would destroy. A manager need not be allowed to count it. */
+  private JsonFields contentOf(String name) {
+    var result = JsonFields.document().put("name", find(name).name()).put("result", "unchanged");
+    try {
+      LogStatus status = Blocking.join(bus.topic(name, Codec.bytes()).durable().status());
+      return result
+          .put(
+              "events",
+              status.keepers().stream().mapToLong(LogStatus.Keeper::events).max().orElse(0))
+          .put("subscriptions", status.subscriptions().size());
+    } catch (DurableException e) {
+      if (!e.isDenied()) {
+        throw e;
+      }
+      return result;
+    }
+  }
+
+  private static JsonFields toJson(GroupReport group) {
+    return JsonFields.document()
+        .put("id", EventFormat.emptyToNull(group.id()))
+        .put("role", group.role().name().toLowerCase(Locale.ROOT))
+        .put("version", group.version())
+        .put("healthy", group.isHealthy())
+        .put("summary", group.summary())
+        .put("progress", EventFormat.emptyToNull(group.progress()))
+        .put("leader", group.leader().map(PeerId::toString).orElse(null))
+        .put("term", group.term())
+        .put("preferredDataCentre", EventFormat.emptyToNull(group.preferredDataCentre()))
+        .put("warnings", group.warnings())
+        .put("members", group.members().stream().map(Management::toJson).toList());
+  }
+
+  private static JsonFields toJson(GroupReport.Member member) {
+    return JsonFields.document()
+        .put("id", member.id().toString())
+        .put("dataCentre", member.dataCentre())
+        .put("state", member.state().name().toLowerCase(Locale.ROOT))
+        .put("applied", member.applied())
+        .put("laggingTopics", member.laggingTopics())
+        .put("problem", EventFormat.emptyToNull(member.problem()));
+  }
+}

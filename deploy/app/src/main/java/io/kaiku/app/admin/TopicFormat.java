@@ -1,0 +1,137 @@
+package io.kaiku.app.admin;
+
+import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigValueFactory;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.peer.EventFormat;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.bus.TopicDefinition;
+import io.kaiku.streams.internal.TimeParser;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/** The external form of the settings of a topic. Parameters and fields have the same names. */
+final class TopicFormat {
+  static final List<String> PARAMETERS =
+      List.of(
+          "maxAgeMs",
+          "maxBytes",
+          "whenFull",
+          "deduplicationWindowMs",
+          "maxEventsPerPublisher",
+          "copies",
+          "dataCentres",
+          "publishers",
+          "readers",
+          "managers");
+
+  private static final String DISCARD = "discard-oldest";
+  private static final String REFUSE = "refuse";
+  private static final int MAX_COPIES = 9;
+
+  private TopicFormat() {}
+
+  /** Returns the settings without the access lists. */
+  static JsonFields summary(TopicDefinition topic) {
+    return JsonFields.document()
+        .put("name", topic.name())
+        .put("maxAgeMs", topic.maxAge().toMillis())
+        .put("maxBytes", EventFormat.zeroToNull(topic.maxBytes()))
+        .put("whenFull", topic.discardOldest() ? DISCARD : REFUSE)
+        .put("deduplicationWindowMs", topic.deduplicationWindow().toMillis())
+        .put("maxEventsPerPublisher", EventFormat.zeroToNull(topic.maxEventsPerPublisher()))
+        .put("copies", EventFormat.zeroToNull(topic.copies()))
+        .put("dataCentres", EventFormat.zeroToNull(topic.dataCentres()));
+  }
+
+  static JsonFields complete(TopicDefinition topic) {
+    return summary(topic)
+        .put("publishers", namesOf(topic.publishers()))
+        .put("readers", namesOf(topic.readers()))
+        .put("managers", namesOf(topic.managers()));
+  }
+
+  private static @Nullable List<String> namesOf(Optional<Set<PeerId>> list) {
+    return list.map(peers -> peers.stream().map(PeerId::toString).sorted().toList()).orElse(null);
+  }
+
+  /** Returns a topic with the settings that a request gives. */
+  static TopicDefinition apply(HttpParameters given, TopicDefinition topic) {
+    TopicDefinition result = topic;
+    for (String name : PARAMETERS) {
+      if (given.names().contains(name)) {
+        result = apply(given, name, result);
+      } else if (given.isBlank(name)) {
+        throw new IllegalArgumentException(
+            name
+                + " is null or an empty array; omit it, or give 0 for no limit, auto for no list,"
+                + " or none for no peer");
+      }
+    }
+    return result;
+  }
+
+  private static TopicDefinition apply(HttpParameters given, String name, TopicDefinition topic) {
+    return switch (name) {
+      case "maxAgeMs" -> topic.withMaxAge(duration(given, name));
+      case "maxBytes" -> topic.withMaxBytes(size(given.single(name)));
+      case "whenFull" -> topic.withDiscardOldest(discards(given.single(name)));
+      case "deduplicationWindowMs" -> topic.withDeduplicationWindow(duration(given, name));
+      case "maxEventsPerPublisher" ->
+          topic.withMaxEventsPerPublisher(given.number(name, 0, Long.MAX_VALUE).orElseThrow());
+      case "copies" -> topic.withCopies((int) given.number(name, 0, MAX_COPIES).orElseThrow());
+      case "dataCentres" ->
+          topic.withDataCentres((int) given.number(name, 0, MAX_COPIES).orElseThrow());
+      case "publishers" -> topic.withPublishers(peers(given, name));
+      case "readers" -> topic.withReaders(peers(given, name));
+      case "managers" -> topic.withManagers(peers(given, name));
+      default -> throw new IllegalStateException("unknown setting " + name);
+    };
+  }
+
+  private static Duration duration(HttpParameters given, String name) {
+    return given
+        .parse(name, "a duration", text -> TimeParser.duration(text, ChronoUnit.MILLIS))
+        .orElseThrow();
+  }
+
+  private static long size(String text) {
+    try {
+      return ConfigValueFactory.fromAnyRef(text).atKey("size").getBytes("size");
+    } catch (ConfigException | IllegalArgumentException e) {
+      throw new IllegalArgumentException(
+          "'" + text + "' is not a size such as 500MB or 10GiB, or 0 for no limit", e);
+    }
+  }
+
+  private static boolean discards(String text) {
+    if (!text.equals(DISCARD) && !text.equals(REFUSE)) {
+      throw new IllegalArgumentException(
+          "a full topic can refuse or discard-oldest, but not '" + text + "'");
+    }
+    return text.equals(DISCARD);
+  }
+
+  private static @Nullable Set<PeerId> peers(HttpParameters given, String name) {
+    List<String> texts = given.all(name);
+    if (texts.equals(List.of("auto"))) {
+      return null;
+    }
+    Set<PeerId> peers = new TreeSet<>();
+    for (String text : texts.equals(List.of("none")) ? List.<String>of() : texts) {
+      try {
+        peers.add(PeerId.parse(text.strip()));
+      } catch (MalformedException e) {
+        throw new IllegalArgumentException(
+            "the " + name + " must be PeerIds, auto or none, but not '" + text + "'", e);
+      }
+    }
+    return peers;
+  }
+}

@@ -1,0 +1,191 @@
+package io.kaiku.app.durable;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.app.admin.ManagementRequest;
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.Output;
+import io.kaiku.streams.internal.store.EventStores;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code kaiku topics} commands that read and change the catalogue of ordered topics. */
+final class CatalogueCommands {
+  private CatalogueCommands() {}
+
+  /** A command for one topic. */
+  abstract static class OnTopic extends ManagingCommand {
+    @Parameters(index = "0", paramLabel = "TOPIC", description = "The durable topic.")
+    String name = "";
+
+    final int print(JsonNode topic, Output output) {
+      String result =
+          switch (topic.path("result").asText()) {
+            case "created" -> " was created";
+            case "changed" -> " was changed";
+            case "unchanged" -> " already exists, and is unchanged";
+            default -> " has one order for all its events";
+          };
+      output.event(
+          JsonFields.event("topicSettings").putAll(topic),
+          () -> "the topic " + name + result + TopicSettingOptions.describe(topic));
+      return ExitCode.OK;
+    }
+  }
+
+  @Command(
+      name = "create",
+      description =
+          "Create an ordered topic, unless it exists. Fails if it exists with other values for the"
+              + " given options.")
+  static final class Create extends OnTopic {
+    @Mixin private final TopicSettingOptions settings = new TopicSettingOptions();
+
+    @Override
+    int run(Output output) {
+      return print(
+          keepers.send(ManagementRequest.CREATE_TOPIC, name, settings.parameters()), output);
+    }
+  }
+
+  @Command(
+      name = "change",
+      description =
+          "Change the given settings of an ordered topic. Lower limits can delete stored events at"
+              + " once.")
+  static final class Change extends OnTopic {
+    @Mixin private final TopicSettingOptions settings = new TopicSettingOptions();
+
+    @Override
+    int run(Output output) {
+      return print(
+          keepers.send(ManagementRequest.CHANGE_TOPIC, name, settings.parameters()), output);
+    }
+  }
+
+  @Command(
+      name = "show",
+      description =
+          "Show the settings of an ordered topic. Only managers see other peers in its access"
+              + " lists.")
+  static final class Show extends OnTopic {
+    @Override
+    int run(Output output) {
+      return print(keepers.send(ManagementRequest.SHOW_TOPIC, name, JsonFields.document()), output);
+    }
+  }
+
+  @Command(
+      name = "delete",
+      description = "Delete an ordered topic with its events, subscriptions and dead letters.")
+  static final class Delete extends OnTopic {
+    @Mixin private final Confirmation confirmation = new Confirmation();
+
+    @Override
+    int run(Output output) {
+      confirmation.require(this::loss);
+      JsonNode result = keepers.send(ManagementRequest.DELETE_TOPIC, name, JsonFields.document());
+      boolean existed = result.path("result").asText().equals("deleted");
+      output.event(
+          JsonFields.event("topicDeleted").putAll(result),
+          () -> "the topic " + name + (existed ? " was deleted" : " does not exist"));
+      return ExitCode.OK;
+    }
+
+    private String loss() {
+      JsonNode content =
+          keepers.send(
+              ManagementRequest.DELETE_TOPIC, name, JsonFields.document().put("dryRun", true));
+      return "this would delete the topic "
+          + name
+          + " with "
+          + (content.has("events")
+              ? Output.count(content.path("events").asLong(), "event")
+                  + ", "
+                  + Output.count(content.path("subscriptions").asLong(), "subscription")
+              : "its events, its subscriptions")
+          + " and its dead letters";
+    }
+  }
+
+  @Command(
+      name = "convert",
+      description =
+          "Give one order to a topic that is ordered by publisher, keeping its events, positions"
+              + " and dead letters. It cannot be undone. A lone keeper needs --keeper. Several need"
+              + " kaiku.durable.catalogue.enabled = on, and then `kaiku group found`.")
+  static final class Convert extends OnTopic {
+    @Option(
+        names = "--force",
+        description =
+            "Convert it even if peers of release 1.0 use it, events are unavailable, or a majority"
+                + " is weaker than its acknowledgement rule.")
+    private boolean force;
+
+    @Mixin private final ProgressWatch watch = new ProgressWatch();
+
+    @Override
+    int run(Output output) {
+      var unused = watch.await(request(), last -> request(), output);
+      output.event(
+          JsonFields.event("topicConverted").put("name", name),
+          () -> "the topic " + name + " has one order; its new events have offsets");
+      return ExitCode.OK;
+    }
+
+    private JsonNode request() {
+      return keepers.send(
+          ManagementRequest.CONVERT_TOPIC, name, JsonFields.document().put("force", force));
+    }
+  }
+
+  @Command(
+      name = "list",
+      description =
+          "List the ordered topics of a network, with --seed or --admin; or all topics of a store"
+              + " on this machine, whose keeper may be running.")
+  static final class ListTopics extends ManagingCommand {
+    @Parameters(paramLabel = "DIR", arity = "0..1", description = StoreCommand.DIRECTORY_HELP)
+    private @Nullable String directory;
+
+    @Override
+    int run(Output output) {
+      if (directory != null && keepers.hasTypedTarget()) {
+        throw new CommandException(ExitCode.USAGE, "give either a directory, or --seed or --admin");
+      }
+      boolean hasStore =
+          directory != null || Files.exists(Path.of(KeeperOptions.DEFAULT_DIRECTORY));
+      if (keepers.hasTypedTarget() || (keepers.hasTarget() && !hasStore)) {
+        printCatalogue(output);
+      } else {
+        StoreCommand.printTopics(
+            EventStores.list(
+                Objects.requireNonNullElse(directory, KeeperOptions.DEFAULT_DIRECTORY)),
+            output);
+      }
+      return ExitCode.OK;
+    }
+
+    private void printCatalogue(Output output) {
+      var table = new Table("topic", "max age", "max bytes", "when full", "deduplication");
+      for (JsonNode topic :
+          keepers.send(ManagementRequest.LIST_TOPICS, "", JsonFields.document()).path("topics")) {
+        table.add(
+            JsonFields.event("topicSettings").putAll(topic),
+            topic.path("name").asText(),
+            Table.duration(topic.path("maxAgeMs").asLong()),
+            TopicSettingOptions.sizeLimitOf(topic),
+            topic.path("whenFull").asText(),
+            Table.duration(topic.path("deduplicationWindowMs").asLong()));
+      }
+      table.print(output, "there are no ordered topics; `kaiku topics create` makes one");
+    }
+  }
+}

@@ -1,0 +1,133 @@
+package io.kaiku.app.durable;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.app.cli.JsonFields;
+import io.kaiku.app.cli.TimeConverter;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The settings of an ordered topic as options, and as text. */
+final class TopicSettingOptions {
+  @Option(
+      names = "--max-age",
+      paramLabel = "DURATION",
+      converter = TimeConverter.WithUnit.class,
+      description = "How long events are kept, at least 1h (new topics: 7d).")
+  private @Nullable Duration maxAge;
+
+  @Option(
+      names = "--max-bytes",
+      paramLabel = "SIZE",
+      description = "The size limit at each keeper, such as 10GiB, or 0 for none (new topics: 0).")
+  private @Nullable String maxBytes;
+
+  @Option(
+      names = "--when-full",
+      paramLabel = "refuse|discard-oldest",
+      description = "What happens at the size limit (new topics: refuse).")
+  private @Nullable String whenFull;
+
+  @Option(
+      names = "--deduplication-window",
+      paramLabel = "DURATION",
+      converter = TimeConverter.WithUnit.class,
+      description = "How long event IDs are remembered, or 0s to ignore them (new topics: 2m).")
+  private @Nullable Duration deduplicationWindow;
+
+  @Option(
+      names = "--max-events-per-publisher",
+      paramLabel = "N",
+      description = "The most stored events of one peer, or 0 for no limit.")
+  private @Nullable Long maxEventsPerPublisher;
+
+  @Option(
+      names = "--copies",
+      paramLabel = "N",
+      description = "The copies that each acknowledgement must have, or 0 for any majority.")
+  private @Nullable Integer copies;
+
+  @Option(
+      names = "--data-centres",
+      paramLabel = "N",
+      description = "The data centres that each acknowledgement must cover, or 0 for any majority.")
+  private @Nullable Integer dataCentres;
+
+  @Option(
+      names = "--publishers",
+      paramLabel = "PEERID",
+      split = ",",
+      description = "The peers that may publish; or none; or auto for the keepers' default.")
+  private @Nullable List<String> publishers;
+
+  @Option(
+      names = "--readers",
+      paramLabel = "PEERID",
+      split = ",",
+      description = "The peers that may read, in the same form.")
+  private @Nullable List<String> readers;
+
+  @Option(
+      names = "--managers",
+      paramLabel = "PEERID",
+      split = ",",
+      description = "The peers that may create, reset and delete subscriptions, in the same form.")
+  private @Nullable List<String> managers;
+
+  /** Returns the options that are given, as the parameters of a request. */
+  JsonFields parameters() {
+    Map<String, @Nullable Object> given = new LinkedHashMap<>();
+    given.put("maxAgeMs", maxAge == null ? null : maxAge.toMillis());
+    given.put("maxBytes", maxBytes);
+    given.put("whenFull", whenFull);
+    given.put(
+        "deduplicationWindowMs",
+        deduplicationWindow == null ? null : deduplicationWindow.toMillis());
+    given.put("maxEventsPerPublisher", maxEventsPerPublisher);
+    given.put("copies", copies);
+    given.put("dataCentres", dataCentres);
+    given.put("publishers", publishers);
+    given.put("readers", readers);
+    given.put("managers", managers);
+    given.values().removeIf(Objects::isNull);
+    var parameters = JsonFields.document();
+    given.forEach(parameters::put);
+    return parameters;
+  }
+
+  /** Returns a line for each setting of a topic, under the name of its option. */
+  static String describe(JsonNode topic) {
+    return line("max-age", Table.duration(topic.path("maxAgeMs").asLong()))
+        + line("max-bytes", sizeLimitOf(topic))
+        + line("when-full", topic.path("whenFull").asText())
+        + line("deduplication-window", Table.duration(topic.path("deduplicationWindowMs").asLong()))
+        + line("max-events-per-publisher", topic.path("maxEventsPerPublisher").asText("no limit"))
+        + line("copies", topic.path("copies").asText("any majority"))
+        + line("data-centres", topic.path("dataCentres").asText("any majority"))
+        + Stream.of("publishers", "readers", "managers")
+            .map(list -> line(list, peersOf(topic.path(list))))
+            .collect(Collectors.joining());
+  }
+
+  static String sizeLimitOf(JsonNode topic) {
+    return topic.hasNonNull("maxBytes") ? Table.size(topic.path("maxBytes").asLong()) : "no limit";
+  }
+
+  private static String peersOf(JsonNode list) {
+    if (list.isEmpty()) {
+      return list.isArray() ? "none" : "auto";
+    }
+    return list.valueStream().map(JsonNode::asText).collect(Collectors.joining(","));
+  }
+
+  private static String line(String name, String value) {
+    return String.format(Locale.ROOT, "%n  %-25s %s", name, value);
+  }
+}
