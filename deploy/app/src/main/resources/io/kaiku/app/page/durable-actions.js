@@ -26,7 +26,7 @@ export const logOf = (topic, ofDeadLetters) => (ofDeadLetters ? `${topic}.dead` 
  * @param {FormData} form
  * @param {string[]} names
  */
-function queryOf(form, ...names) {
+export function queryOf(form, ...names) {
   const fields = names.map((name) => [name, String(form.get(name))]);
   return `?${new URLSearchParams(fields.filter(([, value]) => value))}`;
 }
@@ -35,28 +35,34 @@ function queryOf(form, ...names) {
  * @param {string} label
  * @param {string} name
  */
-const input = (label, name, isRequired = false) =>
+export const input = (label, name, isRequired = false) =>
   html`<label>${label} <input name=${name} ?required=${isRequired} autocomplete="off" /></label>`;
 
 const startInput = (value = '') =>
   html`<label>
-    Start: beginning, now, an age such as 2h, or a time such as ${new Date().toISOString().replace(/\.\d+/, '')}
+    Start: beginning, now, an offset such as offset:42, an age such as 2h, or a time such as ${new Date().toISOString().replace(/\.\d+/, '')}
     <input name="from" required autocomplete="off" .defaultValue=${value} />
   </label>`;
 
 /** @param {Response} response */
-const describeStored = async (response) => `Stored as event ${count((await response.json()).sequence)}.`;
+async function describeStored(response) {
+  const { sequence, offset, duplicate } = await response.json();
+  if (duplicate) {
+    return 'The topic already has an event with this ID.';
+  }
+  return offset ? `Stored at offset ${offset}.` : `Stored as event ${count(sequence)}.`;
+}
 
 /** @type {(topic: string) => Action} */
 export const publish = (topic) => ({
   title: html`Publish to <bdi>${topic}</bdi>`,
   consequence: 'The keepers store the event, and every subscription receives it.',
   verb: 'Publish',
-  fields: html`${input('Key (optional)', 'key')} ${input('Subject (optional)', 'subject')}
+  fields: html`${input('Key (optional)', 'key')} ${input('Subject (optional)', 'subject')} ${input('Event ID (optional)', 'eventId')}
     <label>Event <textarea name="event" rows="3"></textarea></label>`,
   request: (form) => ({
     method: 'POST',
-    path: pathOf(topic, 'events') + queryOf(form, 'key', 'subject'),
+    path: pathOf(topic, 'events') + queryOf(form, 'key', 'subject', 'eventId'),
     body: String(form.get('event')),
   }),
   onSuccess: describeStored,

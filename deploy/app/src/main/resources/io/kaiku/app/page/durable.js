@@ -1,10 +1,13 @@
 /** `<durable-view>`: the durable topics, and the keepers, subscriptions and events of one. */
 import { html, render } from './lit-html/lit-html.js';
 import { ActionDialog } from './action-dialog.js';
+import { fieldsOf } from './admin-request.js';
 import * as actions from './durable-actions.js';
+import { groupSection } from './keeper-groups.js';
 import { Poller } from './poller.js';
 import { allSubscriptions, consumerTable, subscriptionTable } from './subscriptions.js';
 import { age, cell, table } from './table.js';
+import { changeTopic, createTopic, deleteTopic } from './topic-actions.js';
 import { TopicEvents } from './topic-events.js';
 import { read } from './views.js';
 import { bytes, count, duration, link, plural } from './words.js';
@@ -12,6 +15,7 @@ import { bytes, count, duration, link, plural } from './words.js';
 /**
  * @typedef {import('./subscriptions.js').Subscription} Subscription
  * @typedef {{ name: string, status: Status | null, error: string | null }} Topic
+ * @typedef {{ topics: Topic[], total: number, page: number }} Listing
  */
 
 /**
@@ -34,6 +38,10 @@ import { bytes, count, duration, link, plural } from './words.js';
 /**
  * @typedef {object} Status
  * @property {string} name
+ * @property {'topic' | 'publisher'} order
+ * @property {string | null} leader
+ * @property {number | null} lastOffset
+ * @property {import('./topic-actions.js').Settings | null} settings
  * @property {number} copies
  * @property {number} dataCentres
  * @property {number} maxAgeMs
@@ -54,16 +62,31 @@ import { bytes, count, duration, link, plural } from './words.js';
 
 const POLL_MS = 3000;
 
+/** The node asks the keepers only about the topics of one page. */
+const PAGE_SIZE = 25;
+
 class DurableView extends HTMLElement {
   /** @type {(id: string) => string} */
   nameOf = String;
   #chosen = '';
-  /** @type {Topic[] | null} */
-  #topics = null;
+  /** @type {Listing | null} */
+  #listing = null;
+  #match = '';
+  #page = 1;
+  /** @type {import('./keeper-groups.js').Group[]} */
+  #groups = [];
   #problem = '';
   #result = '';
   #dialog = new ActionDialog();
-  #poller = new Poller(POLL_MS, () => loadTopics(this.#chosen), (topics) => this.#onLoaded(topics));
+  #poller = new Poller(POLL_MS, () => loadTopics(this.#chosen, this.#match, this.#page), (listing) => this.#onLoaded(listing));
+  #groupPoller = new Poller(
+    POLL_MS,
+    async () => (await (await read('api/group')).json()).groups,
+    (groups) => {
+      this.#groups = groups ?? [];
+      this.#draw();
+    },
+  );
   /** @type {Controls} */
   #controls = { button: this.#button.bind(this), peer: this.#peer.bind(this), draw: this.#draw.bind(this) };
   #events = new TopicEvents('', this.#controls);
@@ -88,11 +111,13 @@ class DurableView extends HTMLElement {
   }
 
   connectedCallback() {
+    this.#groupPoller.start();
     this.#poll();
   }
 
   disconnectedCallback() {
     this.#poller.stop();
+    this.#groupPoller.stop();
   }
 
   #poll() {
@@ -100,19 +125,29 @@ class DurableView extends HTMLElement {
     this.#poller.start();
   }
 
-  /** @param {Topic[] | null} topics */
-  #onLoaded(topics) {
-    this.#topics = topics ?? this.#topics;
-    this.#problem = topics ? '' : 'The node does not respond, so this view may be outdated.';
+  /**
+   * @param {string} match
+   * @param {number} page
+   */
+  #show(match, page) {
+    this.#match = match;
+    this.#page = page;
+    this.#poll();
+  }
+
+  /** @param {Listing | null} listing */
+  #onLoaded(listing) {
+    this.#listing = listing ?? this.#listing;
+    this.#problem = listing ? '' : 'The node does not respond, so this view may be outdated.';
     const status = this.#status();
-    if (topics && status) {
+    if (listing && status) {
       this.#events.update(status);
     }
     this.#draw();
   }
 
   #status() {
-    return this.#topics?.find(({ name }) => name === this.#chosen)?.status;
+    return this.#listing?.topics.find(({ name }) => name === this.#chosen)?.status;
   }
 
   #draw() {
@@ -121,30 +156,76 @@ class DurableView extends HTMLElement {
       html`<p class="serious" role="status">${this.#problem}</p>
         ${this.#chosen ? this.#chosenTopic(status) : ''}
         <section aria-labelledby="durable">
-          <h2 id="durable" tabindex="-1">Durable topics</h2>
-          ${this.#topics ? topicTable(this.#topics, this.#chosen) : html`<p>Waiting for the keepers…</p>`}
+          <div class="buttons">
+            <h2 id="durable" tabindex="-1">Durable topics</h2>
+            ${this.#button('Create…', createTopic, 'a topic')}
+          </div>
+          ${this.#listing ? this.#list(this.#listing) : html`<p>Waiting for the keepers…</p>`}
           <form class="buttons" @submit=${openTopic}>
             <label for="other-topic">Another topic</label>
             <input id="other-topic" name="topic" required />
             <button>Open</button>
           </form>
         </section>
+        ${groupSection(this.#groups, this.#controls)}
         <p class="result" role="status">${this.#result}</p>
         ${this.#dialog}`,
       this,
     );
   }
 
+  /** @param {Listing} listing */
+  #list({ topics, total, page }) {
+    const pages = Math.max(1, Math.ceil(total / PAGE_SIZE));
+    /** @param {SubmitEvent} submitted */
+    const search = (submitted) => {
+      submitted.preventDefault();
+      this.#show(fieldsOf(submitted).match?.trim() ?? '', 1);
+    };
+    /** @type {(label: string, target: number) => unknown} */
+    const pageButton = (label, target) => {
+      const exists = target >= 1 && target <= pages;
+      const turn = () => exists && this.#show(this.#match, target);
+      return html`<button type="button" aria-label=${`${label} topics`} aria-disabled=${!exists} @click=${turn}>${label}</button>`;
+    };
+    const form = html`<form class="buttons" aria-label="Search topics" @submit=${search}>
+      <label for="match">Name contains</label>
+      <input id="match" name="match" autocomplete="off" />
+      <button>Search</button>
+      ${pageButton('Previous', page - 1)} ${pageButton('Next', page + 1)}
+      <small role="status">Page ${page} of ${pages}, ${plural(total, 'topic')}</small>
+    </form>`;
+    return html`${pages > 1 || this.#match ? form : ''} ${topics.length || !this.#match ? topicTable(topics, this.#chosen) : ''}`;
+  }
+
   /** @param {Status | null | undefined} status */
   #chosenTopic(status) {
-    const error = this.#topics?.find(({ name }) => name === this.#chosen)?.error;
+    const error = this.#listing?.topics.find(({ name }) => name === this.#chosen)?.error;
     return html`<section aria-labelledby="durable-topic">
       <div class="buttons">
         <h2 id="durable-topic" tabindex="-1"><bdi>${this.#chosen}</bdi></h2>
         ${status ? this.#button('Publish…', () => actions.publish(this.#chosen)) : ''}
+        ${status?.order === 'topic' ? this.#topicButtons(status) : ''}
       </div>
       ${status ? this.#details(status) : html`<p class="serious"><bdi>${error}</bdi></p>`}
     </section>`;
+  }
+
+  /** @param {Status} status */
+  #topicButtons({ name, settings, keepers, subscriptions }) {
+    return html`${this.#button('Change…', () => changeTopic(name, settings), 'the topic')}
+    ${this.#button('Delete…', () => deleteTopic(name, highest(keepers, 'events'), subscriptions.length), 'the topic')}`;
+  }
+
+  /** @param {Status} status */
+  #order({ order, leader, lastOffset, settings }) {
+    if (order !== 'topic') {
+      return 'Events are in order only within each run of a publisher.';
+    }
+    const windowMs = settings?.deduplicationWindowMs;
+    return html`All events have one order${lastOffset ? `, and the last offset is ${lastOffset}` : ''}.
+    ${leader ? html`The leader is ${this.#peer(leader)}.` : html`<span class="serious">Publishers wait for a leader.</span>`}
+    ${windowMs ? `Event IDs are remembered for ${duration(windowMs)}.` : ''}`;
   }
 
   /** @param {Status} status */
@@ -154,7 +235,7 @@ class DurableView extends HTMLElement {
     return html`
       <p>
         An event is acknowledged by ${plural(copies, 'keeper')} in ${plural(dataCentres, 'data centre')}, and kept for
-        ${duration(maxAgeMs)}${maxBytes ? `, within ${bytes(maxBytes)}` : ''}.
+        ${duration(maxAgeMs)}${maxBytes ? `, within ${bytes(maxBytes)}` : ''}. ${this.#order(status)}
       </p>
       ${
         unavailable
@@ -173,7 +254,7 @@ class DurableView extends HTMLElement {
         ['Events', 'Size', 'Oldest event', 'Behind', 'Unavailable', 'Under-replicated'],
         keepers.map((keeper) => this.#keeperRow(keeper)),
       )}
-      ${this.#events.renderDeadLetters(status)} ${this.#events.renderStored()}
+      ${this.#events.renderDeadLetters(status)} ${this.#events.renderStored(status.order === 'topic')}
     `;
   }
 
@@ -214,19 +295,23 @@ class DurableView extends HTMLElement {
 }
 
 /**
- * Returns the topics that the node knows, and the chosen one.
+ * Returns a page of the topics that the node knows, and the chosen one.
  * @param {string} chosen
- * @returns {Promise<Topic[]>}
+ * @param {string} match
+ * @param {number} page
+ * @returns {Promise<Listing>}
  */
-async function loadTopics(chosen) {
-  /** @type {Topic[]} */
-  const topics = (await (await read('api/durable')).json()).topics;
-  if (topics.some(({ name }) => name === chosen) || !chosen) {
-    return topics;
+async function loadTopics(chosen, match, page) {
+  const query = new URLSearchParams({ match, page: String(page), limit: String(PAGE_SIZE) });
+  /** @type {Listing} */
+  const listing = await (await read(`api/durable?${query}`)).json();
+  if (listing.topics.some(({ name }) => name === chosen) || !chosen) {
+    return listing;
   }
   const response = await read(actions.pathOf(chosen));
   const body = await response.json();
-  return [...topics, { name: chosen, status: response.ok ? body : null, error: body.error ?? null }];
+  const topic = { name: chosen, status: response.ok ? body : null, error: body.error ?? null };
+  return { ...listing, topics: [...listing.topics, topic] };
 }
 
 /** @param {SubmitEvent} submitted */
@@ -243,8 +328,8 @@ function openTopic(submitted) {
 function topicTable(topics, chosen) {
   if (!topics.length) {
     return html`<p>
-      This node keeps and uses no durable topic yet. Open one by its name, or keep one with
-      <code>kaiku node --keep TOPIC</code>.
+      This node knows no durable topic yet. Open one by its name, or create one, which needs a keeper such as
+      <code>kaiku node --keeper</code>.
     </p>`;
   }
   /** @param {Topic} topic */
@@ -255,11 +340,11 @@ function topicTable(topics, chosen) {
         <th scope="row">
           <a href=${link('durable', name)} aria-current=${name === chosen}><bdi>${name}</bdi></a>
         </th>
-        ${status ? summary(status) : html`<td colspan="6" class="serious"><bdi>${error}</bdi></td>`}
+        ${status ? summary(status) : html`<td colspan="7" class="serious"><bdi>${error}</bdi></td>`}
       </tr>`,
   );
   const numbers = ['Events', 'Size', 'Subscriptions', 'Largest lag', 'Dead letters'];
-  return table('Durable topics', ['Topic', 'State'], numbers, rows);
+  return table('Durable topics', ['Topic', 'State', 'Order'], numbers, rows);
 }
 
 /** @param {Status} status */
@@ -271,15 +356,18 @@ function summary(status) {
   const unavailable = unavailableIn(keepers);
   const warnings = Math.max(0, ...active.map((keeper) => keeper.warnings.length)) + deadLetterProblems.length;
   const stalled = subscriptions.filter((it) => it.stalled).length;
+  const lacksLeader = status.order === 'topic' && !status.leader;
   const notes = [
+    lacksLeader && 'no leader',
     stalled && plural(stalled, 'stalled subscription'),
     `${working} of ${plural(active.length, 'keeper')} in service`,
     unavailable && `${plural(unavailable, 'event')} unavailable`,
     warnings && plural(warnings, 'warning'),
   ];
-  return html`<td class=${stalled || unavailable || warnings || working < active.length ? 'serious' : ''}>
+  return html`<td class=${lacksLeader || stalled || unavailable || warnings || working < active.length ? 'serious' : ''}>
       ${notes.filter(Boolean).join(', ')}
     </td>
+    <td>${status.order}</td>
     ${cell(count(highest(keepers, 'events')))} ${cell(bytes(highest(keepers, 'bytes')))}
     ${cell(count(subscriptions.length))} ${cell(count(highest(subscriptions, 'lag')))}
     ${cell(count(deadLetters), deadLetters > 0)}`;

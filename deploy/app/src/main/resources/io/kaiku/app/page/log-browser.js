@@ -72,7 +72,7 @@ export class LogBrowser {
     const items = this.page?.items ?? [];
     const next = this.page?.next;
     return html`<form class="filter" aria-label=${`Search ${this.#noun}s`} @submit=${search}>
-        ${this.field('From', 'from', 'beginning, 15m or a time')} ${this.field('Until', 'until', 'now')}
+        ${this.field('From', 'from', '15m, offset:42 or a time')} ${this.field('Until', 'until', 'now')}
         ${this.field('Key', 'key', 'any')} ${moreFields}
         <button>Search</button>
       </form>

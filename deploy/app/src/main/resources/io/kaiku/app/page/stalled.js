@@ -1,4 +1,4 @@
-/** `<stalled-banner>`: names the stalled subscriptions of the topics that the node keeps or uses. */
+/** `<stalled-banner>`: names the stalled subscriptions of the topics that the node knows, checking a page of them at a time. */
 import { html, render } from './lit-html/lit-html.js';
 import { Poller } from './poller.js';
 import { allSubscriptions, causeOfStall } from './subscriptions.js';
@@ -7,17 +7,31 @@ import { link, plural } from './words.js';
 
 /** @typedef {import('./durable.js').Topic} Topic */
 
-/** It is long, because each poll makes the node query the keepers of every topic. */
+/** It is long, because each poll makes the node query the keepers of a page of topics. */
 const POLL_MS = 10_000;
+
+const PAGE_SIZE = 50;
 
 const MAX_SHOWN = 3;
 
 class StalledBanner extends HTMLElement {
+  /** @type {Topic[][]} */
+  #pages = [];
+  #next = 1;
   #poller = new Poller(
     POLL_MS,
-    async () => (await (await read('api/durable')).json()).topics,
-    (topics) => topics && render(banner(topics), this),
+    async () => (await read(`api/durable?limit=${PAGE_SIZE}&page=${this.#next}`)).json(),
+    (listing) => listing?.topics && this.#onLoaded(listing),
   );
+
+  /** @param {import('./durable.js').Listing} listing */
+  #onLoaded({ topics, total, page }) {
+    const pages = Math.ceil(total / PAGE_SIZE);
+    this.#pages[page - 1] = topics;
+    this.#pages.length = pages;
+    this.#next = page < pages ? page + 1 : 1;
+    render(banner(this.#pages.flat()), this);
+  }
 
   connectedCallback() {
     this.#poller.start();

@@ -21,6 +21,7 @@ import { bytes, plural } from './words.js';
  * @property {string} from
  * @property {string} epoch
  * @property {number} sequence
+ * @property {number | null} offset
  * @property {number} publishedMs
  * @property {string | null} key
  * @property {string | null} subject
@@ -188,20 +189,25 @@ export class TopicEvents {
     </tr>`;
   }
 
-  renderStored() {
-    const columns = ['Published', 'Key', 'Subject', 'Event'];
+  /** @param {boolean} hasOffsets */
+  renderStored(hasOffsets) {
+    const columns = ['Published', ...(hasOffsets ? ['Offset'] : []), 'Key', 'Subject', 'Event'];
     /** @param {StoredEvent[]} events */
-    const tableOf = (events) => table('Stored events', columns, ['Size', 'Blocking'], rowsOf(events, (it) => this.#eventRow(it)));
+    const tableOf = (events) => table('Stored events', columns, ['Size', 'Blocking'], rowsOf(events, (it) => this.#eventRow(it, hasOffsets)));
     return this.#isUnlocked ? html`<h3 id="stored-events" tabindex="-1">Stored events</h3> ${this.#events.render(tableOf)}` : '';
   }
 
-  /** @param {StoredEvent} event */
-  #eventRow(event) {
+  /**
+   * @param {StoredEvent} event
+   * @param {boolean} hasOffsets
+   */
+  #eventRow(event, hasOffsets) {
     const blocks = this.#blocked.events
       .filter(({ id, ofDeadLetters }) => !ofDeadLetters && id === eventIdOf(event))
       .map((it) => html`<div><bdi>${it.subscription}</bdi> ${this.#controls.button('Skip…', () => actions.skip(this.#topic, it))}</div>`);
     return html`<tr>
       <th scope="row"><time>${isoTime(event.publishedMs)}</time></th>
+      ${hasOffsets ? html`<td>${event.offset}</td>` : ''}
       <td><bdi>${event.key}</bdi></td>
       <td><bdi>${event.subject}</bdi></td>
       <td class="wide">${this.#content(event, 'event' in this.#events.query)}</td>
@@ -223,7 +229,7 @@ export class TopicEvents {
       <dl>
         <dt>Publisher</dt>
         <dd>${this.#controls.peer(from)}</dd>
-        <dt>ID</dt>
+        <dt>${event.offset ? 'Offset' : 'ID'}</dt>
         <dd><code>${eventIdOf(event)}</code></dd>
         ${subject ? html`<dt>Subject</dt><dd><bdi>${subject}</bdi></dd>` : ''}
         ${Object.entries(headers).map(([name, value]) => html`<dt>Header</dt><dd><bdi class="code">${name}=${value}</bdi></dd>`)}
@@ -233,7 +239,7 @@ export class TopicEvents {
 }
 
 /** @param {StoredEvent} event */
-const eventIdOf = ({ from, epoch, sequence }) => `${from}/${epoch}/${sequence}`;
+const eventIdOf = ({ from, epoch, sequence, offset }) => (offset ? String(offset) : `${from}/${epoch}/${sequence}`);
 
 /**
  * Writes a time in a form that the filters accept.

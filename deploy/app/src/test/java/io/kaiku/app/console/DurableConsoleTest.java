@@ -2,6 +2,7 @@ package io.kaiku.app.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.app.admin.AdminService;
 import io.kaiku.app.peer.CommandPeer;
@@ -11,6 +12,7 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import java.io.IOException;
 import java.net.URI;
@@ -21,12 +23,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 import picocli.CommandLine;
@@ -56,6 +61,7 @@ class DurableConsoleTest {
             Peer.builder()
                 .listen(CommandPeer.LOOPBACK)
                 .dataFolder(directory.resolve("data"))
+                .keepOrdered()
                 .config("kaiku.durable.keep = [orders, " + ConfigUtil.quoteString(MARKUP) + "]"));
     admin.start(keeper, () -> false, TreeMap::new, List::of);
     url = URI.create(admin.url().orElseThrow());
@@ -164,6 +170,54 @@ class DurableConsoleTest {
         .containsExactlyInAnyOrderElementsOf(shipped);
   }
 
+  @Test
+  @Tag("long")
+  @Timeout(value = 5, unit = TimeUnit.MINUTES)
+  void topicsAreManagedAmongAThousand() throws IOException {
+    var catalogue = EventBus.of(keeper.peer()).catalogue();
+    for (int first = 1_000; first < 2_000; first += 20) {
+      IntStream.range(first, first + 20)
+          .mapToObj(i -> catalogue.declare(TopicDefinition.of("tenant-" + i)))
+          .toList()
+          .forEach(Wait::value);
+    }
+    browser.open(url.resolve("#durable"));
+    awaitText("Page 1 of 41, 1,002 topics");
+    click("Next topics");
+    awaitRow("Durable topics", "tenant-1030 1 of 1 keeper in service topic");
+    awaitRow("Members", "leader");
+    assertThat(keeper.peer().topics()).as("inspected topics").hasSizeLessThan(200);
+    inspect("many-topics");
+    submitForm(labelled("Search topics"), Map.of("match", "-177"));
+    awaitText("Page 1 of 1, 10 topics");
+
+    click("Create… a topic");
+    inspect("create-topic");
+    submitDialog(Map.of("name", "zones", "maxAgeMs", "30d", "token", TOKEN));
+    awaitText("kept for 30 d");
+    submit("Publish…", Map.of("event", "one", "eventId", "a"));
+    awaitText("Stored at offset 1.");
+    submit("Publish…", Map.of("event", "one", "eventId", "a"));
+    awaitText("already has an event with this ID");
+    submit("Change… the topic", Map.of("maxBytes", "2GB"));
+    awaitText("kept for 30 d, within 2 GB");
+    awaitRow("Stored events", "Z 1 one");
+    inspect("ordered-topic");
+
+    submit("Delete… the topic", Map.of("name", "zone"));
+    awaitText("not the name of this topic");
+    submitDialog(Map.of("name", "zones"));
+    browser.await("location.hash === '#durable'");
+    assertThat(Wait.value(catalogue.find("zones"))).isEmpty();
+
+    for (int page = 1; page <= 21; page++) {
+      String listing = "fetch('api/durable?limit=50&page=" + page + "').then((it) => it.json())";
+      assertThat(browser.evaluate(listing).findValues("error"))
+          .isNotEmpty()
+          .allMatch(JsonNode::isNull);
+    }
+  }
+
   private static void findTheBlockedEvent() throws IOException {
     browser.open(url);
     awaitText("is stalled: 1 blocked event.");
@@ -226,7 +280,7 @@ class DurableConsoleTest {
         const realFetch = fetch;
         fetch = async (path, request) => {
           const response = await realFetch(path, request);
-          if (path !== 'api/durable') return response;
+          if (!path.startsWith('api/durable?')) return response;
           const list = await response.json();
           const { keepers, subscriptions } = list.topics.find(({ name }) => name === 'orders').status;
           keepers.push({ ...keepers[0], id: 'down', reported: false, problem: 'it does not respond' });
