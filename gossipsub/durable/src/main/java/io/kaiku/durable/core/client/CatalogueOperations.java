@@ -19,7 +19,8 @@ import java.util.stream.Stream;
 
 /**
  * The operations on the topic of a {@link CatalogueSession}. They go to the group that has the
- * topic. A new topic goes to the group with the longest prefix of its name.
+ * topic. A new topic goes to the only group whose prefixes admit its name. Overlapping prefixes are
+ * refused, because the topic would be created twice while one of the groups is down.
  */
 public final class CatalogueOperations {
   /** Ends the list of a keeper that keeps inventing topics. */
@@ -46,8 +47,7 @@ public final class CatalogueOperations {
                   .flatMap(group -> group.prefixes().stream())
                   .sorted()
                   .toList());
-    } else if (groups.size() > 1
-        && matchOf(groups.get(0), session.topic) == matchOf(groups.get(1), session.topic)) {
+    } else if (groups.size() > 1) {
       session.fail(
           Outcome.REFUSED,
           "the independent keepers "
@@ -56,7 +56,7 @@ public final class CatalogueOperations {
               + GroupSurvey.authorOf(groups.get(1))
               + " could both create the topic "
               + session.topic
-              + "; give them different kaiku.durable.catalogue.prefixes, or make them one group");
+              + "; give each its own kaiku.durable.catalogue.prefixes, or make them one group");
     } else {
       session.askGroup(
           GroupSurvey.authorOf(groups.getFirst()),
@@ -163,11 +163,18 @@ public final class CatalogueOperations {
         });
   }
 
-  /** Lists the topics of all catalogues by name. It fails rather than leave a catalogue out. */
+  /**
+   * Lists the topics of all catalogues by name. It fails if a silent keeper may have another
+   * catalogue.
+   */
   public static Operation<List<TopicEntry>> list() {
     return session ->
         session.await(
-            session.survey::isComplete,
+            () ->
+                session.survey.isComplete()
+                    || (session.isGraceOver()
+                        && catalogues(session).stream()
+                            .anyMatch(group -> group.prefixes().isEmpty())),
             () -> list(session, membersOf(catalogues(session)), "", new ArrayList<>()));
   }
 
@@ -244,36 +251,26 @@ public final class CatalogueOperations {
         });
   }
 
-  /**
-   * A silent keeper may have the topic, unless a prefix assigns the name to one that has answered.
-   */
+  /** A silent keeper may have the topic, unless the name belongs to one that has answered. */
   private static boolean knowsCandidates(CatalogueSession<?> session) {
     List<GroupStatus> groups = catalogues(session);
     return session.survey.isComplete()
         ? !groups.isEmpty()
-        : (session.isGraceOver()
-            && groups.stream().anyMatch(group -> matchOf(group, session.topic) > 0));
+        : (session.isGraceOver() && !candidates(session).isEmpty());
   }
 
   private static List<GroupStatus> catalogues(CatalogueSession<?> session) {
     return session.survey.groups().stream().filter(GroupSurvey::hasCatalogue).toList();
   }
 
-  /** Returns the catalogues that could create the topic, beginning with the best match. */
+  /** Returns the catalogues that could create the topic. */
   private static List<GroupStatus> candidates(CatalogueSession<?> session) {
     return catalogues(session).stream()
-        .filter(group -> matchOf(group, session.topic) >= 0)
-        .sorted(Comparator.comparingInt(group -> -matchOf(group, session.topic)))
+        .filter(
+            group ->
+                group.prefixes().isEmpty()
+                    || group.prefixes().stream().anyMatch(session.topic::startsWith))
         .toList();
-  }
-
-  /** Returns the length of the longest prefix of a name that a group has, or -1. */
-  private static int matchOf(GroupStatus group, String name) {
-    return group.prefixes().stream()
-        .filter(name::startsWith)
-        .mapToInt(String::length)
-        .max()
-        .orElse(group.prefixes().isEmpty() ? 0 : -1);
   }
 
   private static List<PeerId> membersOf(List<GroupStatus> groups) {
