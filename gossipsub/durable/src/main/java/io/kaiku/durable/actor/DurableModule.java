@@ -14,7 +14,6 @@ import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.file.FileSnapshot;
 import io.kaiku.gossipsub.actor.GossipsubModule;
-import io.kaiku.gossipsub.actor.GossipsubSettings;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishWindow;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -88,9 +87,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   private final TopicLists lists;
   private final KeeperSetup setup;
 
-  /** Each topic has its own, so that keepers that are full or unreachable block no other topic. */
-  private final Map<String, PublishWindow> windows = new ConcurrentHashMap<>();
-
+  private final PublishWindows windows = new PublishWindows();
   private final List<Runnable> gaugeRemovers = new ArrayList<>();
   private final LogThrottle limitLog = new LogThrottle();
   private boolean stopped;
@@ -283,22 +280,17 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   /** Returns this peer's publisher for a recipient in a postbox. */
   public TopicPublisher publisher(String topic, PeerId recipient, PubSub pubSub) {
-    var destination = new Destination(topic, Mailbox.of(recipient));
+    return publisher(new Destination(topic, Mailbox.of(recipient)), pubSub);
+  }
+
+  TopicPublisher publisher(Destination destination, PubSub pubSub) {
     TopicPublisher running = publishers.get(destination);
     return running != null ? running : addPublisher(destination, pubSub);
   }
 
-  synchronized TopicPublisher addPublisher(Destination destination, PubSub pubSub) {
+  private synchronized TopicPublisher addPublisher(Destination destination, PubSub pubSub) {
     requireRoom(destination.topic, true);
-    GossipsubSettings limits = pubSub.settings();
-    PublishWindow window =
-        windows.computeIfAbsent(
-            destination.topic,
-            same ->
-                limits.adaptiveWindow()
-                    ? PublishWindow.adaptive(
-                        limits.maxWaiting(), limits.maxWaitingBytes(), CALLBACKS)
-                    : new PublishWindow(limits.maxWaiting(), limits.maxWaitingBytes(), CALLBACKS));
+    PublishWindow window = windows.of(destination.topic, pubSub.settings());
     return publishers.computeIfAbsent(
         destination, same -> start(new TopicPublisher(this, destination, window, pubSub)));
   }
@@ -451,10 +443,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   /** Returns a stage that completes when all published events have their result. */
   public CompletableFuture<Void> whenIdle() {
-    return CompletableFuture.allOf(
-        windows.values().stream()
-            .map(window -> window.whenIdle().toCompletableFuture())
-            .toArray(CompletableFuture[]::new));
+    return windows.whenIdle();
   }
 
   /** Ends all clients and closes the store. The actors must have ended. It blocks. Idempotent. */

@@ -57,6 +57,7 @@ public final class TopicPublisher
   // The following fields are used only in the actor.
   private final Map<Long, Pending> submitted = new HashMap<>();
   private long nextToken;
+  private boolean isOrdered;
   private boolean hasReportedWithholding;
 
   /** The keepers that restrict the readers, and when each has last reported that. */
@@ -120,7 +121,7 @@ public final class TopicPublisher
     try {
       TopicPublisher current = this;
       while (!current.enqueue(event)) {
-        current = module.addPublisher(destination, pubSub);
+        current = module.publisher(destination, pubSub);
       }
     } catch (DurableFailure e) {
       fail(List.of(event), DurableFailure.Kind.NOT_STORED, String.valueOf(e.getMessage()));
@@ -141,9 +142,12 @@ public final class TopicPublisher
     return true;
   }
 
-  /** Ends the publisher of a mailbox, because a peer can write to any number of them over time. */
+  /**
+   * Ends the publisher of a mailbox or of a topic that can be deleted, because a peer can write to
+   * any number of them over time.
+   */
   private synchronized void onIdle(@Nullable OpenStream stream) {
-    if (destination.mailbox() != null && queued.isEmpty()) {
+    if ((destination.mailbox() != null || isOrdered || stream == null) && queued.isEmpty()) {
       suspended = true;
       if (stream != null) {
         module.suspended.put(destination, stream);
@@ -226,9 +230,10 @@ public final class TopicPublisher
    */
   private void onStored(Batch batch, Receipt receipt, List<Pending> events) {
     module.publisherMetrics.onStored(topic, events.size());
+    isOrdered = receipt.offset() != 0;
     batch.message().markStored();
     CompletionStage<?> gossiped =
-        mayGossip(receipt)
+        mayGossip()
             ? pubSub.batches().publishSealed(batch)
             : CompletableFuture.completedFuture(true);
     DurableModule.CALLBACKS.execute(
@@ -253,9 +258,9 @@ public final class TopicPublisher
    * gossip would then pass the events to every peer. Duplicates are gossiped, because live
    * subscribers would report a gap.
    */
-  private boolean mayGossip(Receipt receipt) {
+  private boolean mayGossip() {
     if (!isLive
-        || receipt.offset() == 0
+        || !isOrdered
         || restrictingMs.isEmpty()
         || module.lists().liveListsOf(topic).subscribers() != null) {
       return isLive;
