@@ -1,6 +1,7 @@
 package io.kaiku.durable.actor;
 
 import com.typesafe.config.Config;
+import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.TopicEntry;
@@ -66,6 +67,10 @@ public final class DurableSettings {
                 + key
                 + " is not a setting; "
                 + Spelling.closestMatch(key, known)
+                    .filter(
+                        match ->
+                            match.equals("keepers")
+                                || !(topic.root().get(key) instanceof ConfigObject))
                     .map(match -> "did you mean " + match + "?")
                     .orElse(
                         "a topic has the keys of kaiku.durable.topic, and a name with dots needs"

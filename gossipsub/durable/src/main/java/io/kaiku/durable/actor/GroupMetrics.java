@@ -7,20 +7,19 @@ import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 
 /** Exports the state of a keeper's catalogue and group. Only one thread at a time may call it. */
 final class GroupMetrics {
   private final PeerId self;
+  private final String peerTag;
   private final boolean isExported;
-  private final Map<Series, AtomicLong> values = new HashMap<>();
-  private final List<Runnable> removers = new ArrayList<>();
+  private final Map<Series, Consumer<Map<String, Double>>> gauges = new HashMap<>();
   private long losses;
   private long term;
 
@@ -32,6 +31,7 @@ final class GroupMetrics {
    */
   GroupMetrics(PeerId self, boolean isExported) {
     this.self = self;
+    this.peerTag = Metrics.peerTag(self);
     this.isExported = isExported && Metrics.isEnabled();
   }
 
@@ -52,7 +52,7 @@ final class GroupMetrics {
             .toList();
     GroupStatus.Member own = status.members().getFirst();
     term = leader == null ? term : leader.term();
-    Map<String, String> tags = Map.of("peer", Metrics.peerTag(self));
+    Map<String, String> tags = Map.of();
     set(MetricNames.KEEPER_LOSSES, tags, losses);
     set(MetricNames.KEEPER_HALTED, tags, isHalted ? 1 : 0);
     set(MetricNames.KEEPER_GROUP_HAS_LEADER, tags, leader != null ? 1 : 0);
@@ -76,30 +76,19 @@ final class GroupMetrics {
     set(MetricNames.KEEPER_GROUP_LAGGING_TOPICS, tags, own.laggingTopics());
     for (Limit.Usage usage : status.usage()) {
       Map<String, String> limit =
-          Map.of(
-              "peer",
-              Metrics.peerTag(self),
-              "limit",
-              "durable." + usage.limit().name().toLowerCase(Locale.ROOT));
+          Map.of("limit", "durable." + usage.limit().name().toLowerCase(Locale.ROOT));
       set(MetricNames.LIMITS_HELD, limit, usage.used());
       set(MetricNames.LIMITS_MAX, limit, usage.max());
     }
   }
 
   private void set(String name, Map<String, String> tags, long number) {
-    values
-        .computeIfAbsent(
-            new Series(name, tags),
-            series -> {
-              var value = new AtomicLong(number);
-              removers.add(Metrics.gauge(name, tags, value::get));
-              return value;
-            })
-        .set(number);
+    gauges
+        .computeIfAbsent(new Series(name, tags), series -> Metrics.gauges(name, tags, "peer"))
+        .accept(Map.of(peerTag, (double) number));
   }
 
   void close() {
-    removers.forEach(Runnable::run);
-    removers.clear();
+    gauges.values().forEach(gauge -> gauge.accept(Map.of()));
   }
 }

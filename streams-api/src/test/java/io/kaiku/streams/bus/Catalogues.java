@@ -1,0 +1,34 @@
+package io.kaiku.streams.bus;
+
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.durable.actor.CatalogueClient;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.streams.internal.access.PeerAccess;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
+
+/** Drives the catalogues of keepers below the public API. */
+final class Catalogues {
+  private Catalogues() {}
+
+  static CatalogueClient catalogueOf(EventBus bus) {
+    return PeerAccess.durableOf(bus.peer()).module().catalogue();
+  }
+
+  /** Returns the settings of a keeper that every peer may manage. */
+  static String keeperIn(Path directory) {
+    return "durable.catalogue { enabled = on, managers = all }, node.data-folder = "
+        + ConfigUtil.quoteString(directory.toString())
+        + "\n";
+  }
+
+  static CompletionStage<Optional<TopicEntry>> declare(EventBus bus, String name) {
+    return catalogueOf(bus).declare(name, catalogueOf(bus).defaults(name));
+  }
+
+  static String idsOf(EventBus... buses) {
+    return Stream.of(buses).map(bus -> ConfigUtil.quoteString(bus.id())).toList() + "\n";
+  }
+}

@@ -1,0 +1,210 @@
+package io.kaiku.streams.bus;
+
+import static io.kaiku.streams.bus.Catalogues.catalogueOf;
+import static io.kaiku.streams.bus.Catalogues.declare;
+import static io.kaiku.streams.bus.Catalogues.keeperIn;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.durable.actor.CatalogueClient;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.GroupStatus;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Changes groups of real peers with real logs, while two replicas publish in turn. */
+@Tag("long")
+class KeeperGroupPeersTest {
+
+  private static final MemoryBuses BUSES = new MemoryBuses();
+
+  private final Map<PeerId, Path> volumes = new HashMap<>();
+  private final Map<PeerId, EventBus> keepers = new HashMap<>();
+
+  @TempDir private Path directory;
+
+  @AfterAll
+  static void close() {
+    BUSES.close();
+  }
+
+  @AfterEach
+  void stop() {
+    BUSES.stopAll();
+  }
+
+  @Test
+  void aLoneKeeperGrowsToThreeLosesItsLeaderAndReplacesAMember() {
+    EventBus shop = BUSES.start("eu", "");
+    CatalogueClient catalogue = catalogueOf(shop);
+    List<PeerId> ids = identities(4);
+    start(ids.getFirst(), "", shop);
+    Poll.done(declare(shop, "orders"));
+    var traffic = new Traffic(shop);
+
+    List<PeerId> three = ids.subList(0, 3);
+    three.subList(1, 3).forEach(id -> start(id, listing(three), shop));
+    GroupStatus founded = Poll.done(catalogue.found(ids.getFirst(), planOf(three), text -> {}));
+    assertThat(founded.roster().members()).containsOnlyKeys(three);
+    traffic.awaitMore();
+
+    PeerId leader = founded.leader().peer();
+    Poll.done(keepers.remove(leader).stop());
+    List<PeerId> next = ids.stream().filter(id -> !id.equals(leader)).toList();
+    assertThat(Poll.done(catalogue.groups()))
+        .singleElement()
+        .satisfies(group -> assertThat(group.leader().peer()).isIn(next));
+    traffic.awaitMore();
+
+    start(ids.getLast(), listing(next), shop);
+    GroupStatus replaced =
+        Poll.done(catalogue.changePlan(next.getFirst(), plan -> planOf(next), text -> {}));
+    assertThat(replaced.roster().members()).containsOnlyKeys(next);
+    traffic.awaitMore();
+
+    for (PeerId member : next) {
+      Poll.done(keepers.remove(member).stop());
+      start(member, listing(next), shop);
+      Poll.done(catalogue.changePlan(member, plan -> plan, text -> {}));
+      traffic.awaitMore();
+    }
+    Poll.done(declare(shop, "news"));
+    Poll.done(shop.topic("news", Codec.utf8()).durable().createSubscription("all", Start.now()));
+    traffic.stopAndCheckFrom(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  void aTopicIsConvertedWhileItIsInUse(int size) {
+    EventBus shop = BUSES.start("eu", "");
+    List<PeerId> ids = identities(size);
+    ids.forEach(id -> start(id, listing(ids) + "durable.keep = [orders]", shop));
+    var traffic = new Traffic(shop);
+    if (size > 1) {
+      Poll.done(catalogueOf(shop).found(ids.getFirst(), planOf(ids), text -> {}));
+    }
+
+    TopicEntry entry = Poll.done(catalogueOf(shop).convert("orders", false, text -> {}));
+
+    assertThat(entry.origin()).isEqualTo(TopicEntry.Origin.CONVERTED);
+    traffic.stopAndCheckFrom(traffic.stored.get() + 2);
+  }
+
+  @Test
+  void aKeeperJoinsOnlyIfItsSettingsAllowIt() {
+    EventBus shop = BUSES.start("eu", "");
+    List<PeerId> ids = identities(2);
+    start(ids.getFirst(), listing(ids), shop);
+    start(
+        ids.getLast(), listing(ids) + "durable { keep = [orders], catalogue.enabled = off }", shop);
+    List<String> progress = new CopyOnWriteArrayList<>();
+
+    var founding = catalogueOf(shop).found(ids.getFirst(), planOf(ids), progress::add);
+
+    Poll.until(
+        "the remedy is reported", () -> progress.toString().contains("catalogue.enabled = on"));
+    assertThat(founding.cancel(false)).isTrue();
+    assertThat(volumes.get(ids.getLast()).resolve("group-log")).doesNotExist();
+    assertThat(keepers.values())
+        .allSatisfy(
+            keeper ->
+                assertThat(PeerAccess.durableOf(keeper.peer()).module().keeperProblem()).isEmpty());
+  }
+
+  private List<PeerId> identities(int count) {
+    for (int i = 0; i < count; i++) {
+      Path volume = directory.resolve("keeper-" + i);
+      try (EventBus bus =
+          BUSES.start("eu", "node.data-folder = " + ConfigUtil.quoteString(volume.toString()))) {
+        volumes.put(bus.peer().id(), volume);
+      }
+    }
+    return List.copyOf(volumes.keySet());
+  }
+
+  private void start(PeerId id, String settings, EventBus neighbour) {
+    keepers.put(
+        id,
+        BUSES.start(
+            "eu",
+            keeperIn(volumes.get(id)) + "durable.topic.delay-leases = off\n" + settings,
+            neighbour));
+  }
+
+  private static String listing(List<PeerId> ids) {
+    return "durable.topic.keepers.eu = " + ids.stream().map(id -> "\"" + id + "\"").toList() + "\n";
+  }
+
+  private static GroupPlan planOf(List<PeerId> ids) {
+    var places = new TreeMap<PeerId, String>();
+    ids.forEach(id -> places.put(id, "eu"));
+    return new GroupPlan(places, "");
+  }
+
+  /** Publishes each number once the one before it is stored, and consumes them. */
+  private static final class Traffic {
+    final AtomicInteger stored = new AtomicInteger();
+    private final List<EventBus> replicas;
+    private final List<Integer> handled = Collections.synchronizedList(new ArrayList<>());
+    private final CompletableFuture<Void> publishing;
+    private volatile boolean stopped;
+
+    Traffic(EventBus shop) {
+      replicas = List.of(shop, BUSES.start("eu", "", shop));
+      Poll.done(Orders.of(shop).createSubscription("billing", Start.beginning()));
+      Orders.of(shop).consumer("billing").start(event -> handled.add(event.value()));
+      publishing = CompletableFuture.runAsync(this::publish, Thread::startVirtualThread);
+      awaitMore();
+    }
+
+    private void publish() {
+      for (int number = 1; !stopped; number++) {
+        Poll.done(Orders.of(replicas.get(number % 2)).publish(number, Meta.key("k")));
+        stored.set(number);
+      }
+    }
+
+    void awaitMore() {
+      int target = stored.get() + 20;
+      Poll.until("more events are stored", () -> stored.get() >= target || publishing.isDone());
+      assertThat(publishing).isNotDone();
+    }
+
+    /** Checks that no event is lost or repeated, and that those from a number on are in order. */
+    void stopAndCheckFrom(int first) {
+      awaitMore();
+      stopped = true;
+      Poll.done(publishing);
+      int last = stored.get();
+      Poll.until("all events are handled", () -> handled.contains(last));
+      for (List<Integer> events :
+          List.of(
+              Orders.replay(replicas.getFirst()),
+              List.copyOf(handled).stream().distinct().toList())) {
+        assertThat(events.stream().sorted()).isEqualTo(Orders.numbers(1, last));
+        assertThat(events.subList(first - 1, last)).isSorted().startsWith(first);
+      }
+    }
+  }
+}

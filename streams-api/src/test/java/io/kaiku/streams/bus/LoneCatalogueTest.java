@@ -1,0 +1,212 @@
+package io.kaiku.streams.bus;
+
+import static io.kaiku.streams.bus.Catalogues.catalogueOf;
+import static io.kaiku.streams.bus.Catalogues.declare;
+import static io.kaiku.streams.bus.Catalogues.idsOf;
+import static io.kaiku.streams.bus.Catalogues.keeperIn;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.testing.CapturedLog;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
+
+/** A lone keeper with topics that are created at run time. */
+@Tag("long")
+@ResourceLock(CapturedLog.LOCK)
+class LoneCatalogueTest {
+  private static final MemoryBuses BUSES = new MemoryBuses();
+
+  @TempDir private Path directory;
+
+  @AfterAll
+  static void close() {
+    BUSES.close();
+  }
+
+  @AfterEach
+  void stop() {
+    BUSES.stopAll();
+  }
+
+  @Test
+  void aTopicOutlastsARestartAndAFailureOfTheStore() throws IOException {
+    EventBus before = BUSES.start("eu", keeperIn(directory));
+    EventBus shop = BUSES.start("eu", "", before);
+    TopicEntry entry = Poll.done(declare(shop, "orders")).orElseThrow();
+    Orders.publish(shop, 1, 10);
+    Orders.publish(before, 11, 20);
+    Poll.done(before.stop());
+
+    EventBus keeper = BUSES.start("eu", keeperIn(directory), shop);
+    assertThat(Poll.done(declare(shop, "orders"))).contains(entry);
+    Orders.publish(shop, 21, 30);
+    Path events = directory.resolve("events");
+    Path unmounted = Files.move(events, directory.resolve("unmounted"));
+    var unused = Orders.of(keeper).publish(StoreRecoveryTest.PROBE);
+    StoreRecoveryTest.awaitFailure(keeper, "is missing");
+    Files.move(unmounted, events);
+    StoreRecoveryTest.awaitRecovery(keeper, shop);
+    Orders.publish(shop, 31, 40);
+
+    assertThat(StoreRecoveryTest.withoutProbes(Orders.replay(shop)))
+        .isEqualTo(Orders.numbers(1, 40));
+  }
+
+  @Test
+  void aDeletedTopicIsReportedAndCanBeCreatedAgain() {
+    EventBus shop = BUSES.start("eu", "", BUSES.start("eu", keeperIn(directory)));
+    assertThat(Orders.failureOf(Orders.of(shop).publish(1))).hasMessageContaining("does not exist");
+    Poll.done(declare(shop, "orders"));
+    Orders.publish(shop, 1, 5);
+    assertThat(shop.isDurable("orders")).isTrue();
+
+    assertThat(Poll.done(catalogueOf(shop).delete("orders"))).isTrue();
+    assertThat(Orders.failureOf(Orders.of(shop).status())).hasMessageContaining("does not exist");
+    assertThat(Orders.failureOf(Orders.of(shop).publish(6))).hasMessageContaining("does not exist");
+    assertThat(shop.isDurable("orders")).isFalse();
+    Poll.done(declare(shop, "orders"));
+    Orders.publish(shop, 7, 9);
+
+    assertThat(Orders.replay(shop)).containsExactly(7, 8, 9);
+  }
+
+  @Test
+  void aKeeperWithoutACatalogueHasNoManager() {
+    EventBus keeper = BUSES.start("eu", Orders.keptIn(directory));
+    EventBus shop = BUSES.start("eu", "durable.topic.keepers = " + idsOf(keeper), keeper);
+
+    assertThat(Poll.done(declare(shop, "orders"))).isEmpty();
+    assertDenied(declare(shop, "news"));
+    assertDenied(catalogueOf(shop).convert("orders", true, progress -> {}));
+    assertDenied(
+        catalogueOf(shop)
+            .found(keeper.peer().id(), GroupPlan.of(keeper.peer().id(), "eu"), progress -> {}));
+  }
+
+  @Test
+  void theDefaultManagersDependOnTheNetworkAndTheAccessLists() {
+    String settings = keeperIn(directory) + "durable.catalogue.managers = auto\n";
+    EventBus shop = BUSES.start("eu", "");
+    String closed = settings + "swarm.gater.allow-peers = " + idsOf(shop);
+    try (EventBus open = BUSES.start("eu", settings, shop)) {
+      assertDenied(declare(shop, "a"));
+      assertThat(Poll.done(declare(open, "a"))).isPresent();
+    }
+    try (var unused = BUSES.start("eu", closed, shop)) {
+      assertThat(Poll.done(declare(shop, "b"))).isPresent();
+    }
+    try (var unused = BUSES.start("eu", closed + "durable.topics.a.readers = []", shop)) {
+      assertDenied(catalogueOf(shop).delete("a"));
+    }
+  }
+
+  @Test
+  void aPeerOnTheSameHostIsAManagerByDefault() {
+    try (EventBus keeper =
+            EventBus.builder()
+                .listen("/ip4/127.0.0.1/tcp/0")
+                .config(keeperIn(directory) + "durable.catalogue.managers = auto")
+                .startBlocking();
+        EventBus shop =
+            EventBus.builder()
+                .listen()
+                .seeds(keeper.peer().addresses().getFirst().toString())
+                .startBlocking()) {
+      TopicEntry postbox = Poll.done(declare(shop, "chat.postbox")).orElseThrow();
+
+      assertThat(postbox.spec().retention().maxEventsPerPublisher()).isEqualTo(10_000);
+    }
+  }
+
+  @Test
+  void theListsOfAKeeperRestrictItsNewTopicsForAsLongAsTheyAreSet() {
+    EventBus shop = BUSES.start("eu", "");
+    try (var unused =
+        BUSES.start(
+            "eu",
+            keeperIn(directory) + "durable { topic.readers = [], topics.orders.publishers = [] }",
+            shop)) {
+      Poll.done(declare(shop, "orders"));
+      DurableTopic<Integer> orders = Orders.of(shop);
+
+      assertThat(
+              Stream.of(
+                  orders.publish(1),
+                  orders.replay(Start.beginning()).forEach(event -> {}),
+                  orders.deadLetters().replay(Start.beginning()).forEach(event -> {})))
+          .allSatisfy(
+              stage -> assertThat(Orders.failureOf(stage)).hasMessageContaining("access list"));
+    }
+    BUSES.start("eu", keeperIn(directory), shop);
+    Orders.publish(shop, 2, 2);
+    assertThat(Orders.replay(shop)).containsExactly(2);
+  }
+
+  @Test
+  void liveEventsEndWhenAManagerRestrictsTheReaders() {
+    EventBus keeper = BUSES.start("eu", keeperIn(directory) + "durable.topic.forward-live = on");
+    EventBus screen = BUSES.start("eu", "", keeper);
+    List<Integer> seen = new CopyOnWriteArrayList<>();
+    Orders.of(screen).live().subscribe(event -> seen.add(event.value()));
+    Poll.done(declare(keeper, "orders"));
+    Poll.until("the keeper forwards", () -> keeper.peer().topic("orders").peers().joined());
+    Orders.publish(keeper, 1, 1);
+    Poll.until("the event has arrived", () -> seen.contains(1));
+
+    var access = new Manifest.Access(null, List.of(keeper.peer().id()), null);
+    Poll.done(
+        catalogueOf(keeper)
+            .change("orders", spec -> new TopicSpec(spec.retention(), access, 0, 0, 0, 0)));
+
+    Poll.until("the keeper has left", () -> !keeper.peer().topic("orders").peers().joined());
+    EventBus shop = BUSES.start("eu", "", keeper, screen);
+    Poll.done(shop.peer().topic("orders").ready(1, Duration.ofMinutes(1)));
+    try (var log = new CapturedLog()) {
+      Orders.publish(shop, 2, 2);
+      log.awaitLine("orders", "receive none of this peer's events");
+    }
+    Poll.done(Orders.of(shop).live().publish(3));
+    Poll.until("a later event has arrived", () -> seen.contains(3));
+    assertThat(seen).containsExactly(1, 3);
+  }
+
+  @Test
+  void aRelayDeclinesTheEventsOfDevicesOnATopicInACatalogue() {
+    EventBus keeper = BUSES.start("eu", keeperIn(directory));
+    Poll.done(declare(keeper, "orders"));
+    EventBus relay = BUSES.start("eu", "uplink.serve.enabled = on", keeper);
+    relay.topic("orders", Codec.utf8()).subscribe(event -> {});
+    EventBus device =
+        BUSES.start("eu", "uplink.relays = [\"" + relay.peer().addresses().getFirst() + "\"]");
+
+    assertThat(Orders.failureOf(device.topic("orders", Codec.utf8()).publish("1")))
+        .hasMessageContaining("in the catalogue");
+  }
+
+  private static void assertDenied(CompletionStage<?> stage) {
+    assertThat(Orders.failureOf(stage))
+        .isInstanceOfSatisfying(
+            DurableFailure.class,
+            failure -> assertThat(failure.isDenied()).as(failure.getMessage()).isTrue());
+  }
+}
