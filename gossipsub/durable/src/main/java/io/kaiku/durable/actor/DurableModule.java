@@ -305,11 +305,6 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   }
 
   /** Starts a replay; see {@link Replay#Replay}. */
-  public TopicReplay replay(String topic, long startMs, boolean follows) {
-    return replay(topic, StartPoint.atTime(startMs), follows);
-  }
-
-  /** Starts a replay; see {@link Replay#Replay}. */
   public TopicReplay replay(String topic, StartPoint start, boolean follows) {
     return start(new TopicReplay(this, topic, start, follows));
   }
