@@ -112,12 +112,12 @@ class LoneCatalogueTest {
       assertDenied(declare(shop, "a"));
       assertThat(Poll.done(declare(open, "a"))).isPresent();
     }
-    try (var unused = BUSES.start("eu", closed, shop)) {
-      assertThat(Poll.done(declare(shop, "b"))).isPresent();
-    }
-    try (var unused = BUSES.start("eu", closed + "durable.topics.a.readers = []", shop)) {
-      assertDenied(catalogueOf(shop).delete("a"));
-    }
+    EventBus unrestricted = BUSES.start("eu", closed, shop);
+    assertThat(Poll.done(declare(shop, "b"))).isPresent();
+    Poll.done(unrestricted.stop());
+
+    BUSES.start("eu", closed + "durable.topics.a.readers = []", shop);
+    assertDenied(catalogueOf(shop).delete("a"));
   }
 
   @Test
@@ -141,22 +141,23 @@ class LoneCatalogueTest {
   @Test
   void theListsOfAKeeperRestrictItsNewTopicsForAsLongAsTheyAreSet() {
     EventBus shop = BUSES.start("eu", "");
-    try (var unused =
+    EventBus keeper =
         BUSES.start(
             "eu",
             keeperIn(directory) + "durable { topic.readers = [], topics.orders.publishers = [] }",
-            shop)) {
-      Poll.done(declare(shop, "orders"));
-      DurableTopic<Integer> orders = Orders.of(shop);
+            shop);
+    Poll.done(declare(shop, "orders"));
+    DurableTopic<Integer> orders = Orders.of(shop);
 
-      assertThat(
-              Stream.of(
-                  orders.publish(1),
-                  orders.replay(Start.beginning()).forEach(event -> {}),
-                  orders.deadLetters().replay(Start.beginning()).forEach(event -> {})))
-          .allSatisfy(
-              stage -> assertThat(Orders.failureOf(stage)).hasMessageContaining("access list"));
-    }
+    assertThat(
+            Stream.of(
+                orders.publish(1),
+                orders.replay(Start.beginning()).forEach(event -> {}),
+                orders.deadLetters().replay(Start.beginning()).forEach(event -> {})))
+        .allSatisfy(
+            stage -> assertThat(Orders.failureOf(stage)).hasMessageContaining("access list"));
+    Poll.done(keeper.stop());
+
     BUSES.start("eu", keeperIn(directory), shop);
     Orders.publish(shop, 2, 2);
     assertThat(Orders.replay(shop)).containsExactly(2);

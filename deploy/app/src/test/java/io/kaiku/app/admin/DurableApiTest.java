@@ -10,6 +10,7 @@ import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.TopicPublisher;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.harness.Wait;
@@ -347,7 +348,7 @@ class DurableApiTest {
     var outcome =
         new TopicPublisher.Outcome() {
           @Override
-          public void onStored(Batch batch, int index) {
+          public void onStored(Batch batch, int index, Receipt receipt) {
             stored.complete(batch);
           }
 

@@ -68,11 +68,7 @@ public final class TopicPublisher
    * It must not block.
    */
   public interface Outcome {
-    default void onStored(Batch batch, int index) {}
-
-    default void onStored(Batch batch, int index, Receipt receipt) {
-      onStored(batch, index);
-    }
+    void onStored(Batch batch, int index, Receipt receipt);
 
     void onFailed(DurableFailure failure);
   }
