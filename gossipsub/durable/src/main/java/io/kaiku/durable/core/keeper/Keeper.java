@@ -58,6 +58,9 @@ public final class Keeper
   private static final long EXPIRY_MS = 1_000;
   private static final long GIVE_UP_TIMEOUT_MS = 10_000;
 
+  /** Offsets are forgotten in two rounds, which must fit between daily restarts. */
+  private static final long FORGET_MS = 4 * 3_600_000;
+
   /** How long a status is reused if it takes many lookups in the store. */
   private static final long STATUS_MS = 1_000;
 
@@ -501,7 +504,8 @@ public final class Keeper
       scrub(rounds);
     }
     if (context.nowMs >= forgetDueMs) {
-      forgetDueMs = context.nowMs + context.manifest.retention().maxAgeMs() / 4;
+      forgetDueMs =
+          context.nowMs + Math.min(FORGET_MS, context.manifest.retention().maxAgeMs() / 4);
       streams.forgetOld();
       subscriptions.forgetOld();
     }
