@@ -19,6 +19,7 @@ import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import java.util.List;
+import java.util.TreeSet;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
@@ -128,6 +129,22 @@ class CatalogueSimTest {
     world.assertComplete(world.keeper(0));
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  void concurrentDeclarationsTakeTurnsWithOtherWork(int keepers) {
+    var world = DurableWorld.ordered(1, keepers);
+    SimKeeper leader = world.keeper(0);
+    var counts = new TreeSet<Integer>();
+    world.net.always(1, () -> counts.add(leader.machine().topics().size() / 2));
+    for (int i = 0; i < 14; i++) {
+      world.operator().send(leader, CatalogueRequest.declare("topic-" + i, SPEC));
+    }
+
+    world.runUntil("all exist", () -> counts.contains(15));
+
+    assertThat(counts.headSet(15)).allMatch(count -> counts.higher(count) - count <= 4);
+  }
+
   @Test
   void everyMajorityMustHaveTheDataCentresOfATopic() {
     var twoSites = new TopicSpec(WEEK, Manifest.Access.OPEN, 2, 2, 0, 0);
@@ -156,7 +173,7 @@ class CatalogueSimTest {
     }
     world.addPublisher().store(1);
     world.publishers.getFirst().kill();
-    world.run(60_000).keepers.forEach(keeper -> keeper.sentBytes = 0);
+    world.run(90_000).keepers.forEach(keeper -> keeper.sentBytes = 0);
 
     List<Long> rates =
         world.run(600_000).keepers.stream().map(keeper -> keeper.sentBytes / 600).toList();

@@ -18,9 +18,11 @@ import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.id.PeerId;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -30,11 +32,18 @@ import org.jspecify.annotations.Nullable;
  * results, and a repeated request finds its change made.
  */
 final class CatalogueServer {
+  /**
+   * A change takes several syncs, during which the keeper serves nobody, so further ones wait for
+   * their turn.
+   */
+  private static final int MAX_OPEN_CHANGES = 4;
+
   private final GroupContext context;
   private final Proposer proposer;
   private final Barriers barriers;
   private final CatalogueRules rules;
   private final Reconfiguration reconfiguration;
+  private final Set<Caller> changing = new HashSet<>();
 
   private record Caller(PeerId peer, @Nullable PeerId via, long client, long request) {}
 
@@ -64,18 +73,7 @@ final class CatalogueServer {
               ? found(Objects.requireNonNull(request.plan()))
               : denied(from));
     } else if (sequencer != null) {
-      LogCommand command = decide(from, request, sequencer).command();
-      if (command != null && !barriers.isAwaited(caller) && proposer.hasRoom()) {
-        proposer.add(command);
-        context.emit(
-            request.name(),
-            new KeeperEvent.Notice(
-                "the manager "
-                    + from
-                    + " requests: "
-                    + request.kind().name().toLowerCase(Locale.ROOT)));
-      }
-      barriers.await(caller, () -> conclude(caller, request));
+      lead(caller, message, sequencer);
     } else if (via == null && context.leader != null && !context.leads()) {
       context.send(context.leader.peer(), Envelope.GROUP, new Forwarded(from, message));
     } else if (request.kind() != CatalogueRequest.Kind.CONVERT
@@ -85,6 +83,31 @@ final class CatalogueServer {
     } else {
       reply(caller, unavailable());
     }
+  }
+
+  private void lead(Caller caller, Manage message, Sequencer sequencer) {
+    if (barriers.isAwaited(caller)) {
+      return;
+    }
+    CatalogueRequest request = message.body();
+    LogCommand command = decide(caller.peer, request, sequencer).command();
+    changing.removeIf(other -> !barriers.isAwaited(other));
+    if (command != null && changing.size() >= MAX_OPEN_CHANGES) {
+      barriers.await(caller, () -> onManage(caller.peer, caller.via, message));
+      return;
+    }
+    if (command != null && proposer.hasRoom()) {
+      changing.add(caller);
+      proposer.add(command);
+      context.emit(
+          request.name(),
+          new KeeperEvent.Notice(
+              "the manager "
+                  + caller.peer
+                  + " requests: "
+                  + request.kind().name().toLowerCase(Locale.ROOT)));
+    }
+    barriers.await(caller, () -> conclude(caller, request));
   }
 
   private CatalogueRules.Decision decide(
