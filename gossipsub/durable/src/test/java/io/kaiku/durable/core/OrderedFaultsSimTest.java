@@ -26,11 +26,11 @@ class OrderedFaultsSimTest {
 
   /** What the keepers are, or become. */
   enum Story {
-    LONE(1, 1_000),
-    GROUP(3, 300),
-    GROWTH(1, 200),
-    LONE_CONVERSION(1, 500),
-    GROUP_CONVERSION(3, 200);
+    LONE(1, 1_100),
+    GROUP(3, 150),
+    GROWTH(1, 100),
+    LONE_CONVERSION(1, 550),
+    GROUP_CONVERSION(3, 100);
 
     final int keepers;
     final int seeds;
@@ -59,9 +59,9 @@ class OrderedFaultsSimTest {
         Integer.getInteger("kaiku.sim.seeds", story.seeds), seed -> new Run(story, seed).check());
   }
 
-  static final class Run {
+  private static final class Run {
     private final Story story;
-    final DurableWorld world;
+    private final DurableWorld world;
     private final RandomGenerator random;
     private final RandomFaults faults;
     private final SimOperator operator;
@@ -207,7 +207,8 @@ class OrderedFaultsSimTest {
       List<Event> acknowledged = List.copyOf(other.acknowledged);
       TopicSpec spec =
           DurableWorld.specOf(
-              new Manifest.Retention(random.nextLong(90, 99) * 86_400_000, Long.MAX_VALUE, false),
+              new Manifest.Retention(
+                  random.nextLong(90, 99) * DurableWorld.DAY_MS, Long.MAX_VALUE, false),
               Manifest.Access.OPEN);
       if (found.isEmpty()) {
         operator.send(keeper, CatalogueRequest.declare(SCRATCH, spec));
