@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.SeedRunner;
@@ -122,6 +123,24 @@ class KeeperGroupSimTest {
     world.operator().await(planOf(world.keepers, ""));
 
     world.run(1_000).keepers.forEach(world::assertComplete);
+  }
+
+  @Test
+  void fullLogsAreNamedAsTheCauseWhileConsumersGoOn() {
+    var world = DurableWorld.ordered(1, 3);
+    SimPublisher publisher = world.addPublisher();
+    publisher.store(3);
+    List<SimKeeper> full = world.run(200).followers();
+    full.forEach(keeper -> keeper.isLogFull = true);
+    SimMember member = world.addMember();
+    world.run(4_000);
+
+    assertThat(full).allMatch(keeper -> keeper.status().refusal() == Refusal.DISK_FULL);
+    assertThat(publisher.refusal()).contains(Refusal.DISK_FULL.text());
+    assertThat(member.handled).hasSize(3);
+    full.forEach(keeper -> keeper.isLogFull = false);
+    world.run(1_500);
+    publisher.store(1);
   }
 
   @Test

@@ -118,7 +118,12 @@ final class SimGroupLog implements GroupLog {
 
   @Override
   public Optional<String> failure() {
-    return Optional.empty();
+    return isFull() ? Optional.of("its log has no space") : Optional.empty();
+  }
+
+  @Override
+  public boolean isFull() {
+    return keeper.isLogFull;
   }
 
   @Override
@@ -198,7 +203,7 @@ final class SimGroupLog implements GroupLog {
   }
 
   private boolean isRunning() {
-    return !isClosed && keeper.isAlive() && !keeper.isFrozen() && equals(keeper.log);
+    return !isClosed && keeper.isAlive() && !keeper.isFrozen() && !isFull() && equals(keeper.log);
   }
 
   private void tick() {

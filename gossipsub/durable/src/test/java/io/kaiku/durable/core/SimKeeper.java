@@ -57,6 +57,9 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   /** Whether its log replicates and votes, but reports nothing. */
   boolean isLogStalled;
 
+  /** Whether its log has stopped for lack of space, although its store still works. */
+  boolean isLogFull;
+
   /** Whether it believes that it leads until it hears of another leader. */
   boolean clingsToLead;
 

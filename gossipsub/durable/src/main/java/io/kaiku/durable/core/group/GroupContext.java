@@ -230,6 +230,14 @@ final class GroupContext implements GroupView {
   }
 
   @Override
+  public @Nullable Refusal refusal() {
+    if (log == null || log.failure().isEmpty()) {
+      return null;
+    }
+    return log.isFull() ? Refusal.DISK_FULL : Refusal.STORE_FAILED;
+  }
+
+  @Override
   public boolean hears(PeerId keeper) {
     Pulse pulse = pulseOf(keeper);
     return pulse != null

@@ -79,6 +79,11 @@ public interface GroupLog extends AutoCloseable {
   /** Returns why the log is not working, with the remedy. */
   Optional<String> failure();
 
+  /** Returns whether the {@link #failure} is a lack of disk space. */
+  default boolean isFull() {
+    return false;
+  }
+
   /**
    * Appends an entry if this member leads in a term, and otherwise drops it. Entries should be
    * committed in the order of these calls, but safety does not depend on that.

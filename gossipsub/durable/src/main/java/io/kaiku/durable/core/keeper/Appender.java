@@ -146,7 +146,10 @@ final class Appender {
     if (isOverSizeLimit()) {
       return Refusal.SIZE_LIMIT;
     }
-    return context.nowMs < fullUntilMs ? Refusal.DISK_FULL : null;
+    if (context.nowMs < fullUntilMs) {
+      return Refusal.DISK_FULL;
+    }
+    return context.group == null ? null : context.group.refusal();
   }
 
   private boolean isOverSizeLimit() {

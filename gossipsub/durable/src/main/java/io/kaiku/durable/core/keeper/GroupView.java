@@ -3,6 +3,7 @@ package io.kaiku.durable.core.keeper;
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Limit;
+import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -13,6 +14,9 @@ import org.jspecify.annotations.Nullable;
  */
 public interface GroupView {
   @Nullable Leadership leader();
+
+  /** Returns why this keeper's copy of the log takes no entries, or null. */
+  @Nullable Refusal refusal();
 
   /** Returns whether another keeper has recently sent a pulse. */
   boolean hears(PeerId keeper);
