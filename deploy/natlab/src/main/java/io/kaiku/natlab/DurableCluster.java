@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The hosts, disks and processes of {@link DurableCase}. */
 final class DurableCluster implements AutoCloseable {
@@ -28,17 +29,29 @@ final class DurableCluster implements AutoCloseable {
   /** How long a replay may be without progress. */
   private static final Duration STALL = Duration.ofSeconds(15);
 
+  /** With this window, no event ID is forgotten during a run. */
+  private static final String ORDERED =
+      "kaiku.durable.topic { order = topic, deduplication-window = 1d }\n";
+
+  private static final String CATALOGUE =
+      "kaiku.durable { catalogue.enabled = on, keep = [" + TOPIC + "] }\n";
+
+  final DurableLayout layout;
+  final List<DurableNode> keepers;
+  final List<DurableNode> nodes;
   final Path directory;
   final DurableHistories histories;
 
   private final Duration timeout;
   private final String settings;
+  private final int eventBytes;
   private final Map<String, Integer> hostCounts = new HashMap<>();
   private final Map<DurableNode, Host> hosts = new EnumMap<>(DurableNode.class);
   private final Map<DurableNode, LoopDisk> disks = new EnumMap<>(DurableNode.class);
   private final Map<DurableNode, ReportingProcess> latest = new EnumMap<>(DurableNode.class);
   private final List<ReportingProcess> started = new ArrayList<>();
   private int rate;
+  private boolean usesIds;
   private long slowDownAt = Long.MAX_VALUE;
 
   /**
@@ -48,19 +61,30 @@ final class DurableCluster implements AutoCloseable {
    * @param timeout the longest wait for a condition
    * @param overrides further settings, in HOCON
    */
-  DurableCluster(Path directory, Duration timeout, String overrides) throws IOException {
+  DurableCluster(
+      DurableLayout layout, int eventBytes, Path directory, Duration timeout, String overrides)
+      throws IOException {
+    this.layout = layout;
+    this.keepers = layout.keepers();
+    this.nodes = Stream.concat(keepers.stream(), DurableNode.CLIENTS.stream()).toList();
+    this.eventBytes = eventBytes;
+    this.usesIds = layout.isOrdered();
     this.directory = directory;
     this.timeout = timeout;
-    this.histories = new DurableHistories(new SharedHistory(directory.resolve("history")));
-    DurableNode.ALL.forEach(this::giveNewHost);
-    DurableNode.KEEPERS.forEach(
-        keeper -> disks.put(keeper, new LoopDisk(directory, keeper.toString())));
+    this.histories =
+        new DurableHistories(new SharedHistory(directory.resolve("history")), layout.isOrdered());
+    nodes.forEach(this::giveNewHost);
+    keepers.forEach(keeper -> disks.put(keeper, new LoopDisk(directory, keeper.toString())));
     this.settings =
-        DurableNode.KEEPERS.stream()
+        keepers.stream()
             .map(keeper -> keeper.dataCentre() + " = [\"" + addressOf(keeper) + "\"]")
             .collect(
                 Collectors.joining(
-                    ", ", "kaiku.durable.topics." + TOPIC + ".keepers { ", " }\n" + overrides));
+                    ", ",
+                    "kaiku.durable."
+                        + (layout.isOrdered() ? "topic" : "topics." + TOPIC)
+                        + ".keepers { ",
+                    " }\n" + overrides));
   }
 
   /**
@@ -88,6 +112,59 @@ final class DurableCluster implements AutoCloseable {
     return dataOf(keeper).resolve("events");
   }
 
+  /** Returns the directory of a member's Raft log. */
+  Path groupLogOf(DurableNode keeper) {
+    return dataOf(keeper).resolve("group-log");
+  }
+
+  /** Returns the directories that hold a keeper's events. */
+  List<Path> volumeOf(DurableNode keeper) {
+    return layout == DurableLayout.GROUP
+        ? List.of(storeOf(keeper), groupLogOf(keeper))
+        : List.of(storeOf(keeper));
+  }
+
+  /** Returns all processes of a node so far. */
+  List<ReportingProcess> processesOf(DurableNode node) {
+    return started.stream().filter(process -> process.name.startsWith(node + ".")).toList();
+  }
+
+  /** Starts all nodes for the first time. */
+  void install() {
+    start(keepers);
+    if (layout == DurableLayout.GROUP) {
+      reachPlan(keepers.stream().map(this::idOf).collect(Collectors.joining(" ", "found ", "")));
+    }
+    start(DurableNode.CLIENTS);
+  }
+
+  /** Makes a keeper the leader of the group, if there is one, until the next election. */
+  void moveLeaderTo(DurableNode keeper) {
+    if (layout == DurableLayout.GROUP) {
+      reachPlan("prefer " + keeper.dataCentre());
+      awaitWholeGroup();
+    }
+  }
+
+  /** Waits until each member of the group, if there is one, has a vote and all events. */
+  void awaitWholeGroup() {
+    if (layout == DurableLayout.GROUP) {
+      reachPlan("prefer");
+    }
+  }
+
+  private void reachPlan(String command) {
+    long before = total("plans");
+    on(DurableNode.KEEPER_AP).command(command);
+    await("the group has completed '" + command + "'", () -> total("plans") > before);
+  }
+
+  /** Begins a new history. Its events have no IDs, which could repeat those of forgotten events. */
+  void forgetHistory() {
+    usesIds = false;
+    histories.forget();
+  }
+
   /** Returns the latest process of a node. */
   ReportingProcess on(DurableNode node) {
     return Objects.requireNonNull(latest.get(node));
@@ -112,7 +189,14 @@ final class DurableCluster implements AutoCloseable {
                   "-XX:+ExitOnOutOfMemoryError"),
               DurableProcess.class));
       String history = directory.resolve("history").toString();
-      command.addAll(List.of(node.name(), number, history, dataOf(node).toString(), settings));
+      command.addAll(
+          List.of(
+              node.name(),
+              number,
+              history,
+              dataOf(node).toString(),
+              settingsOf(node),
+              Integer.toString(eventBytes)));
       started.add(new ReportingProcess(node + "." + number, directory, command));
       latest.put(node, started.getLast());
     }
@@ -145,9 +229,13 @@ final class DurableCluster implements AutoCloseable {
   void setRate(int eventsPerSecond) {
     rate = eventsPerSecond;
     DurableNode.PUBLISHERS.stream()
+        .filter(latest::containsKey)
         .map(this::on)
         .filter(publisher -> !publisher.isKilled())
-        .forEach(publisher -> publisher.command("rate " + (rate / DurableNode.PUBLISHERS.size())));
+        .forEach(
+            publisher ->
+                publisher.command(
+                    "rate " + (rate / DurableNode.PUBLISHERS.size()) + " " + usesIds));
   }
 
   /**
@@ -195,12 +283,16 @@ final class DurableCluster implements AutoCloseable {
 
   /**
    * Follows the states of the processes until a condition holds, and returns false after a time.
-   * The states of keeper-ap, which is never frozen, set the pace.
+   * The states of the newest running process set the pace.
    */
   private boolean follow(Duration limit, BooleanSupplier condition) {
     long startNanos = System.nanoTime();
     do {
-      on(DurableNode.KEEPER_AP).update(Duration.ofMillis(200));
+      started.reversed().stream()
+          .filter(process -> !process.isKilled())
+          .findFirst()
+          .orElseThrow()
+          .update(Duration.ofMillis(200));
       started.forEach(process -> process.update(Duration.ZERO));
       if (total("acknowledged") >= slowDownAt) {
         slowDownAt = Long.MAX_VALUE;
@@ -228,6 +320,14 @@ final class DurableCluster implements AutoCloseable {
     return "/ip4/"
         + hostsOf(List.of(keeper)).getFirst().address()
         + "/tcp/4001/p2p/"
-        + Keys.plain(dataOf(keeper).resolve("key")).loadOrCreate().peerId();
+        + idOf(keeper);
+  }
+
+  private String idOf(DurableNode keeper) {
+    return Keys.plain(dataOf(keeper).resolve("key")).loadOrCreate().peerId().toString();
+  }
+
+  private String settingsOf(DurableNode node) {
+    return layout.isOrdered() && keepers.contains(node) ? ORDERED + CATALOGUE + settings : settings;
   }
 }

@@ -1,9 +1,7 @@
 package io.kaiku.natlab;
 
-import static io.kaiku.natlab.DurableNode.ALL;
 import static io.kaiku.natlab.DurableNode.CONSUMER_EU;
 import static io.kaiku.natlab.DurableNode.EU;
-import static io.kaiku.natlab.DurableNode.KEEPERS;
 import static io.kaiku.natlab.DurableNode.KEEPER_EU;
 import static io.kaiku.natlab.DurableNode.KEEPER_US;
 import static io.kaiku.natlab.DurableNode.PUBLISHERS;
@@ -16,9 +14,11 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 
 /**
  * The faults of {@link DurableCase}. Each one checks that it has taken effect. Those that make a
@@ -27,10 +27,15 @@ import java.util.Locale;
 enum DurableFault {
   STORE_WIPED,
   STORE_RESTORED,
+  VOLUME_WIPED,
+  VOLUME_RESTORED,
   FILES_TRUNCATED,
   BITS_FLIPPED,
+  LOG_TRUNCATED,
+  LOG_BITS_FLIPPED,
   KEEPER_KILLED,
   PUBLISHER_KILLED,
+  PUBLISHERS_RESTARTED,
   CONSUMER_KILLED,
   DATA_CENTRE_KILLED,
   KEEPER_FROZEN,
@@ -40,12 +45,14 @@ enum DurableFault {
   DISK_READ_ONLY,
   DISK_FAILING,
   DISK_SLOW,
+  KEEPER_CUT_OFF,
   PARTITION,
   ONE_WAY_PARTITION,
   CLOCK_JUMPS,
   SMALL_LIMITS,
   ROLLING_RESTART,
-  NEW_ADDRESS;
+  NEW_ADDRESS,
+  DOUBLE_FAULT;
 
   /** The keeper of most faults. A publisher and a consumer have it as their nearest one. */
   private static final List<DurableNode> VICTIM = List.of(KEEPER_EU);
@@ -53,16 +60,41 @@ enum DurableFault {
   private static final String SILENT = "does not respond";
   private static final String FULL = "its disk is full";
   private static final String FAILED = "its store has failed";
+  private static final Duration OUTAGE = Duration.ofSeconds(5);
   private static final int SLOW_SYNC_MS = 100;
   private static final int SMALL_HEAP_MIB = 128;
   private static final int FEW_DESCRIPTORS = 256;
 
+  boolean appliesTo(DurableLayout layout) {
+    return switch (this) {
+      case VOLUME_WIPED, VOLUME_RESTORED, LOG_TRUNCATED, LOG_BITS_FLIPPED, DOUBLE_FAULT ->
+          layout == DurableLayout.GROUP;
+      case DATA_CENTRE_KILLED, PARTITION -> layout != DurableLayout.LONE;
+      default -> true;
+    };
+  }
+
+  /** Returns whether it destroys acknowledged events, which the keepers must then report. */
+  boolean destroysEvents(DurableLayout layout) {
+    return switch (this) {
+      case STORE_WIPED, STORE_RESTORED, FILES_TRUNCATED, BITS_FLIPPED ->
+          layout == DurableLayout.LONE;
+      default -> this == DOUBLE_FAULT;
+    };
+  }
+
   /** Applies the fault while events flow, and returns when it is over. */
   void inject(DurableTrial trial) throws IOException {
     DurableCluster cluster = trial.cluster;
+    if (cluster.layout == DurableLayout.LONE && destroysEvents(cluster.layout)) {
+      DurableLoss.damageOnlyCopy(trial, this);
+      return;
+    }
     switch (this) {
-      case STORE_WIPED -> wipe(trial);
-      case STORE_RESTORED -> restore(trial);
+      case STORE_WIPED -> wipe(trial, List.of(cluster.storeOf(KEEPER_EU)));
+      case STORE_RESTORED -> restore(trial, List.of(cluster.storeOf(KEEPER_EU)));
+      case VOLUME_WIPED -> wipe(trial, cluster.volumeOf(KEEPER_EU));
+      case VOLUME_RESTORED -> restore(trial, cluster.volumeOf(KEEPER_EU));
       case FILES_TRUNCATED -> {
         trial.publishUntil(0.2);
         cluster.kill(VICTIM);
@@ -70,6 +102,7 @@ enum DurableFault {
         cluster.start(VICTIM);
       }
       case BITS_FLIPPED -> flipBits(trial);
+      case LOG_TRUNCATED, LOG_BITS_FLIPPED -> damageLog(trial);
       case KEEPER_KILLED -> {
         cluster.kill(VICTIM);
         holdWithoutKeeper(trial, SILENT);
@@ -80,6 +113,13 @@ enum DurableFault {
         cluster.kill(List.of(PUBLISHER_EU));
         Lab.require(cluster.on(PUBLISHER_EU).get("open") > 0, "the publisher had no open events");
         cluster.start(List.of(PUBLISHER_EU));
+      }
+      case PUBLISHERS_RESTARTED -> {
+        for (DurableNode publisher :
+            List.of(PUBLISHER_EU, DurableNode.PUBLISHER_US, PUBLISHER_EU)) {
+          cluster.restart(List.of(publisher));
+          trial.awaitAllWorking();
+        }
       }
       case CONSUMER_KILLED -> killUntilTakeOver(trial, List.of(CONSUMER_EU));
       case DATA_CENTRE_KILLED -> killUntilTakeOver(trial, EU);
@@ -106,11 +146,22 @@ enum DurableFault {
         trial.awaitAllKeepers();
       }
       case DISK_SLOW -> {
-        // With two slow keepers, each acknowledgement needs one of them.
-        try (var eu = SyncFault.delay(cluster.on(KEEPER_EU), SLOW_SYNC_MS);
-            var us = SyncFault.delay(cluster.on(KEEPER_US), SLOW_SYNC_MS)) {
-          cluster.await("syncs are delayed", () -> eu.hasStruck() && us.hasStruck());
+        List<SyncFault> delays =
+            majorityOf(cluster)
+                .map(keeper -> SyncFault.delay(cluster.on(keeper), SLOW_SYNC_MS))
+                .toList();
+        try {
+          cluster.await("syncs are delayed", () -> delays.stream().allMatch(SyncFault::hasStruck));
           trial.publishUntil(0.5);
+        } finally {
+          delays.forEach(SyncFault::close);
+        }
+      }
+      case KEEPER_CUT_OFF -> {
+        try (var filter =
+            PacketFilter.partition(cluster.hostsOf(VICTIM), hostsBut(trial, VICTIM))) {
+          holdWithoutKeeper(trial, SILENT);
+          Lab.require(filter.matchedShare() > 0, "the cut dropped no packet");
         }
       }
       case PARTITION -> partition(trial);
@@ -123,7 +174,8 @@ enum DurableFault {
       case CLOCK_JUMPS -> shiftClocks(trial);
       case SMALL_LIMITS -> limitResources(trial);
       case ROLLING_RESTART -> {
-        for (DurableNode node : ALL) {
+        allowOutageIfLone(trial);
+        for (DurableNode node : cluster.nodes) {
           cluster.restart(List.of(node));
           trial.awaitAllKeepers();
         }
@@ -131,8 +183,10 @@ enum DurableFault {
       case NEW_ADDRESS -> {
         // Nothing listens at the address in the manifest, so all others must learn the new one.
         cluster.giveNewHost(KEEPER_EU);
+        allowOutageIfLone(trial);
         cluster.restart(VICTIM);
       }
+      case DOUBLE_FAULT -> DurableLoss.rollBackWhileOtherCopyIsAway(trial);
     }
   }
 
@@ -141,8 +195,16 @@ enum DurableFault {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  /** Checks that keeper-eu has a problem, and that publishers and consumers work without it. */
+  /**
+   * Checks that keeper-eu has a problem, and that publishers and consumers work without it. Without
+   * a lone keeper, they must stall.
+   */
   private static void holdWithoutKeeper(DurableTrial trial, String problem) {
+    if (trial.cluster.layout == DurableLayout.LONE) {
+      trial.allowOutage();
+      trial.awaitStall(OUTAGE);
+      return;
+    }
     trial.awaitProblem(KEEPER_EU, problem);
     trial.awaitAllWorking();
     trial.publishUntil(0.5);
@@ -151,40 +213,50 @@ enum DurableFault {
   private static void holdWithFailedStore(DurableTrial trial) {
     holdWithoutKeeper(trial, FAILED);
     trial.awaitGrowth("live", VICTIM);
-    requireLogged(trial, "; check the disk");
+    trial.awaitLogged(VICTIM, "; check the disk");
   }
 
-  private static void requireLogged(DurableTrial trial, String text) {
-    Lab.require(
-        Lab.contains(trial.cluster.on(KEEPER_EU).log, text),
-        KEEPER_EU + " has not logged '" + text + "'");
+  private static void allowOutageIfLone(DurableTrial trial) {
+    if (trial.cluster.layout == DurableLayout.LONE) {
+      trial.allowOutage();
+    }
   }
 
-  private static void wipe(DurableTrial trial) throws IOException {
-    Path store = trial.cluster.storeOf(KEEPER_EU);
+  /** Returns keepers of which each acknowledgement needs one. */
+  private static Stream<DurableNode> majorityOf(DurableCluster cluster) {
+    return Stream.of(KEEPER_EU, KEEPER_US).filter(cluster.keepers::contains);
+  }
+
+  private static void wipe(DurableTrial trial, List<Path> directories) throws IOException {
     trial.publishUntil(0.2);
     trial.cluster.kill(VICTIM);
-    Lab.require(StoreDamage.segmentBytes(store) > 0, "the store had no events");
-    Lab.delete(store);
+    StoreDamage.wipe(directories);
     trial.cluster.start(VICTIM);
   }
 
-  private static void restore(DurableTrial trial) throws IOException {
+  private static void restore(DurableTrial trial, List<Path> directories) throws IOException {
     DurableCluster cluster = trial.cluster;
-    Path store = cluster.storeOf(KEEPER_EU);
-    Path backup = store.resolveSibling("backup");
-    cluster.signal("STOP", VICTIM);
-    Lab.sh("cp -a " + store + " " + backup);
-    cluster.signal("CONT", VICTIM);
+    StoreDamage.backUp(cluster.on(KEEPER_EU), directories);
     trial.publishUntil(0.2);
     trial.awaitCommitted();
     cluster.kill(VICTIM);
-    Lab.require(
-        StoreDamage.segmentBytes(backup) < StoreDamage.segmentBytes(store),
-        "the backup lacks no event");
-    Lab.delete(store);
-    Files.move(backup, store);
+    StoreDamage.rollBack(directories);
+    // A vote of the restored keeper in the election that follows its end would be a double fault.
+    trial.awaitCommitted();
     cluster.start(VICTIM);
+  }
+
+  private void damageLog(DurableTrial trial) throws IOException {
+    DurableCluster cluster = trial.cluster;
+    trial.publishUntil(0.2);
+    cluster.kill(VICTIM);
+    if (this == LOG_TRUNCATED) {
+      StoreDamage.truncateGroupLog(cluster.groupLogOf(KEEPER_EU));
+    } else {
+      StoreDamage.flipBitsInGroupLog(cluster.groupLogOf(KEEPER_EU));
+    }
+    cluster.start(VICTIM);
+    trial.awaitLogged(VICTIM, "copy of the group's log has been moved");
   }
 
   /** The scrubber takes a day for a pass, so a replay must find the damage. */
@@ -195,7 +267,7 @@ enum DurableFault {
     trial.awaitSettled();
     var verdict = trial.cluster.replay(VICTIM).getFirst();
     Lab.require(verdict.isExactlyOnce(), "a replay at the damaged keeper has " + verdict);
-    requireLogged(trial, "are damaged");
+    trial.awaitLogged(VICTIM, "are damaged");
   }
 
   private static void killUntilTakeOver(DurableTrial trial, List<DurableNode> victims) {
@@ -207,7 +279,7 @@ enum DurableFault {
 
   private static void freezeClients(DurableTrial trial) {
     List<DurableNode> victims = List.of(PUBLISHER_EU, CONSUMER_EU);
-    trial.allowFailedPublishes();
+    trial.allowFailedPublishes(victims);
     trial.allowRepeats();
     trial.allowOneLateCall();
     trial.cluster.signal("STOP", victims);
@@ -217,38 +289,40 @@ enum DurableFault {
 
   /** Cuts the power of all keepers. The publishers do not send acknowledged events again. */
   private static void cutPower(DurableTrial trial) {
-    trial.allowFailedPublishes();
-    trial.allowRepeats();
+    trial.allowOutage();
     trial.publishUntil(0.2);
-    trial.cluster.kill(KEEPERS);
-    KEEPERS.forEach(keeper -> trial.cluster.diskOf(keeper).cutPower());
-    trial.cluster.start(KEEPERS);
+    trial.cluster.kill(trial.cluster.keepers);
+    trial.cluster.keepers.forEach(keeper -> trial.cluster.diskOf(keeper).cutPower());
+    trial.cluster.start(trial.cluster.keepers);
   }
 
-  /** One full disk stops nothing. A second one stops durable publishing, and nothing else. */
+  /**
+   * A minority of full disks stops nothing. A majority stops durable publishing, and nothing else.
+   */
   private static void fillDisks(DurableTrial trial) {
     DurableCluster cluster = trial.cluster;
     cluster.diskOf(KEEPER_EU).fill();
     holdWithoutKeeper(trial, FULL);
-    requireLogged(trial, "has no space left");
-    Lab.require(trial.failed() == 0, "publishes have failed with only one full disk");
-    trial.allowFailedPublishes();
-    cluster.diskOf(KEEPER_US).fill();
+    trial.awaitLogged(VICTIM, "has no space left");
+    if (cluster.keepers.contains(KEEPER_US)) {
+      Lab.require(trial.failed() == 0, "publishes have failed with only one full disk");
+      trial.allowFailedPublishes(PUBLISHERS);
+      cluster.diskOf(KEEPER_US).fill();
+    }
     cluster.await(
         "the publishers' errors say '" + FULL + "'",
         () ->
             PUBLISHERS.stream()
                 .allMatch(
                     one -> cluster.on(one).state().path("lastFailure").asText().contains(FULL)));
-    trial.awaitGrowth("live", KEEPERS);
+    trial.awaitGrowth("live", trial.cluster.keepers);
     trial.awaitCommitted();
-    cluster.diskOf(KEEPER_EU).free();
-    cluster.diskOf(KEEPER_US).free();
+    majorityOf(cluster).forEach(keeper -> cluster.diskOf(keeper).free());
   }
 
   private static void partition(DurableTrial trial) {
     DurableCluster cluster = trial.cluster;
-    trial.allowFailedPublishes();
+    trial.allowFailedPublishes(EU);
     trial.allowRepeats();
     try (var filter = PacketFilter.partition(cluster.hostsOf(EU), hostsBut(trial, EU))) {
       trial.awaitProblem(KEEPER_EU, SILENT);
@@ -265,7 +339,8 @@ enum DurableFault {
   private static void shiftClocks(DurableTrial trial) throws IOException {
     DurableCluster cluster = trial.cluster;
     // A peer takes a forward jump for a suspension of its host, so its timeouts and leases end.
-    trial.allowFailedPublishes();
+    trial.allowFailedPublishes(EU);
+    allowOutageIfLone(trial);
     trial.allowRepeats();
     Path file = Files.writeString(cluster.directory.resolve("clock"), "+0d");
     cluster.restart(
@@ -297,6 +372,7 @@ enum DurableFault {
    */
   private static void limitResources(DurableTrial trial) throws IOException {
     DurableCluster cluster = trial.cluster;
+    allowOutageIfLone(trial);
     cluster.restart(
         EU,
         "prlimit",
@@ -329,6 +405,7 @@ enum DurableFault {
   }
 
   private static List<Host> hostsBut(DurableTrial trial, List<DurableNode> excluded) {
-    return trial.cluster.hostsOf(ALL.stream().filter(node -> !excluded.contains(node)).toList());
+    return trial.cluster.hostsOf(
+        trial.cluster.nodes.stream().filter(node -> !excluded.contains(node)).toList());
   }
 }

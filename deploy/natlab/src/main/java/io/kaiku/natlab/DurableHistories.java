@@ -18,13 +18,35 @@ import java.util.stream.Stream;
  */
 final class DurableHistories {
   private final SharedHistory history;
-  private final DurableHistoryChecker checker = new DurableHistoryChecker();
+  private final boolean isOrdered;
   private final Map<Integer, String> names = new HashMap<>();
   private final Map<Integer, List<Entry>> replays = new HashMap<>();
-  private Verdict previous = checker.verdict();
+  private final Map<Long, Event> firstWithId = new HashMap<>();
+  private final int[] lastPublished = new int[SharedHistory.MAX_PROCESSES];
+  private int[] lastForgotten = lastPublished.clone();
+  private DurableHistoryChecker checker;
+  private Verdict previous;
 
-  DurableHistories(SharedHistory history) {
+  DurableHistories(SharedHistory history, boolean isOrdered) {
     this.history = history;
+    this.isOrdered = isOrdered;
+    beginHistory();
+  }
+
+  /** Judges only later events from now on, because a fault is about to destroy earlier ones. */
+  void forget() {
+    history.drain(this::read);
+    beginHistory();
+  }
+
+  private void beginHistory() {
+    lastForgotten = lastPublished.clone();
+    firstWithId.clear();
+    checker = new DurableHistoryChecker();
+    if (isOrdered) {
+      checker.requireTopicOrder();
+    }
+    previous = checker.verdict();
   }
 
   /** Returns the verdict on the subscription since the previous call. */
@@ -38,7 +60,9 @@ final class DurableHistories {
         previous.repeated() - before.repeated(),
         previous.reordered(),
         previous.invented(),
-        previous.fenced() - before.fenced());
+        previous.fenced() - before.fenced(),
+        previous.duplicated(),
+        previous.misplaced());
   }
 
   /** Returns the verdict on what a process has replayed since the previous call for it. */
@@ -55,10 +79,23 @@ final class DurableHistories {
   }
 
   private void read(Entry entry) {
+    if (entry.publisher() > 0 && entry.number() <= lastForgotten[entry.publisher()]) {
+      return;
+    }
     var event = new Event(nameOf(entry.publisher()), entry.number());
     switch (entry.kind()) {
-      case PUBLISHED -> checker.published(event);
-      case ACKNOWLEDGED -> checker.acknowledged(event);
+      case PUBLISHED -> {
+        lastPublished[entry.publisher()] = entry.number();
+        Event first = entry.value() == 0 ? null : firstWithId.putIfAbsent(entry.value(), event);
+        if (first == null) {
+          checker.published(event);
+        } else {
+          checker.published(event, first);
+        }
+      }
+      case ACKNOWLEDGED -> checker.acknowledged(event, entry.value(), false);
+      case DEDUPLICATED -> checker.acknowledged(event, entry.value(), true);
+      case READ -> checker.read(event, DurableCluster.TOPIC, entry.value());
       case REFUSED -> checker.refused(event);
       case HANDLED -> {
         // The API does not show buckets, but a key always belongs to the same one.

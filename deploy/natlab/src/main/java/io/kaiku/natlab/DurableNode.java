@@ -13,10 +13,11 @@ enum DurableNode {
   CONSUMER_EU,
   CONSUMER_AP;
 
-  static final List<DurableNode> ALL = List.of(values());
   static final List<DurableNode> KEEPERS = List.of(KEEPER_EU, KEEPER_US, KEEPER_AP);
   static final List<DurableNode> PUBLISHERS = List.of(PUBLISHER_EU, PUBLISHER_US);
   static final List<DurableNode> CONSUMERS = List.of(CONSUMER_EU, CONSUMER_AP);
+  static final List<DurableNode> CLIENTS =
+      List.of(PUBLISHER_EU, PUBLISHER_US, CONSUMER_EU, CONSUMER_AP);
   static final List<DurableNode> EU = List.of(KEEPER_EU, PUBLISHER_EU, CONSUMER_EU);
 
   String dataCentre() {

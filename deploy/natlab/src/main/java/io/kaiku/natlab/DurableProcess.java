@@ -1,6 +1,10 @@
 package io.kaiku.natlab;
 
+import io.kaiku.durable.actor.CatalogueClient;
+import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.natlab.SharedHistory.Entry;
 import io.kaiku.natlab.SharedHistory.Kind;
 import io.kaiku.streams.DurableException;
@@ -11,7 +15,9 @@ import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.bus.Stored;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.access.PeerAccess;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -20,26 +26,34 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A keeper, publisher or consumer of {@link DurableCase}. It uses only the public API, appends to
- * the {@link SharedHistory}, and prints its state ten times a second.
+ * A keeper, publisher or consumer of {@link DurableCase}. It appends to the {@link SharedHistory},
+ * and prints its state ten times a second. Except to manage a group, it uses only the public API.
  *
- * <p>The arguments are its {@link DurableNode}, its process number, the history, its data directory
- * and its settings. The commands are {@code rate N}, {@code replay} and {@code stop}.
+ * <p>The arguments are its {@link DurableNode}, its process number, the history, its data
+ * directory, its settings and the size of an event. The commands are {@code rate N WITH_IDS},
+ * {@code reset-pause}, {@code replay}, {@code give-up}, {@code found PEER…}, {@code prefer
+ * [DATA_CENTRE]} and {@code stop}.
  */
 public final class DurableProcess {
   static final List<String> KEYS = IntStream.range(0, 256).mapToObj(key -> "k" + key).toList();
 
-  private static final int EVENT_BYTES = 32;
   private static final long SECOND_NANOS = 1_000_000_000;
 
+  /** One in this many events has an ID. It is prime, so that these have all keys. */
+  private static final int ID_INTERVAL = 61;
+
   private final int process;
+  private final int eventBytes;
   private final SharedHistory history;
   private final EventBus bus;
   private final DurableTopic<Bytes> topic;
@@ -50,7 +64,15 @@ public final class DurableProcess {
   private final AtomicLong handled = counter("handled");
   private final AtomicLong replayed = counter("replayed");
   private final AtomicLong replays = counter("replays");
+  private final AtomicLong duplicates = counter("duplicates");
+  private final AtomicLong plans = counter("plans");
+
+  /** The longest time between two acknowledgements. */
+  private final AtomicLong pauseMs = counter("pauseMs");
+
+  private final AtomicLong acknowledgedNanos = counter("acknowledgedNanos");
   private volatile int requestedRate;
+  private volatile boolean usesIds;
 
   // Guarded by this.
   private int rate;
@@ -60,9 +82,11 @@ public final class DurableProcess {
   /** The consecutive events that the replay has not recorded yet. */
   private final AtomicReference<@Nullable Entry> run = new AtomicReference<>();
 
-  private DurableProcess(DurableNode node, int process, Path file, Path data, String settings)
+  private DurableProcess(
+      DurableNode node, int process, Path file, Path data, String settings, int eventBytes)
       throws IOException {
     this.process = process;
+    this.eventBytes = eventBytes;
     history = new SharedHistory(file);
     bus =
         EventBus.builder()
@@ -83,14 +107,22 @@ public final class DurableProcess {
             Integer.parseInt(arguments[1]),
             Path.of(arguments[2]),
             Path.of(arguments[3]),
-            arguments[4]);
+            arguments[4],
+            Integer.parseInt(arguments[5]));
     process.start(node);
     Lab.emit("ready", Map.of("pid", ProcessHandle.current().pid()));
     Lab.every(100, process::reportState);
     Lab.handleCommands(
         words -> {
           switch (words[0]) {
-            case "rate" -> process.requestedRate = Integer.parseInt(words[1]);
+            case "rate" -> {
+              process.usesIds = Boolean.parseBoolean(words[2]);
+              process.requestedRate = Integer.parseInt(words[1]);
+            }
+            case "reset-pause" -> process.pauseMs.set(0);
+            case "give-up" -> process.topic.giveUpUnavailable().toCompletableFuture().join();
+            case "found" -> process.found(List.of(words).subList(1, words.length));
+            case "prefer" -> process.prefer(words.length > 1 ? words[1] : "");
             case "replay" -> process.replay();
             default -> process.stop();
           }
@@ -128,18 +160,36 @@ public final class DurableProcess {
     state.put("rate", rate);
     for (; requestedRate > 0 && rate > 0 && dueNanos <= nowNanos; dueNanos += SECOND_NANOS / rate) {
       int number = ++published;
-      history.append(new Entry(Kind.PUBLISHED, process, process, number, 0));
+      long id = usesIds ? idOf(number, nowNanos) : 0;
+      Meta meta = Meta.key(keyOf(number));
+      history.append(new Entry(Kind.PUBLISHED, process, process, number, id));
       open.incrementAndGet();
       var unused =
           topic
-              .publish(payloadOf(process, number), Meta.key(keyOf(number)))
-              .whenComplete((stored, failure) -> onResult(number, failure));
+              .publish(payloadOf(process, number), id == 0 ? meta : meta.eventId(Long.toString(id)))
+              .whenComplete((stored, failure) -> onResult(number, stored, failure));
     }
   }
 
-  private void onResult(int number, @Nullable Throwable failure) {
+  /**
+   * Returns an ID or 0. An ID names 50 ms on the clock that all processes share, either now or 10
+   * or 20 s ago. It is thus repeated by both publishers, at once and across faults and restarts.
+   */
+  private static long idOf(int number, long nowNanos) {
+    long ageNanos = (number / ID_INTERVAL % 3) * 10L * SECOND_NANOS;
+    return number % ID_INTERVAL == 0 ? (nowNanos - ageNanos) / (SECOND_NANOS / 20) : 0;
+  }
+
+  private void onResult(int number, Stored stored, @Nullable Throwable failure) {
     if (failure == null) {
-      history.append(new Entry(Kind.ACKNOWLEDGED, process, process, number, 0));
+      Kind kind = stored.duplicate() ? Kind.DEDUPLICATED : Kind.ACKNOWLEDGED;
+      history.append(new Entry(kind, process, process, number, stored.offset()));
+      long nowNanos = System.nanoTime();
+      long previousNanos = acknowledgedNanos.getAndSet(nowNanos);
+      if (previousNanos != 0) {
+        pauseMs.accumulateAndGet((nowNanos - previousNanos) / 1_000_000, Math::max);
+      }
+      duplicates.addAndGet(stored.duplicate() ? 1 : 0);
       acknowledged.incrementAndGet();
     } else {
       if (failure instanceof DurableException.NotStored) {
@@ -152,6 +202,9 @@ public final class DurableProcess {
   }
 
   private void handle(Message<Bytes> message) {
+    if (message.offset() > 0) {
+      history.append(entryOf(Kind.READ, message, message.offset()));
+    }
     history.append(entryOf(Kind.HANDLED, message, message.token()));
     handled.incrementAndGet();
   }
@@ -203,11 +256,49 @@ public final class DurableProcess {
     return new Entry(kind, process, isIntact ? publisher : 0, number, value);
   }
 
-  private static Bytes payloadOf(int publisher, int number) {
-    byte[] payload = new byte[EVENT_BYTES];
+  private Bytes payloadOf(int publisher, int number) {
+    byte[] payload = new byte[eventBytes];
     new SplittableRandom(((long) publisher << 32) | number).nextBytes(payload);
     ByteBuffer.wrap(payload).putInt(publisher).putInt(number);
     return Bytes.wrap(payload);
+  }
+
+  private void found(List<String> ids) {
+    var keepers = new TreeMap<PeerId, String>();
+    for (int i = 0; i < ids.size(); i++) {
+      try {
+        keepers.put(PeerId.parse(ids.get(i)), DurableNode.KEEPERS.get(i).dataCentre());
+      } catch (MalformedException e) {
+        throw new IllegalArgumentException(e);
+      }
+    }
+    reachPlan(
+        catalogue ->
+            catalogue.found(bus.peer().id(), new GroupPlan(keepers, ""), this::onProgress));
+  }
+
+  private void prefer(String dataCentre) {
+    reachPlan(
+        catalogue ->
+            catalogue.changePlan(
+                bus.peer().id(),
+                plan -> new GroupPlan(plan.keepers(), dataCentre),
+                this::onProgress));
+  }
+
+  private void reachPlan(Function<CatalogueClient, CompletionStage<?>> request) {
+    var unused =
+        request
+            .apply(PeerAccess.durableOf(bus.peer()).module().catalogue())
+            .whenComplete(
+                (status, failure) -> {
+                  onProgress(failure == null ? "" : failure.toString());
+                  plans.addAndGet(failure == null ? 1 : 0);
+                });
+  }
+
+  private void onProgress(String text) {
+    state.put("progress", text);
   }
 
   private void readStatus() {

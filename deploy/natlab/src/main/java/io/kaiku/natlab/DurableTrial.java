@@ -3,10 +3,16 @@ package io.kaiku.natlab;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import java.io.IOException;
+import java.time.Duration;
+import java.util.Collection;
 import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * One fault on a running {@link DurableCluster}. The publishers run from before the fault until all
@@ -19,9 +25,18 @@ final class DurableTrial {
   final DurableCluster cluster;
 
   private final long events;
-  private final long failedBefore;
+
+  /** The failed publishes of each process before the trial. */
+  private final Map<ReportingProcess, Long> failedBefore = new HashMap<>();
+
+  /** The processes of the publishers that have ended before the trial. */
+  private final List<ReportingProcess> ended;
+
+  /** The publishers that can reach a healthy majority of the keepers throughout. */
+  private final Set<DurableNode> spared = EnumSet.copyOf(DurableNode.PUBLISHERS);
+
+  private int rate;
   private long acknowledgedBefore;
-  private boolean mayFail;
   private boolean mayRepeat;
   private int lateCalls;
   private boolean paused;
@@ -30,21 +45,26 @@ final class DurableTrial {
   DurableTrial(DurableCluster cluster, long events) {
     this.cluster = cluster;
     this.events = events;
-    this.failedBefore = cluster.total("failed");
+    processesOf(spared).forEach(process -> failedBefore.put(process, process.get("failed")));
+    this.ended = processesOf(spared).filter(ReportingProcess::isKilled).toList();
   }
 
   /** Runs the trial. Throws if the fault has no effect, or if the nodes do not recover. */
-  void run(DurableFault fault, int rate) throws IOException {
+  void run(DurableFault fault, int rate, DurableNode leader) throws IOException {
     warmUp(rate);
+    cluster.moveLeaderTo(leader);
+    spared.forEach(publisher -> cluster.on(publisher).command("reset-pause"));
     acknowledgedBefore = cluster.total("acknowledged");
     cluster.slowDownAt(acknowledgedBefore + events);
     fault.inject(this);
     finishPublishing();
     awaitSettled();
+    cluster.awaitWholeGroup();
   }
 
   /** Starts the publishers once they reach all keepers, and waits until all nodes work. */
   void warmUp(int rate) {
+    this.rate = rate;
     awaitAllKeepers();
     cluster.setRate(rate);
     awaitAllWorking();
@@ -52,28 +72,62 @@ final class DurableTrial {
 
   /** Returns the publishes that have failed. */
   long failed() {
-    return cluster.total("failed") - failedBefore;
+    return failedAt(DurableNode.PUBLISHERS);
+  }
+
+  /**
+   * Returns the longest time between two acknowledgements of a spared publisher, or of any if the
+   * fault spares none.
+   */
+  Duration longestPause() {
+    return Duration.ofMillis(
+        processesOf(isOutage() ? DurableNode.PUBLISHERS : spared)
+            .filter(process -> !ended.contains(process))
+            .mapToLong(process -> process.get("pauseMs"))
+            .max()
+            .orElseThrow());
+  }
+
+  /** Returns whether the fault leaves no publisher a healthy majority. */
+  boolean isOutage() {
+    return spared.isEmpty();
+  }
+
+  private long failedAt(Collection<DurableNode> publishers) {
+    return processesOf(publishers)
+        .mapToLong(process -> process.get("failed") - failedBefore.getOrDefault(process, 0L))
+        .sum();
+  }
+
+  private Stream<ReportingProcess> processesOf(Collection<DurableNode> nodes) {
+    return nodes.stream().flatMap(node -> cluster.processesOf(node).stream());
   }
 
   /** Throws if the verdict on this trial has a fault that the documentation does not allow. */
   void check(Verdict verdict) {
-    Lab.require(verdict.isAtLeastOnce(), "the subscription has lost, reordered or invented events");
+    Lab.require(verdict.isAtLeastOnce(), "the subscription has faults: " + verdict);
     Lab.require(verdict.fenced() <= lateCalls, "a handler has run with an outdated token");
     // A consumer that had lost its position would repeat all events.
     Lab.require(
         verdict.repeated() <= (mayRepeat ? verdict.acknowledged() / 2 : 0),
         "too many events were repeated");
     Lab.require(
-        mayFail || failed() == 0,
+        failedAt(spared) == 0,
         "publishes have failed: "
             + DurableNode.PUBLISHERS.stream()
                 .map(publisher -> cluster.on(publisher).state().path("lastFailure").asText())
                 .toList());
   }
 
-  /** Declares that the fault keeps a publisher from storing its events. */
-  void allowFailedPublishes() {
-    mayFail = true;
+  /** Declares that the fault keeps the publishers among these nodes from storing their events. */
+  void allowFailedPublishes(List<DurableNode> nodes) {
+    nodes.forEach(spared::remove);
+  }
+
+  /** Declares that no majority of the keepers works for some time. */
+  void allowOutage() {
+    allowFailedPublishes(DurableNode.PUBLISHERS);
+    allowRepeats();
   }
 
   /** Declares that the fault kills a consumer or lets its leases lapse. */
@@ -100,6 +154,25 @@ final class DurableTrial {
     awaitStatus(
         "the status of " + keeper + " says '" + text + "'",
         status -> problemOf(keeper, status).contains(text));
+  }
+
+  /** Waits until no publisher has had an acknowledgement for a time. */
+  void awaitStall(Duration time) {
+    cluster.await(
+        "publishing has stalled",
+        () ->
+            DurableNode.PUBLISHERS.stream()
+                .allMatch(
+                    publisher ->
+                        System.nanoTime() - cluster.on(publisher).get("acknowledgedNanos")
+                            > time.toNanos()));
+  }
+
+  /** Waits until the latest process of any of these nodes has logged a text. */
+  void awaitLogged(List<DurableNode> nodes, String text) {
+    cluster.await(
+        nodes + " logs '" + text + "'",
+        () -> nodes.stream().anyMatch(node -> Lab.contains(cluster.on(node).log, text)));
   }
 
   /** Waits until a keeper reports events of which no copy is left. */
@@ -134,7 +207,7 @@ final class DurableTrial {
                 .allMatch(
                     status ->
                         isLater(status, startNanos)
-                            && DurableNode.KEEPERS.stream()
+                            && cluster.keepers.stream()
                                 .allMatch(keeper -> problemOf(keeper, status).isEmpty())));
   }
 
@@ -171,13 +244,19 @@ final class DurableTrial {
                 .allMatch(publisher -> publisher.get("rate") + publisher.get("open") == 0));
   }
 
+  /** Starts the publishers again after a {@link #pause}. */
+  void resume() {
+    paused = false;
+    cluster.setRate(rate);
+  }
+
   /** Waits until the keepers hold the same events, and report that the subscription has no lag. */
   void awaitSettled() {
     awaitStatus(
         "the keepers agree and there is no lag",
         status -> {
           List<JsonNode> keepers =
-              DurableNode.KEEPERS.stream().map(keeper -> status.path(keeper.dataCentre())).toList();
+              cluster.keepers.stream().map(keeper -> status.path(keeper.dataCentre())).toList();
           return status.path("lag").asLong() == 0
               && keepers.getFirst().path("settled").asBoolean()
               && keepers.stream().allMatch(keepers.getFirst()::equals);

@@ -17,6 +17,8 @@ import java.util.function.Consumer;
  * HistoryFile} would need three writes for each event, which would slow the peers under test.
  */
 final class SharedHistory {
+  static final int MAX_PROCESSES = 1 << 12;
+
   private static final VarHandle LONGS =
       MethodHandles.byteBufferViewVarHandle(long[].class, ByteOrder.nativeOrder());
   private static final int CAPACITY = 1 << 24;
@@ -31,9 +33,15 @@ final class SharedHistory {
   private long read;
 
   enum Kind {
+    /** The value is the event's ID, or 0. */
     PUBLISHED,
+    /** The value is the offset, or 0. */
     ACKNOWLEDGED,
+    /** An acknowledgement that reports a duplicate. The value is the offset. */
+    DEDUPLICATED,
     REFUSED,
+    /** It precedes each {@link #HANDLED} of an ordered topic. The value is the offset. */
+    READ,
     /** The value is the fencing token. */
     HANDLED,
     /** The value is the last number of a run of consecutive events. */
@@ -43,7 +51,7 @@ final class SharedHistory {
   /**
    * What a process has seen of an event.
    *
-   * @param process the number of the recording process, below 4,096
+   * @param process the number of the recording process, below {@link #MAX_PROCESSES}
    * @param publisher the number of the publishing process
    */
   record Entry(Kind kind, int process, int publisher, int number, long value) {}

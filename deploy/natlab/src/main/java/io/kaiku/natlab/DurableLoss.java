@@ -1,0 +1,79 @@
+package io.kaiku.natlab;
+
+import static io.kaiku.natlab.DurableNode.CLIENTS;
+import static io.kaiku.natlab.DurableNode.KEEPER_AP;
+import static io.kaiku.natlab.DurableNode.KEEPER_EU;
+import static io.kaiku.natlab.DurableNode.KEEPER_US;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * The faults that destroy acknowledged events. The keepers must report the loss, and all guarantees
+ * must hold for the events that follow.
+ */
+final class DurableLoss {
+  private static final String DIVERGED = "has applied entries that its group's log no longer has";
+
+  private DurableLoss() {}
+
+  /** Applies a fault of the store to a lone keeper. The clients keep running. */
+  static void damageOnlyCopy(DurableTrial trial, DurableFault fault) throws IOException {
+    DurableCluster cluster = trial.cluster;
+    List<Path> volume = cluster.volumeOf(KEEPER_EU);
+    trial.allowOutage();
+    if (fault == DurableFault.STORE_RESTORED) {
+      StoreDamage.backUp(cluster.on(KEEPER_EU), volume);
+    }
+    trial.publishUntil(0.2);
+    trial.awaitCommitted();
+    trial.pause();
+    trial.awaitSettled();
+    trial.check(cluster.histories.judgeSubscription());
+    cluster.kill(cluster.keepers);
+    cluster.forgetHistory();
+    switch (fault) {
+      case STORE_WIPED -> StoreDamage.wipe(volume);
+      case STORE_RESTORED -> StoreDamage.rollBack(volume);
+      case FILES_TRUNCATED -> StoreDamage.truncate(volume.getFirst());
+      case BITS_FLIPPED -> StoreDamage.flipBits(volume.getFirst());
+      default -> throw new IllegalArgumentException(fault + " does not damage a store");
+    }
+    cluster.start(cluster.keepers);
+    trial.resume();
+    trial.awaitLogged(cluster.keepers, "acknowledged events");
+    cluster.on(KEEPER_EU).command("give-up");
+  }
+
+  /**
+   * Stores events only in eu and us, rolls back eu, and lets eu and ap go on without us. The
+   * clients are restarted, so that only us knows of those events when it returns.
+   */
+  static void rollBackWhileOtherCopyIsAway(DurableTrial trial) throws IOException {
+    DurableCluster cluster = trial.cluster;
+    List<DurableNode> majority = List.of(KEEPER_EU, KEEPER_AP);
+    List<DurableNode> witness = List.of(KEEPER_US);
+    trial.allowOutage();
+    cluster.kill(List.of(KEEPER_AP));
+    StoreDamage.backUp(cluster.on(KEEPER_EU), cluster.volumeOf(KEEPER_EU));
+    trial.publishUntil(0.2);
+    trial.awaitCommitted();
+    cluster.kill(List.of(KEEPER_EU, KEEPER_US));
+    cluster.kill(CLIENTS);
+    cluster.forgetHistory();
+    StoreDamage.rollBack(cluster.volumeOf(KEEPER_EU));
+    cluster.start(majority);
+    cluster.start(CLIENTS);
+    trial.awaitAllWorking();
+
+    cluster.start(witness);
+    trial.awaitLogged(witness, DIVERGED);
+    trial.awaitLogged(majority, "acknowledged events may be missing");
+    trial.awaitAllWorking();
+
+    cluster.on(KEEPER_US).stop();
+    StoreDamage.wipe(cluster.volumeOf(KEEPER_US));
+    cluster.start(witness);
+  }
+}
