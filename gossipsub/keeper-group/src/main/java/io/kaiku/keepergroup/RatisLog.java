@@ -58,6 +58,7 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   private volatile Set<PeerId> allowed = Set.of();
   private volatile @Nullable LogServer server;
   private volatile @Nullable String failure;
+  private volatile boolean isFull;
   private volatile boolean closed;
 
   // Only the log's thread uses the following fields.
@@ -232,8 +233,9 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   }
 
   private void report(Throwable error) {
+    isFull = lacksSpace();
     String remedy =
-        lacksSpace()
+        isFull
             ? "it reopens when " + (MIN_FREE_BYTES >> 20) + " MiB are free, so enlarge the disk"
             : "the keeper tries to reopen it, and if that keeps failing, correct the cause or let"
                 + " the keeper rejoin";
@@ -306,6 +308,11 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
   @Override
   public Optional<String> failure() {
     return Optional.ofNullable(failure);
+  }
+
+  @Override
+  public boolean isFull() {
+    return failure != null && isFull;
   }
 
   @Override

@@ -130,11 +130,13 @@ class InboundRpcTest {
     assertThat(follower.respond(FIRST.peer(), request).at(0)).isEqualTo(RaftFrames.REFUSED);
     Wait.until("the log fails", () -> follower.log.failure().isPresent());
     assertThat(follower.log.failure().orElseThrow()).contains("No space left", "enlarge the disk");
+    assertThat(follower.log.isFull()).isTrue();
 
     follower.volume.isFull = false;
     Wait.until(
         "the log reopens", () -> follower.respond(FIRST.peer(), request).at(0) == RaftFrames.REPLY);
     follower.awaitEntry(1);
+    Wait.until("the failure ends", () -> !follower.log.isFull());
   }
 
   @Test
