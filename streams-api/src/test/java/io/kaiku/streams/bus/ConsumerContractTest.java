@@ -308,6 +308,17 @@ class ConsumerContractTest {
               Calls.BY_KEY, Failure.STORES_DEAD_LETTER, Closing.LEAVES_TO_SUCCESSOR, 10 << 20));
     }
 
+    /**
+     * With a free handler, the consumer would after five seconds read on and discard what it reads.
+     */
+    @Test
+    @Override
+    @SuppressWarnings("JUnitMethodInvoked") // It runs the contract's case with another option.
+    protected void holdsABoundedNumberOfBytesForABlockedHandler() {
+      options.concurrency = 1;
+      super.holdsABoundedNumberOfBytesForABlockedHandler();
+    }
+
     @Override
     protected ConsumerHandle open(BatchHandler<Integer> handler) {
       DurableConsumerBuilder<Integer> builder =
