@@ -101,7 +101,9 @@ public class EventLog<T> {
    * is running can still succeed until its timeout. It needs the right to manage the topic.
    *
    * @param event a {@link BlockedEvent#id} from the {@link #status}
-   * @return whether the keepers have stored the request; false if the event is not blocked
+   * @return whether the keepers have stored the request; false if the event is not blocked. The
+   *     stage fails with {@link KaikuException.Misconfigured} if the ID is an offset and the topic
+   *     has none.
    * @throws KaikuException.Misconfigured if the ID is malformed
    */
   public final CompletionStage<Boolean> skip(String subscription, String event) {

@@ -45,7 +45,8 @@ final class Interventions {
           SKIPPING, "no keeper has reported its status: " + status.keepers(), false);
     }
     if (!status.ordered()) {
-      throw invalidId(Refusal.NO_OFFSETS.text());
+      throw invalidId(
+          Refusal.NO_OFFSETS.text() + ", and their IDs have the form PUBLISHER/EPOCH/SEQUENCE");
     }
     return status.subscriptions().stream()
         .filter(each -> each.name().equals(subscription))

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.streams.DurableException;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.testing.MemoryBuses;
 import io.kaiku.streams.testing.Poll;
 import java.io.IOException;
@@ -164,7 +165,10 @@ class AcknowledgementTest {
     assertThat(Poll.done(orders.skip("billing", blocked.id()))).isFalse();
     assertThat(Orders.failureOf(orders.skip("unknown", blocked.id())))
         .isInstanceOf(DurableException.NoSubscription.class);
-    assertThatThrownBy(() -> orders.skip("billing", "8"))
+    assertThat(Orders.failureOf(orders.skip("billing", "8")))
+        .isInstanceOf(KaikuException.Misconfigured.class)
+        .hasMessageContaining("PUBLISHER/EPOCH/SEQUENCE");
+    assertThatThrownBy(() -> orders.skip("billing", "8/8"))
         .hasMessageContaining("PUBLISHER/EPOCH/SEQUENCE");
 
     List<Message<DeadLetter>> letters = lettersOf("billing");
