@@ -249,6 +249,10 @@ class KaikuAutoConfigurationTest {
     assertThat(classes.resolve(path))
         .content()
         .contains(
-            "kaiku.bus.seeds", "One that can be reached is enough", "kaiku.bus.durable.keepers");
+            "kaiku.bus.seeds",
+            "One that can be reached is enough",
+            "kaiku.bus.durable.keepers",
+            "kaiku.bus.durable.keep-ordered",
+            "kaiku.bus.durable.declare");
   }
 }

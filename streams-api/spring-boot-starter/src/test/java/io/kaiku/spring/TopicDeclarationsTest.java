@@ -20,13 +20,22 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.actuate.health.HealthIndicator;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
 
 class TopicDeclarationsTest {
-  private static final TopicDefinition ORDERS =
-      TopicDefinition.of("orders").withMaxAge(Duration.ofDays(30));
+  private static final TopicDefinition ORDERS = TopicDefinition.of("orders");
 
   private final DurableException refusal =
       new DurableException.Refused("it is no manager", "make it one", true);
+
+  @Configuration
+  static class Topics {
+    @Bean
+    TopicDefinition orders() {
+      return TopicDefinition.of("orders").withMaxAge(Duration.ofDays(30));
+    }
+  }
 
   static class Billing {
     final Inbox<String> billed = new Inbox<>();
@@ -44,7 +53,7 @@ class TopicDeclarationsTest {
             "kaiku.bus.durable.keep-ordered=audit",
             "kaiku.bus.durable.declare=orders,refunds",
             "kaiku.bus.durable.directory=" + store)
-        .withBean(TopicDefinition.class, () -> ORDERS)
+        .withUserConfiguration(Topics.class)
         .withBean(Billing.class)
         .run(
             context -> {

@@ -43,10 +43,12 @@ public final class EventBus implements AutoCloseable {
 
   private final Peer peer;
   private final Counters counters;
+  private final TopicCatalogue catalogue;
 
   private EventBus(Peer peer) {
     this.peer = peer;
     this.counters = peer.counters("bus");
+    this.catalogue = new TopicCatalogue(peer);
   }
 
   /** Returns a new builder. */
@@ -111,7 +113,7 @@ public final class EventBus implements AutoCloseable {
 
   /** Returns the entry point for creating, changing and deleting durable topics at run time. */
   public TopicCatalogue catalogue() {
-    return new TopicCatalogue(peer);
+    return catalogue;
   }
 
   /** Returns the entry point for RPC from Java interfaces, and for the address book. */
@@ -121,7 +123,8 @@ public final class EventBus implements AutoCloseable {
 
   /**
    * Returns whether this service keeps a topic, lists it in {@code kaiku.durable.topics}, or has
-   * heard another service announce that it keeps it.
+   * heard another service announce that it keeps it. A topic that was created at run time counts
+   * once this service has used, found or listed it.
    */
   public boolean isDurable(String topic) {
     return PeerAccess.durableOf(peer).isDurable(topic);

@@ -44,6 +44,7 @@ public final class TopicCatalogue {
 
   private final Peer peer;
   private final CatalogueClient client;
+  private final DeclarationQueue declarations = new DeclarationQueue();
 
   TopicCatalogue(Peer peer) {
     this.peer = peer;
@@ -52,7 +53,8 @@ public final class TopicCatalogue {
 
   /**
    * Creates a topic unless it exists. Every replica of a service can call this at each start, and
-   * only the call that creates the topic needs a manager.
+   * only the call that creates the topic needs a manager. Many calls at once are sent a few at a
+   * time.
    *
    * <p>It never changes an existing topic, so a restart or a rollback of an old release cannot
    * shorten the retention or undo a change of access. It logs a warning if a stated property
@@ -69,7 +71,9 @@ public final class TopicCatalogue {
     return call(
             "declaring the topic " + name,
             name,
-            () -> client.declare(name, definition.applyTo(client.defaults(name))))
+            () ->
+                declarations.submit(
+                    () -> client.declare(name, definition.applyTo(client.defaults(name)))))
         .thenApply(
             entry -> {
               entry.ifPresentOrElse(
