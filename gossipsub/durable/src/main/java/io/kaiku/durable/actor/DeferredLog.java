@@ -44,6 +44,11 @@ final class DeferredLog implements GroupLog {
   }
 
   @Override
+  public boolean isFull() {
+    return opened != null && opened.isFull();
+  }
+
+  @Override
   public void propose(long term, Bytes entry) {
     log().propose(term, entry);
   }
