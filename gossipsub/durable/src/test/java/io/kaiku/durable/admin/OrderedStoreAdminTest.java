@@ -179,6 +179,23 @@ class OrderedStoreAdminTest {
     assertThat(continueWith(backup, "e")).endsWith("1/3 c", "2/4 e");
   }
 
+  @Test
+  void aLaterRecoveryHasAHigherVersionAlthoughItsStoreIsOlder() {
+    runAsMember();
+    log.events.clear();
+    force(data);
+    GroupAdmin.force(backup.toString(), logDirectory, () -> log, ScriptedKeeper.START_MS + 60_000);
+
+    assertThat(nextVersionIn(backup)).isGreaterThan(nextVersionIn(data));
+  }
+
+  private static long nextVersionIn(Path directory) {
+    try (var keeper = new ScriptedKeeper(open(directory), 3)) {
+      keeper.declare("next");
+      return keeper.manage(CatalogueRequest.find("next")).topics().getFirst().version();
+    }
+  }
+
   /** Leaves a backup that lacks the end of the log. */
   private void runAsMember() {
     assertThat(GroupAdmin.found(data.toString(), SELF, planOf(1))).isTrue();

@@ -17,7 +17,6 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Out;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
 import java.util.SortedMap;
@@ -117,7 +116,8 @@ public final class StoppedKeeper {
     membership.mark = Mark.START;
     membership.divergence = "";
     membership.isReplaced = true;
-    membership.revision += REVISION_STEP;
+    // The clock puts this recovery above an earlier one from the same backup.
+    membership.revision = Math.max(membership.revision + REVISION_STEP, clockMs);
     context.system.saveTwice();
     Sequencer sequencer = TableRecovery.recover(context);
     SortedMap<String, Long> offsets = new TreeMap<>();
@@ -128,13 +128,6 @@ public final class StoppedKeeper {
                 offsets.put(
                     topic, Objects.requireNonNull(sequencer.tablesOf(topic)).lastOffset(0)));
     return new Forced(offsets, lossesOf(context));
-  }
-
-  /** Forces a member whose log is in memory. */
-  public static Forced force(
-      EventStore store, Iterator<GroupLog.Event> log, RandomGenerator random, long clockMs)
-      throws MalformedException {
-    return force(store, log::forEachRemaining, random, clockMs);
   }
 
   private static List<String> lossesOf(GroupContext context) {
