@@ -1,0 +1,134 @@
+package io.kaiku.durable.admin;
+
+import static io.kaiku.durable.admin.ScriptedKeeper.LEGACY;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+
+import io.kaiku.durable.core.group.StoppedKeeper;
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Claim;
+import io.kaiku.durable.core.rpc.DurableMessage.Define;
+import io.kaiku.durable.core.rpc.DurableMessage.Grant;
+import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
+import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.durable.core.rpc.Generation;
+import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.durable.core.rpc.TopicEntry;
+import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.kernel.bytes.Bytes;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Opens a store of format version 2, which {@link #write} has left. Never regenerate the sample:
+ * add another for a new version.
+ */
+class OrderedSampleStoreTest {
+  private static final Path SAMPLE = Path.of("src/test/resources/store-v2");
+  private static final String ORDERS = "orders";
+  private static final String BILLING = "billing";
+  private static final Generation GENERATION = new Generation(1, ScriptedKeeper.START_MS, 7);
+
+  @Test
+  void continuesTheSample(@TempDir Path data) throws IOException {
+    try (var paths = Files.walk(SAMPLE)) {
+      for (Path path : paths.toList()) {
+        Files.copy(path, data.resolve("events").resolve(SAMPLE.relativize(path).toString()));
+      }
+    }
+    check(data);
+  }
+
+  @Test
+  void continuesTheSameStoreAsThisReleaseWritesIt(@TempDir Path data) {
+    write(data);
+    check(data);
+  }
+
+  /**
+   * Writes a converted topic, a closed stream, duplicates, positions, and a record after the
+   * checkpoint.
+   */
+  private static void write(Path data) {
+    try (var keeper = new ScriptedKeeper(ScriptedKeeper.open(data), 1)) {
+      keeper.publish(LEGACY, "old", "older");
+      subscribe(keeper, LEGACY, 1);
+      keeper.manage(CatalogueRequest.convert(LEGACY, false));
+      keeper.declare(ORDERS);
+      keeper.publish(LEGACY, "new");
+      keeper.publish(ORDERS, "a", "b", "a");
+      subscribe(keeper, ORDERS, 2);
+      keeper.abort();
+    }
+    try (var keeper = new ScriptedKeeper(ScriptedKeeper.open(data), 2)) {
+      keeper.publish(ORDERS, "b", "c");
+      keeper.abort();
+    }
+  }
+
+  private static void check(Path data) {
+    StoreAdmin.Report report = new StoreAdmin(done -> {}).verify(data.toString());
+    assertThat(report.damagedFiles()).isEmpty();
+    assertThat(report.topics())
+        .hasSize(4)
+        .allMatch(topic -> topic.isOrdered() && topic.damaged().isEmpty());
+
+    EventStore store = ScriptedKeeper.open(data);
+    assertThat(store.version()).isEqualTo(2);
+    assertThat(Objects.requireNonNull(StoppedKeeper.checkpointOf(store)).ids()).isEqualTo(3);
+    try (var keeper = new ScriptedKeeper(store, 3)) {
+      assertThat(keeper.manage(CatalogueRequest.list("")).topics())
+          .extracting(TopicEntry::name, TopicEntry::origin)
+          .containsExactly(
+              tuple(LEGACY, TopicEntry.Origin.CONVERTED), tuple(ORDERS, TopicEntry.Origin.CREATED));
+      assertThat(commit(keeper, LEGACY, 0, 2)).containsExactly(BucketOffsets.of(1));
+      assertThat(commit(keeper, ORDERS, 0, 2)).containsExactly(BucketOffsets.of(2));
+      for (KeptBatch retried : keeper.batches(ORDERS)) {
+        assertThat(keeper.append(retried.signed())).containsExactly(retried.receipt());
+      }
+      keeper.publish(ORDERS, "a", "c", "d");
+      assertThat(keeper.events(ORDERS)).containsExactly("1/1 a", "1/2 b", "2/5 c", "3/8 d");
+      assertThat(keeper.events(LEGACY)).containsExactly("0/0 old", "0/0 older", "1/1 new");
+    }
+  }
+
+  private static void subscribe(ScriptedKeeper keeper, String topic, long position) {
+    var definition = new Definition(BILLING, GENERATION, false, List.of(), Map.of(), Bytes.EMPTY);
+    keeper.request(topic, new Define(1, 1, definition), DurableMessage.Defined.class);
+    assertThat(commit(keeper, topic, position, 1)).containsExactly(BucketOffsets.of(position));
+  }
+
+  /**
+   * Claims all buckets, commits a position in the first stream, and returns the stored positions.
+   */
+  private static Collection<BucketOffsets> commit(
+      ScriptedKeeper keeper, String topic, long position, long token) {
+    var offsets = Map.of(keeper.batches(topic).getFirst().stream(), BucketOffsets.of(position));
+    var claims = List.of(new Claim(-1, token, false));
+    var heartbeat =
+        new Heartbeat(
+            1,
+            token,
+            BILLING,
+            GENERATION,
+            true,
+            true,
+            claims,
+            offsets,
+            "handler",
+            FailureState.EMPTY,
+            new SubscriptionDetails.Load("", 1, 0, 0, false));
+    return keeper.request(topic, heartbeat, Grant.class).progress().offsets().values();
+  }
+}
