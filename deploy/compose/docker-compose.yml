@@ -183,15 +183,15 @@ services:
         [ -s network.key ] || printf '/key/swarm/psk/1.0.0/\n/base16/\n%s\n' "$$(random)" > network.key
         [ -s admin.token ] || random > admin.token
 
-  # Creates the keepers' keys and their manifest on the first run.
+  # On the first run, creates the keepers' keys and their manifest, and founds their group in the volume of eu-1.
   keeper-keys:
     image: kaiku:${KAIKU_VERSION}
     network_mode: none
     read_only: true
     tmpfs: ["/tmp:exec,size=64m"]
     environment: {KAIKU_JAVA_OPTS: "${KAIKU_JAVA_OPTS}"}
-    volumes: ["keeper-keys:/var/lib/kaiku"]
-    entrypoint: [kaiku-keepers, /var/lib/kaiku, eu=eu-1, us=us-1, ap=ap-1]
+    volumes: ["keeper-keys:/run/kaiku-keepers", "eu-1:/var/lib/kaiku"]
+    entrypoint: [kaiku-keepers, --found, /var/lib/kaiku, /run/kaiku-keepers, eu=eu-1, us=us-1, ap=ap-1]
 
 networks:
   eu:
@@ -208,6 +208,7 @@ networks:
 volumes:
   secrets:
   keeper-keys:
+  # Each keeper needs room for its events, and 2 GiB for its group's log.
   eu-1:
   us-1:
   ap-1:

@@ -1,5 +1,5 @@
-# Three keepers of durable topics in three zones, which join the nodes of kaiku.yaml. ./start-keepers creates their keys and
-# applies this file: see deploy/docs/guide/deployment.md.
+# Three keepers of durable topics in three zones, which join the nodes of kaiku.yaml. ./start-keepers creates their keys,
+# applies this file and founds their group: see deploy/docs/guide/deployment.md.
 apiVersion: v1
 kind: Service
 metadata:
@@ -99,7 +99,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: {storage: 10Gi}
+          requests: {storage: 10Gi} # of which the group's log needs up to 2 GiB
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
