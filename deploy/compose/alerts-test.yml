@@ -260,3 +260,56 @@ tests:
         eval_time: 55m
         exp_samples:
           - {labels: '{alertname="KaikuTopicLimitReached"}', value: 1}
+
+  - name: a rolling restart of a busy group, and a keeper that needs none, raise no alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x60}
+      - {series: 'kaiku_keeper_group_has_leader{instance="a"}', values: 1x39 0 1x20}
+      - {series: 'kaiku_keeper_group_members{instance="a"}', values: 3x60}
+      - {series: 'kaiku_keeper_group_planned{instance="a"}', values: 3x60}
+      - {series: 'kaiku_keeper_group_present{instance="a"}', values: 3x38 2x4 3x20}
+      - {series: 'kaiku_keeper_group_term{instance="a"}', values: 1x38 2 0 3 4 5x20}
+      - {series: 'kaiku_keeper_under_replicated{instance="a", topic="orders"}', values: 100x60}
+      - {series: 'kaiku_keeper_acknowledged_total{instance="a", topic="orders"}', values: 0x60}
+      - {series: 'kaiku_keeper_acknowledged_total{instance="c", topic="orders"}', values: 0+6000x60}
+      - {series: 'kaiku_keeper_group_has_leader{instance="b"}', values: 0x60}
+      - {series: 'kaiku_keeper_group_members{instance="b"}', values: 0x60}
+      - {series: 'kaiku_keeper_events{instance="b"}', values: 0x60}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 55m
+        exp_samples: []
+
+  - name: a lost majority and a group that was never founded have no leader
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x60}
+      - {series: 'kaiku_keeper_group_has_leader{instance="a"}', values: 1x30 0x30}
+      - {series: 'kaiku_keeper_group_members{instance="a"}', values: 3x60}
+      - {series: 'kaiku_keeper_group_planned{instance="a"}', values: 3x60}
+      - {series: 'kaiku_keeper_group_present{instance="a"}', values: 3x30 1x30}
+      - {series: 'kaiku_keeper_events{instance="a"}', values: 5x60}
+      - {series: 'kaiku_keeper_group_has_leader{instance="b"}', values: 0x60}
+      - {series: 'kaiku_keeper_group_members{instance="b"}', values: 0x60}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 55m
+        exp_samples:
+          - {labels: '{alertname="KaikuGroupWithoutLeader"}', value: 2}
+          - {labels: '{alertname="KaikuGroupIncomplete"}', value: 1}
+
+  - name: frequent elections, a halt and a single report of a loss raise alerts
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x60}
+      - {series: 'kaiku_keeper_group_term{instance="a"}', values: 1+1x60}
+      - {series: 'kaiku_keeper_halted{instance="a"}', values: 0x30 1x30}
+      - {series: 'kaiku_keeper_losses{instance="a"}', values: 0x40 1 0x20}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 55m
+        exp_samples:
+          - {labels: '{alertname="KaikuGroupLeaderUnstable"}', value: 1}
+          - {labels: '{alertname="KaikuKeeperHalted"}', value: 1}
+          - {labels: '{alertname="KaikuEventsLost"}', value: 1}

@@ -175,9 +175,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} finds no copy of some events of {{ $labels.topic }}, so their streams wait"
 
-      # The keepers learn of each other's copies with a delay, so the last seconds of events do not count.
+      # The keepers learn of each other's copies with a delay, so the last seconds of events do not count. In a group, only
+      # the leader acknowledges.
       - alert: KaikuEventsUnderReplicated
-        expr: kaiku_keeper_under_replicated > 5 * rate(kaiku_keeper_acknowledged_total[2m])
+        expr: >-
+          kaiku_keeper_under_replicated > 0 unless kaiku_keeper_under_replicated
+          <= on (topic) group_left 5 * max by (topic) (rate(kaiku_keeper_acknowledged_total[2m]))
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -236,3 +239,43 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} found damaged events in its store"
+
+  - name: kaiku-keeper-groups
+    rules:
+      # A keeper that serves topics with publisher order needs no group.
+      - alert: KaikuGroupWithoutLeader
+        expr: >-
+          kaiku_keeper_group_has_leader == 0
+          unless (kaiku_keeper_group_members == 0 and on (instance) kaiku_keeper_events)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no leader: it reaches no majority of its keeper group, or is not in one yet"
+
+      - alert: KaikuGroupIncomplete
+        expr: kaiku_keeper_group_present < kaiku_keeper_group_planned
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} lacks a working member of its keeper group; `kaiku group status` names it"
+
+      # A rolling restart of seven members changes the leader up to eight times.
+      - alert: KaikuGroupLeaderUnstable
+        expr: changes(kaiku_keeper_group_term[30m]) > 10
+        labels: {severity: warning}
+        annotations:
+          summary: "The keeper group of {{ $labels.instance }} keeps changing its leader"
+
+      - alert: KaikuKeeperHalted
+        expr: kaiku_keeper_halted > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot serve its ordered topics; its log names the cause"
+
+      # The gauge counts from the keeper's start, and the alert outlasts a restart.
+      - alert: KaikuEventsLost
+        expr: max_over_time(kaiku_keeper_losses[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reports that acknowledged events may be lost; save the keepers' data before you wipe any"
