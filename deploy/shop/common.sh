@@ -19,6 +19,7 @@ find_tools() {
 use_local_image() {
   docker image inspect kaiku-jdk > /dev/null 2>&1 || "$root/deploy/images/base"
   export SHOP_BASE=kaiku-jdk
+  local_image=yes
 }
 
 maven() {
@@ -31,6 +32,7 @@ compose() {
 
 # Builds the images, starts the services, and waits until they are ready.
 up() {
+  logged "$root/deploy/images/build" ${local_image:+--local}
   logged compose build
   logged compose up -d
   await_ready
@@ -38,7 +40,7 @@ up() {
 
 await_ready() {
   local containers
-  mapfile -t containers < <(compose ps -a -q)
+  mapfile -t containers < <(compose ps -a -q | grep -vxF "$(compose ps -a -q keeper-keys)")
   await "the services to be ready" are_healthy "${containers[@]}"
 }
 

@@ -30,13 +30,14 @@ x-keeper: &keeper
     context: keeper
     dockerfile: ../Dockerfile
     args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/keeper.jar"}
+  depends_on: {keeper-keys: {condition: service_completed_successfully}}
   healthcheck: # a keeper has no web server, but listens on port 4001 (0FA1) once its store is open
     test: [CMD, bash, -c, "[[ $$(cat /proc/net/tcp*) =~ :0FA1.0+:0000 ]]"]
 
 x-keeper-environment: &keeper-environment
   <<: *environment
   KAIKU_BUS_SEEDS: orders:4001
-  SHOP_DATA: /data
+  SPRING_CONFIG_IMPORT: file:/keys/keeper.properties
   SHOP_KEYS: /keys
   SHOP_KEEPERS: eu,us,ap
 
@@ -93,12 +94,35 @@ services:
     environment: {<<: *keeper-environment, KAIKU_BUS_DATA_CENTRE: ap}
     volumes: ["keeper-ap:/data", "keeper-keys:/keys"]
 
+  # On the first run, creates the keepers' keys and founds their group in the volume of keeper-eu. Keys that this job has not
+  # created belong to keepers without a group, which keep their order and their directory.
+  keeper-keys:
+    image: kaiku:${KAIKU_VERSION}
+    network_mode: none
+    read_only: true
+    tmpfs: ["/tmp:exec,size=64m"]
+    volumes: ["keeper-keys:/run/kaiku-keepers", "keeper-eu:/var/lib/kaiku"]
+    working_dir: /run/kaiku-keepers
+    entrypoint: [bash, -euc]
+    command:
+      - |
+        [ ! -s keeper.properties ] || exit 0
+        [ -e eu.key ] || touch ordered
+        if [ -e ordered ]; then
+          kaiku-keepers --found /var/lib/kaiku . eu=eu us=us ap=ap
+          echo shop.data=/data/events > keeper.new
+        else
+          printf '%s\n' shop.data=/data shop.order=publisher > keeper.new
+        fi
+        mv keeper.new keeper.properties
+
 networks:
   wan: {internal: true}
   public:
 
 volumes:
   audit:
+  # Each keeper needs room for its events, and 2 GiB for its group's log.
   keeper-eu:
   keeper-us:
   keeper-ap:

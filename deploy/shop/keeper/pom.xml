@@ -16,6 +16,12 @@
       <version>${kaiku.version}</version>
     </dependency>
     <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-keeper-group</artifactId>
+      <version>${kaiku.version}</version>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter</artifactId>
     </dependency>

@@ -1,10 +1,13 @@
 # The defaults run the only keeper of a shop on one machine.
 spring.application.name: keeper
 
+logging.level.org.apache.ratis: error
+
 shop:
   data: data/keeper-${kaiku.bus.data-centre}
   keys: data/keys
   keepers: eu # the data centres that have a keeper
+  order: topic
 
 kaiku:
   bus:
@@ -17,4 +20,6 @@ kaiku:
       keep: orders
       directory: ${shop.data}
     settings:
+      durable.catalogue.enabled: true
+      durable.topic.order: ${shop.order}
       durable.topic.forward-live: true # for subscribers that cannot reach the publisher

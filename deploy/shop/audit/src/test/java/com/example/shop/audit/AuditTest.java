@@ -29,7 +29,7 @@ class AuditTest {
   @Test
   void ordersFromBeforeTheStartAreListedOnce(TestNetwork network, EventBus shop)
       throws IOException {
-    network.keep(Order.TOPIC);
+    network.keepOrdered(Order.TOPIC);
     DurableTopic<Order> orders = shop.topic(Order.TOPIC, Codec.json(Order.class)).durable();
     orders.publish(TEA).toCompletableFuture().join();
     orders.publish(TEA).toCompletableFuture().join();

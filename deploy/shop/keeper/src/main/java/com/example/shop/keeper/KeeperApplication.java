@@ -18,9 +18,9 @@ public class KeeperApplication {
   }
 
   /**
-   * Lists one keeper for each data centre. They share a directory of keys, which the first one
-   * fills, so that the shop needs no preparation. With keys that exist in advance, set {@code
-   * kaiku.bus.durable.keepers} instead.
+   * Lists one keeper for each data centre. They share a directory of keys, so that the shop needs
+   * no PeerIds in its files. If you know them in advance, set {@code kaiku.bus.durable.keepers}
+   * instead.
    */
   @Bean
   EventBusCustomizer keepers(

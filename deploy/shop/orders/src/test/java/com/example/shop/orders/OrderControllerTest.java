@@ -37,7 +37,7 @@ class OrderControllerTest {
 
     @Bean
     EventBus bus(TestNetwork network) {
-      network.keep(Order.TOPIC);
+      network.keepOrdered(Order.TOPIC);
       return network.bus("orders");
     }
   }
