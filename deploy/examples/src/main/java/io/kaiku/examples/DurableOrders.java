@@ -6,6 +6,8 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Postbox;
 import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.bus.Stored;
+import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -13,7 +15,7 @@ import java.time.Instant;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** Stores orders, and bills them after a restart. */
+/** Stores an order, repeats it after a restart, and bills it once. */
 public final class DurableOrders {
   private DurableOrders() {}
 
@@ -25,9 +27,12 @@ public final class DurableOrders {
   public static void main(String[] arguments) {
     Path data = Path.of(arguments[0]);
     try (EventBus bus = start(data)) {
+      declare(bus);
       place(orders(bus), new Order("42", 19_99));
     }
     try (EventBus bus = start(data)) {
+      declare(bus);
+      place(orders(bus), new Order("42", 19_99));
       var billed = new CompletableFuture<Order>();
       DurableConsumer billing = bill(orders(bus), billed::complete);
       System.out.println("billed " + billed.join());
@@ -38,11 +43,12 @@ public final class DurableOrders {
   }
 
   private static EventBus start(Path data) {
-    return EventBus.builder()
-        .listen("127.0.0.1:0")
-        .dataFolder(data)
-        .keep("orders", "notes.postbox")
-        .startBlocking();
+    return EventBus.builder().listen("127.0.0.1:0").dataFolder(data).keepOrdered().startBlocking();
+  }
+
+  private static void declare(EventBus bus) {
+    TopicDefinition definition = TopicDefinition.of("orders").withMaxAge(Duration.ofDays(30));
+    bus.catalogue().declare(definition).toCompletableFuture().join();
   }
 
   private static DurableTopic<Order> orders(EventBus bus) {
@@ -51,7 +57,9 @@ public final class DurableOrders {
   }
 
   private static void place(DurableTopic<Order> orders, Order order) {
-    orders.publish(order, Meta.key(order.id())).toCompletableFuture().join();
+    Meta meta = Meta.key(order.id()).eventId("placed-" + order.id());
+    Stored stored = orders.publish(order, meta).toCompletableFuture().join();
+    System.out.println(stored.duplicate() ? "already stored" : "stored at " + stored.offset());
   }
 
   private static DurableConsumer bill(DurableTopic<Order> orders, Consumer<Order> charge) {
@@ -77,6 +85,7 @@ public final class DurableOrders {
   }
 
   private static void exchangeNotes(EventBus bus, String recipient) {
+    bus.catalogue().declare(TopicDefinition.of("notes.postbox")).toCompletableFuture().join();
     var read = new CompletableFuture<Note>();
     Postbox<Note> notes = bus.postbox("notes", Codec.json(Note.class));
     notes.receive(message -> read.complete(message.value())).ready().toCompletableFuture().join();

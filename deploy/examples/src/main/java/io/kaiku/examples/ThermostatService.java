@@ -16,7 +16,7 @@ final class ThermostatService {
             .listen(listen)
             .dataFolder(data)
             .uplinkRelay(true)
-            .keep("commands")
+            .keepOrdered("commands")
             .startBlocking();
     EventBus bus = EventBus.of(gateway);
     bus.topic("readings", Codec.utf8())

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class DurableOrdersTest {
   @Test
-  void theOrderIsBilledAfterTheRestart(@TempDir Path data) {
+  void theOrderIsStoredOnceAndBilledAfterTheRestart(@TempDir Path data) {
     var printed = new ByteArrayOutputStream();
     PrintStream stdout = System.out;
     System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));
@@ -22,7 +22,10 @@ class DurableOrdersTest {
     }
 
     assertThat(printed.toString(StandardCharsets.UTF_8).lines())
+        .containsOnlyOnce("replayed Order[id=42, cents=1999]")
         .containsSubsequence(
+            "stored at 1",
+            "already stored",
             "billed Order[id=42, cents=1999]",
             "replayed Order[id=42, cents=1999]",
             "received Note[text=call me]");

@@ -252,7 +252,7 @@ class ExamplesTest {
           return CompletableFuture.completedStage(Done.done());
         };
     try (EventBus bus =
-        EventBus.builder().listen().dataFolder(data).keep("orders").startBlocking()) {
+        EventBus.builder().listen().dataFolder(data).keepOrdered("orders").startBlocking()) {
       var orders = bus.topic("orders", Codec.json(DurableOrders.Order.class)).durable();
       DurableRecipes.consumeInEachMode(orders.live(), message -> handled.add(message.value()));
       DurableRecipes.consumeBatches(orders, handled::addAll);

@@ -85,12 +85,14 @@ class AdminServerTest {
         CommandPeer.start(
             peer("eu")
                 .dataFolder(directory.resolve("data"))
-                .config("kaiku.durable.keep = [kept]")
+                .keepOrdered("kept")
                 .config("kaiku.standby { enabled = on, roles = [seed] }")
                 .seeds(neighbour.addresses().getFirst().toString()));
     var kept = EventBus.of(live.peer()).topic("kept", Codec.utf8()).durable();
+    Meta identified = Meta.key("1").eventId("1");
     kept.createSubscription("audit", Start.beginning())
-        .thenCompose(done -> kept.publish("1"))
+        .thenCompose(done -> kept.publish("1", identified))
+        .thenCompose(stored -> kept.publish("1", identified))
         .toCompletableFuture()
         .join();
     neighbour.topic(TOPIC).ready(0, Duration.ofSeconds(1));
@@ -135,8 +137,8 @@ class AdminServerTest {
         if (List.of("get /api/stream", "get /api/topics/{topic}/events").contains(operation)) {
           continue; // these streams never end
         }
-        if (path.getKey().matches("/api/(durable|deliveries)/.*")) {
-          continue; // DurableApiTest checks them
+        if (path.getKey().matches("/api/(durable|deliveries|catalogue|group)/.*")) {
+          continue; // DurableApiTest and ManagementApiTest check them
         }
         var url =
             path.getKey()

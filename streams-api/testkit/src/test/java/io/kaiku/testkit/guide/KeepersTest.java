@@ -24,6 +24,19 @@ class KeepersTest {
   }
 
   @Test
+  void anOrderSurvivesACrashOfItsKeeper(TestNetwork network, EventBus shop, EventBus audit) {
+    String keeper = network.keepOrdered("orders");
+    orders(shop).publish("tea").toCompletableFuture().join();
+
+    network.kill(keeper);
+    network.restart(keeper);
+
+    var audited = new Inbox<String>();
+    orders(audit).consumer("audit").start(audited);
+    assertThat(audited.take().value()).isEqualTo("tea");
+  }
+
+  @Test
   void anOrderSurvivesTheLossOfEachDisk(TestNetwork network, EventBus shop, EventBus audit) {
     List<String> keepers = network.keep(3, "orders");
     orders(shop).publish("tea").toCompletableFuture().join();
