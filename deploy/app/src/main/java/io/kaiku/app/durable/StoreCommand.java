@@ -10,6 +10,7 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.internal.store.EventStores;
+import io.kaiku.streams.internal.store.StoppedKeepers;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -249,7 +250,7 @@ public final class StoreCommand extends CommandGroup {
       confirmation.require(
           () ->
               "this would delete this keeper's events, subscriptions and dead letters of " + topic);
-      List<String> removed = EventStores.remove(store, topic);
+      List<String> removed = StoppedKeepers.remove(store, topic);
       outputOptions
           .output()
           .event(

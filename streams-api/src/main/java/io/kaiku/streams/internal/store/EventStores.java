@@ -62,11 +62,6 @@ public final class EventStores {
     return convert(new StoreAdmin(progress).copy(from, to));
   }
 
-  /** See {@link StoreAdmin#remove}. */
-  public static List<String> remove(String store, String topic) {
-    return StoreAdmin.remove(store, topic);
-  }
-
   private static DamagedStream convert(StreamId stream, Ranges events) {
     boolean isOrdered = LogStream.of(stream) != null;
     Ranges first = events.limit(MAX_INTERVALS);

@@ -327,8 +327,7 @@ public final class KeeperGroups {
     if (failure.isDenied()) {
       return new DurableException.Refused(
           problem,
-          "run the keepers with --keeper, and use the key of a manager or the admin server of a"
-              + " keeper",
+          "a keeper that runs with --keeper is a manager, so its admin server can do it",
           true);
     }
     return failure.isRefused() || failure.kind() == DurableFailure.Kind.NOT_FOUND

@@ -3,9 +3,13 @@ package io.kaiku.streams.internal.store;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.durable.actor.StoreSettings;
 import io.kaiku.durable.admin.GroupAdmin;
+import io.kaiku.durable.admin.StoreAdmin;
 import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.file.FileSnapshot;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.text.TextReader;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -14,10 +18,11 @@ import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
- * The operations of {@link GroupAdmin} on the files of a stopped keeper. All methods block, and
- * throw an unchecked exception whose message is meant for the user.
+ * The operations that change the files of a stopped keeper. All methods block, and throw an
+ * unchecked exception whose message is meant for the user.
  */
 public final class StoppedKeepers {
   private static final String EVENTS = "events";
@@ -37,9 +42,7 @@ public final class StoppedKeepers {
     }
 
     private boolean hasTopics() {
-      Path given = Path.of(location());
-      return (FileSnapshot.isStore(given) || FileSnapshot.isStore(given.resolve(EVENTS)))
-          && !EventStores.list(location()).topics().isEmpty();
+      return logStoreIn(location()).isPresent() && !EventStores.list(location()).topics().isEmpty();
     }
 
     /**
@@ -85,17 +88,48 @@ public final class StoppedKeepers {
               + " found without --offline");
     }
     return GroupAdmin.found(
-        place.location(), named.getFirst().id(), new GroupPlan(keepers, preferredDataCentre));
+        stopped(place.location()),
+        named.getFirst().id(),
+        new GroupPlan(keepers, preferredDataCentre));
   }
 
   /** See {@link GroupAdmin#force}. */
   public static Recovery force(Place place) {
-    GroupAdmin.Recovery result = GroupAdmin.force(place.location(), place.log());
+    GroupAdmin.Recovery result = GroupAdmin.force(stopped(place.location()), place.log());
     return new Recovery(result.lastOffsets(), result.formerKeepers(), result.warnings());
   }
 
   /** See {@link GroupAdmin#rejoin}. */
   public static boolean rejoin(Place place) {
-    return GroupAdmin.rejoin(place.location(), place.log());
+    return GroupAdmin.rejoin(stopped(place.location()), place.log());
+  }
+
+  /** See {@link StoreAdmin#remove}. */
+  public static List<String> remove(String store, String topic) {
+    return StoreAdmin.remove(stopped(store), topic);
+  }
+
+  /**
+   * Returns a store unless its keeper runs. Its lock would refuse that too, but with a remedy for a
+   * second keeper.
+   */
+  private static String stopped(String store) {
+    Optional<Path> directory = logStoreIn(store);
+    try {
+      if (directory.isPresent() && FileSnapshot.isInUse(directory.get())) {
+        throw new StoreException.Failed(store + " is in use; stop its keeper first", null);
+      }
+      return store;
+    } catch (IOException e) {
+      throw new StoreException.Failed(store + " cannot be read: " + TextReader.describe(e), e);
+    }
+  }
+
+  private static Optional<Path> logStoreIn(String store) {
+    return store.startsWith("jdbc:")
+        ? Optional.empty()
+        : Stream.of(Path.of(store), Path.of(store, EVENTS))
+            .filter(FileSnapshot::isStore)
+            .findFirst();
   }
 }
