@@ -1,0 +1,161 @@
+package io.kaiku.app.durable;
+
+import static io.kaiku.app.cli.ExitCode.FAILED;
+import static io.kaiku.app.cli.ExitCode.OK;
+import static io.kaiku.app.cli.ExitCode.USAGE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Uses the commands of ordered topics and keeper groups from an empty directory, also carelessly.
+ */
+@Tag("long")
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+class OrderedCommandsTest {
+  private Operator user;
+
+  @BeforeEach
+  void prepare(@TempDir Path directory) throws IOException {
+    user = new Operator(directory);
+  }
+
+  @AfterEach
+  void stop() {
+    user.close();
+  }
+
+  @Test
+  void topicsAreManagedAtRunTime() {
+    user.start("eu", "--keeper");
+    String seed = user.seed("eu");
+    String admin = user.admin("eu");
+    user.run(USAGE, "topics create orders").contains("--seed");
+    user.run(USAGE, "topics create orders --max-age 7" + admin).contains("unit");
+    user.run(FAILED, "topics create orders" + admin.replaceFirst(" --admin-token.*", ""))
+        .contains("--admin-token-file");
+    user.run(OK, "topics create orders --max-age 30d" + seed).contains("was created", "30d");
+    user.run(FAILED, "topics create orders --max-age 2d" + admin).contains("topics change");
+    user.run(OK, "topics change orders --max-bytes 1GiB" + admin).contains("30d", "1.0 GiB");
+    user.run(OK, "topics list" + seed).containsPattern("orders +30d");
+    user.run(OK, "topics show orders --json" + admin).contains("\"maxBytes\":1073741824");
+    user.run(FAILED, "topics show order" + admin).contains("does not exist");
+
+    user.run(FAILED, "pub orders a --wait 2" + seed).contains("add --durable");
+    user.run(OK, "pub orders a b --durable --event-id job" + seed).contains("up to offset 2");
+    user.run(OK, "pub orders a b c --durable --event-id job" + seed)
+        .contains("stored 1 event", "already had 2");
+    user.run(OK, "replay orders --from offset:2" + seed).isEqualTo("b\nc");
+    user.run(OK, "subscription create orders billing --from now" + seed);
+    user.run(OK, "subscription reset orders billing --from offset:2" + seed).contains("was reset");
+    user.run(OK, "topics status orders" + seed)
+        .contains("last offset: 5", "leader: " + user.id("eu"));
+
+    user.start("us", "--name gateway");
+    user.run(OK, "group status --via " + user.id("eu") + user.admin("us"))
+        .contains("a lone keeper");
+    assertThat(user.post("us", "api/durable/orders/events")).contains("\"offset\":6");
+    assertThat(user.post("us", "api/durable/order/events")).contains("notStored");
+
+    user.run(FAILED, "topics delete orders" + admin).contains("1 subscription", "--yes");
+    user.run(OK, "topics delete orders --yes" + admin).contains("was deleted");
+  }
+
+  @Test
+  void conversionIsExplicit() {
+    user.start("eu", "--keep orders,unused");
+    user.run(OK, "pub orders a --durable --event-id 1" + user.seed("eu"))
+        .contains("does not deduplicate");
+    user.run(FAILED, "topics convert orders" + user.admin("eu")).contains("--keeper");
+    user.kill("eu");
+    user.run(USAGE, "group found --offline " + user.path("eu") + " " + user.id("eu"))
+        .contains("already has topics");
+    user.run(FAILED, "store remove " + user.path("eu") + " unused").contains("--yes");
+    user.run(OK, "store remove " + user.path("eu") + " unused --yes").contains("removed unused");
+
+    user.start("eu", "--keeper --keep orders,fresh");
+    user.run(OK, "topics list" + user.admin("eu")).contains("fresh").doesNotContain("orders");
+    user.run(OK, "topics convert orders" + user.seed("eu")).contains("has one order");
+    user.run(OK, "pub orders b --durable" + user.seed("eu")).contains("offset 1");
+    user.run(OK, "replay orders" + user.seed("eu")).isEqualTo("a\nb");
+  }
+
+  @Test
+  void oneKeeperGrowsToThreeAndOutlivesTheirLoss() throws IOException {
+    user.start("eu", "--keeper --keep orders");
+    String admin = user.admin("eu");
+    user.run(OK, "pub orders a --durable" + user.seed("eu"));
+    user.start("us", "--keeper", "eu", "us", "ap");
+    user.start("ap", "--keeper");
+    String add = "group add " + user.id("us") + " " + user.id("ap");
+    user.run(FAILED, add + admin).contains("runs alone");
+    user.kill("ap");
+    user.start("ap", "--keeper", "eu", "us", "ap");
+    user.run(FAILED, add + " --timeout 0" + admin).contains("The keepers go on");
+    user.run(OK, add + user.seed("eu")).contains("a group of 3: healthy");
+    user.run(USAGE, "group prefer mars" + admin).contains("no keeper is in");
+    user.run(OK, "group prefer us" + admin).containsPattern(" us .* leader");
+
+    user.kill("ap");
+    user.start("af", "--keeper", "eu", "us", "af");
+    user.run(OK, "group replace " + user.id("ap") + " " + user.id("af") + admin)
+        .contains("healthy");
+    user.run(OK, "store backup " + user.path("af") + " " + user.path("backup"));
+    user.run(OK, "group remove " + user.id("af") + admin).contains("a group of 2", "add a third");
+    user.run(FAILED, "group force " + user.path("eu") + " --yes").contains("in use");
+
+    user.close();
+    user.wipe("af");
+    user.run(OK, "store restore " + user.path("backup") + " " + user.path("af"));
+    user.run(FAILED, "group force " + user.path("af")).contains("would be lost", "--yes");
+    user.run(OK, "group force " + user.path("af") + " --yes").containsPattern("orders +1");
+    user.start("af", "--keeper", "eu", "us", "af");
+    user.run(OK, "pub orders b --durable" + user.seed("af")).contains("offset 2");
+    user.run(OK, "replay orders" + user.seed("af")).isEqualTo("a\nb");
+  }
+
+  @Test
+  void newKeepersFoundOnlyOneGroup() throws IOException {
+    String[] all = {"eu", "us", "ap"};
+    Stream.of(all).forEach(name -> user.start(name, "--keeper", all));
+    user.run(FAILED, "group status" + user.admin("eu")).contains("kaiku group found");
+    user.run(OK, "group found" + user.admin("eu")).contains("a group of 3: healthy");
+    user.run(OK, "topics create orders" + user.admin("us"));
+
+    user.kill("eu");
+    user.wipe("eu");
+    user.start("eu", "--keeper", all);
+    user.run(OK, "group found" + user.admin("eu")).contains("healthy");
+    user.kill("us");
+    user.run(OK, "group rejoin " + user.path("us")).contains("rejoins its group");
+    user.start("us", "--keeper", all);
+    user.run(OK, "group prefer us" + user.admin("ap")).containsPattern(" us .* leader");
+    user.run(OK, "group status" + user.seed("eu")).containsOnlyOnce("a group of");
+    user.run(OK, "topics list " + user.path("eu")).contains("orders");
+  }
+
+  @Test
+  void foundingOfflineTakesEffectAtTheFirstStart() {
+    String found = "group found --offline " + user.path("eu") + " eu=" + user.id("eu");
+    user.run(OK, found).contains("founds the group");
+    user.run(OK, found).contains("unchanged");
+    user.start("eu", "--keeper --keep orders");
+    user.run(OK, "pub orders a --durable" + user.seed("eu")).contains("offset 1");
+    user.run(OK, "group status" + user.admin("eu")).contains("a group of 1");
+    user.kill("eu");
+    user.run(OK, "group force " + user.path("eu/events") + " --yes")
+        .containsPattern("orders +1")
+        .doesNotContain("holds no log");
+    user.start("eu", "--keeper");
+    user.run(OK, "pub orders b --durable" + user.seed("eu")).contains("offset 2");
+  }
+}
