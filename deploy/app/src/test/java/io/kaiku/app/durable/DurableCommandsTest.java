@@ -234,7 +234,9 @@ class DurableCommandsTest {
 
     List<String> listed = client("dead-letters", "list", "orders").lines();
     assertThat(listed.get(3)).startsWith("  by    12D3");
-    assertThat(listed).hasSize(11).containsSubsequence("  event 1", "  event 2", "2 dead letters");
+    assertThat(listed)
+        .hasSize(13)
+        .containsSubsequence("  event 1", "  with  key k", "  event 2", "2 dead letters");
     assertThat(listed.getFirst())
         .endsWith(
             "billing, after 1 attempt: java.lang.IllegalStateException: declined\\u000a\\u001b[2J");
@@ -260,7 +262,7 @@ class DurableCommandsTest {
     assertThat(client("dead-letters", "retry", "orders", "billing", "--from", "1h").stderr())
         .contains(
             "--id " + listed.get(2).replaceFirst(".* ", ""),
-            "--id " + listed.get(7).replaceFirst(".* ", ""));
+            "--id " + listed.get(8).replaceFirst(".* ", ""));
     assertThat(client("dead-letters", "republish", "orders", "billing", "--from", "1h").lines())
         .endsWith("published 2 dead letters again, to all subscriptions");
   }
