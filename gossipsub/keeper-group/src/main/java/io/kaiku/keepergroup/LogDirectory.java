@@ -1,5 +1,6 @@
 package io.kaiku.keepergroup;
 
+import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,6 +60,19 @@ record LogDirectory(Path root, LogVolume volume) {
   /** Returns the identity of the log, or null if there is no log. */
   @Nullable ReplicaIdentity identity() throws IOException {
     return Files.notExists(log()) ? null : ReplicaIdentity.read(log().resolve("identity"));
+  }
+
+  /**
+   * Returns whether the log, or without one the copy that was set aside, may be that of a group.
+   */
+  boolean holds(Bytes group) throws IOException {
+    Path latest = Files.notExists(log()) ? aside() : log();
+    try {
+      return !Files.notExists(latest)
+          && ReplicaIdentity.read(latest.resolve("identity")).group().equals(group);
+    } catch (DamagedLogException e) {
+      return true;
+    }
   }
 
   /** Creates an empty log atomically. */

@@ -35,6 +35,11 @@ public final class RatisLogProvider implements GroupLogProvider {
   }
 
   @Override
+  public boolean holds(Path directory, Bytes group) throws IOException {
+    return new LogDirectory(directory, new LogVolume()).holds(group);
+  }
+
+  @Override
   public void setAside(Path directory) throws IOException {
     new LogDirectory(directory, new LogVolume()).setAside();
   }

@@ -43,6 +43,12 @@ public interface GroupLogProvider {
    */
   void read(Path directory, Bytes group, Consumer<GroupLog.Event> consumer) throws IOException;
 
+  /**
+   * Returns whether a directory has a log of a group, also one that has been set aside or is too
+   * damaged to name its group. It blocks.
+   */
+  boolean holds(Path directory, Bytes group) throws IOException;
+
   /** Sets aside the log of a stopped member, if it has one, so that it rejoins. It blocks. */
   void setAside(Path directory) throws IOException;
 }

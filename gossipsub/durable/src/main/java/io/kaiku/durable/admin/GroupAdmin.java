@@ -67,16 +67,37 @@ public final class GroupAdmin {
    * log have. The log is then set aside.
    */
   public static Recovery force(String store, Path log) {
-    return force(store, log, GroupAdmin::provider, System.currentTimeMillis());
+    return force(store, log, false);
   }
 
-  static Recovery force(String store, Path log, Supplier<GroupLogProvider> provider, long clockMs) {
+  /**
+   * Forces a member as {@link #force(String, Path)} does.
+   *
+   * @param withoutLog whether the log may be absent, as it is in a backup
+   */
+  public static Recovery force(String store, Path log, boolean withoutLog) {
+    return force(store, log, withoutLog, GroupAdmin::provider, System.currentTimeMillis());
+  }
+
+  static Recovery force(
+      String store,
+      Path log,
+      boolean withoutLog,
+      Supplier<GroupLogProvider> provider,
+      long clockMs) {
     var location = new StoreLocation(store);
     try (EventStore events = location.openExisting()) {
       Bytes group = StoppedKeeper.groupOf(events);
       Roster roster = StoppedKeeper.rosterOf(events);
       if (group.isEmpty() || roster == null) {
         throw location.failure("does not belong to a member of a keeper group");
+      }
+      if (!withoutLog) {
+        requireLog(
+            provider.get(),
+            log,
+            group,
+            "If the log is lost, or the store is a restored backup, add --without-log");
       }
       var source = new SurvivingLog(provider.get(), log, group);
       StoppedKeeper.Forced forced =
@@ -109,7 +130,8 @@ public final class GroupAdmin {
   static boolean rejoin(String store, Path log, Supplier<GroupLogProvider> provider) {
     var location = new StoreLocation(store);
     try (EventStore events = location.openExisting()) {
-      boolean isMember = !StoppedKeeper.groupOf(events).isEmpty();
+      Bytes group = StoppedKeeper.groupOf(events);
+      boolean isMember = !group.isEmpty();
       Roster roster = StoppedKeeper.rosterOf(events);
       if (isMember
           && roster != null
@@ -119,6 +141,13 @@ public final class GroupAdmin {
             "belongs to a group of fewer than three keepers, which has no majority without this"
                 + " keeper's log; run kaiku group force on the keeper with the latest data");
       }
+      if (isMember) {
+        requireLog(
+            provider.get(),
+            log,
+            group,
+            "A member that starts from a backup, or has lost its log, rejoins by itself");
+      }
       // This comes first, because a founder without a log would found its group again.
       StoppedKeeper.markAsCopy(events);
       if (isMember) {
@@ -127,6 +156,23 @@ public final class GroupAdmin {
       return isMember;
     } catch (IOException e) {
       throw new StoreException.Failed(cannotSetAside(log, e), e);
+    }
+  }
+
+  private static void requireLog(
+      GroupLogProvider provider, Path log, Bytes group, String otherwise) {
+    try {
+      if (!provider.holds(log, group)) {
+        throw new StoreException.Failed(
+            log
+                + " holds no log of this keeper's group; name the data directory that the keeper"
+                + " runs with. "
+                + otherwise,
+            null);
+      }
+    } catch (IOException e) {
+      throw new StoreException.Failed(
+          "the group's log in " + log + " cannot be read: " + TextReader.describe(e), e);
     }
   }
 

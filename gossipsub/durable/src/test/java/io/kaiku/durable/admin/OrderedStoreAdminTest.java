@@ -12,6 +12,7 @@ import io.kaiku.durable.core.group.GroupLog;
 import io.kaiku.durable.core.group.StoppedKeeper;
 import io.kaiku.durable.core.keeper.TopicAudit;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.store.Batches;
@@ -31,6 +32,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
@@ -154,6 +156,27 @@ class OrderedStoreAdminTest {
   }
 
   @Test
+  void aLogThatIsElsewhereIsRefusedBeforeAnyChange() {
+    assertThat(GroupAdmin.found(data.toString(), SELF, planOf(3))).isTrue();
+    var before = membership();
+    log.isAbsent = true;
+
+    assertThatThrownBy(() -> GroupAdmin.force(data.toString(), logDirectory, false, () -> log, 0))
+        .hasMessageContainingAll(logDirectory.toString(), "--without-log");
+    assertThatThrownBy(() -> GroupAdmin.rejoin(data.toString(), logDirectory, () -> log))
+        .hasMessageContaining("holds no log");
+
+    assertThat(membership()).isEqualTo(before);
+    assertThat(log.isSetAside).isFalse();
+  }
+
+  private Map<Bytes, Bytes> membership() {
+    try (EventStore store = open(data)) {
+      return store.topic(Envelope.GROUP).state();
+    }
+  }
+
+  @Test
   void forcingAppliesALogUpToItsDamage() {
     runAsMember();
     log.isDamaged = true;
@@ -171,6 +194,7 @@ class OrderedStoreAdminTest {
   void forcingWithoutALogReportsWhatTheStoreLacks() throws IOException {
     runAsMember();
     log.events.clear();
+    log.isAbsent = true;
     deleteOrders();
 
     assertThat(String.join("\n", force(data).warnings()))
@@ -183,8 +207,10 @@ class OrderedStoreAdminTest {
   void aLaterRecoveryHasAHigherVersionAlthoughItsStoreIsOlder() {
     runAsMember();
     log.events.clear();
+    log.isAbsent = true;
     force(data);
-    GroupAdmin.force(backup.toString(), logDirectory, () -> log, ScriptedKeeper.START_MS + 60_000);
+    GroupAdmin.force(
+        backup.toString(), logDirectory, log.isAbsent, () -> log, ScriptedKeeper.START_MS + 60_000);
 
     assertThat(nextVersionIn(backup)).isGreaterThan(nextVersionIn(data));
   }
@@ -226,7 +252,8 @@ class OrderedStoreAdminTest {
   }
 
   private GroupAdmin.Recovery force(Path directory) {
-    return GroupAdmin.force(directory.toString(), logDirectory, () -> log, ScriptedKeeper.START_MS);
+    return GroupAdmin.force(
+        directory.toString(), logDirectory, log.isAbsent, () -> log, ScriptedKeeper.START_MS);
   }
 
   private StoreAdmin.Report backUp() {
@@ -264,6 +291,7 @@ class OrderedStoreAdminTest {
 
   private static final class RecordedLog implements GroupLogProvider {
     final List<GroupLog.Event> events = new ArrayList<>();
+    boolean isAbsent;
     boolean isDamaged;
     boolean isSetAside;
 
@@ -279,6 +307,11 @@ class OrderedStoreAdminTest {
       if (isDamaged) {
         throw new IOException("wrong checksum");
       }
+    }
+
+    @Override
+    public boolean holds(Path directory, Bytes group) {
+      return !isAbsent;
     }
 
     @Override
