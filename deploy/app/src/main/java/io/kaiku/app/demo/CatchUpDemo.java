@@ -73,6 +73,7 @@ final class CatchUpDemo implements AutoCloseable {
             .name("keeper")
             .dataCentre(DATA_CENTRE)
             .keepOrdered(TOPIC)
+            .keepOrdered()
             .config(ConfigFactory.parseMap(Map.of("kaiku.durable.directory", store.toString())))
             .startBlocking();
     topic = EventBus.of(keeper).topic(TOPIC, Codec.bytes()).durable();
