@@ -70,7 +70,9 @@ class DurableApiTest {
     assertThat(summaryOf(all)).containsExactly("one\n\ndata: x", "two", "end");
     assertThat(all.getFirst().path("key").asText()).isEqualTo("für");
     assertThat(all.getFirst().path("headers").path("a").asText()).isEqualTo("b");
+    assertThat(stored.path("duplicate").asBoolean(true)).isFalse();
     assertThat(stored.properties())
+        .filteredOn(field -> !field.getKey().equals("duplicate"))
         .allMatch(field -> all.getFirst().path(field.getKey()).equals(field.getValue()));
     assertThat(summaryOf(node.readAll(events + "?subject=us.*"))).containsExactly("two", "end");
     assertThat(node.readAll(events + "?limit=1&follow&from=" + stored.path("publishedMs")))
@@ -131,7 +133,7 @@ class DurableApiTest {
                         .statusCode()
                     != 401)
         .extracting(HttpRoute::path)
-        .containsExactly("/api/durable", "/api/durable/{topic}");
+        .containsExactly("/api/durable", "/api/durable/{topic}", "/api/catalogue", "/api/group");
   }
 
   @Test
