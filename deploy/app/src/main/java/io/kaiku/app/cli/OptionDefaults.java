@@ -6,6 +6,7 @@ import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueType;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.proxy.ProxyUrl;
+import java.lang.reflect.Field;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -278,11 +279,16 @@ public final class OptionDefaults implements IDefaultValueProvider {
 
   /**
    * Returns whether the environment or the file may set an option. That excludes {@code --help} and
-   * {@code --version}, because a container image may well define {@code KAIKU_VERSION}. It also
-   * excludes {@code --event-id}, because a lasting ID would make all later events duplicates.
+   * {@code --version}, because a container image may well define {@code KAIKU_VERSION}.
    */
   private static boolean isSettable(OptionSpec option) {
-    return !option.usageHelp() && !option.versionHelp() && !name(option).equals("event-id");
+    return !option.usageHelp() && !option.versionHelp() && !isTypedOnly(option);
+  }
+
+  private static boolean isTypedOnly(OptionSpec option) {
+    return option.userObject() instanceof Field field
+        && (field.isAnnotationPresent(TypedOnly.class)
+            || field.getDeclaringClass().isAnnotationPresent(TypedOnly.class));
   }
 
   private static String name(OptionSpec option) {

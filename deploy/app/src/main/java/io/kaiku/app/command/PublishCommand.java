@@ -7,6 +7,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.TimeConverter;
+import io.kaiku.app.cli.TypedOnly;
 import io.kaiku.app.durable.DurablePublication;
 import io.kaiku.app.durable.KeeperClientCommand;
 import io.kaiku.app.peer.CommandPeer;
@@ -96,6 +97,7 @@ public final class PublishCommand implements Callable<Integer> {
       description = "The key of the events, which names the entity that they are about.")
   private String key = "";
 
+  @TypedOnly
   @Option(
       names = "--event-id",
       paramLabel = "ID",

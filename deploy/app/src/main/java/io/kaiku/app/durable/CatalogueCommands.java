@@ -6,6 +6,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.TypedOnly;
 import io.kaiku.streams.internal.store.EventStores;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -122,6 +123,7 @@ final class CatalogueCommands {
               + " and dead letters. It cannot be undone. A lone keeper needs --keeper. Several need"
               + " kaiku.durable.catalogue.enabled = on, and then `kaiku group found`.")
   static final class Convert extends OnTopic {
+    @TypedOnly
     @Option(
         names = "--force",
         description =

@@ -6,6 +6,7 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
+import io.kaiku.app.cli.TypedOnly;
 import io.kaiku.streams.internal.store.StoppedKeepers;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -164,6 +165,7 @@ public final class GroupCommand extends CommandGroup {
         description = "Where the leader should be (default: anywhere).")
     private String prefer = "";
 
+    @TypedOnly
     @Option(
         names = "--offline",
         paramLabel = "DIR",

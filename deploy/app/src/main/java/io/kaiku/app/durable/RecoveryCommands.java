@@ -5,6 +5,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TypedOnly;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.internal.store.StoppedKeepers;
 import java.nio.file.Files;
@@ -52,6 +53,14 @@ final class RecoveryCommands {
           "Make a stopped member a lone keeper, after its group has lost its majority for good."
               + " Acknowledged events can be lost.")
   static final class Force extends Offline {
+    @TypedOnly
+    @Option(
+        names = "--without-log",
+        description =
+            "Go on if the group's log is missing, as in a restored backup. Events that were only in"
+                + " that log are lost.")
+    private boolean withoutLog;
+
     @Mixin private final Confirmation confirmation = new Confirmation();
 
     @Override
@@ -66,7 +75,7 @@ final class RecoveryCommands {
       Output output = outputOptions.output();
       String step = "applying the group's log to the store";
       output.notice(JsonFields.event("progress").put("text", step), () -> step);
-      StoppedKeepers.Recovery recovery = StoppedKeepers.force(place);
+      StoppedKeepers.Recovery recovery = StoppedKeepers.force(place, withoutLog);
       if (!output.isJson()) {
         var table = new Table("topic", "last offset");
         recovery

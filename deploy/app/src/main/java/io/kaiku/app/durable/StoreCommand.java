@@ -222,7 +222,8 @@ public final class StoreCommand extends CommandGroup {
               "restored and verified "
                   + Output.count(events, "event")
                   + "; start the keeper with its former key. A member of a group then fetches the"
-                  + " rest from the others; if they are lost too, run `kaiku group force` first");
+                  + " rest from the others; if they are lost too, run `kaiku group force"
+                  + " --without-log` first");
     }
   }
 

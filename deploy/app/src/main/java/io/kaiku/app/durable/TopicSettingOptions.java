@@ -3,6 +3,7 @@ package io.kaiku.app.durable;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.TimeConverter;
+import io.kaiku.app.cli.TypedOnly;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The settings of an ordered topic as options, and as text. */
+@TypedOnly
 final class TopicSettingOptions {
   @Option(
       names = "--max-age",

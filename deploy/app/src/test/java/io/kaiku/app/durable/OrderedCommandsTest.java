@@ -117,7 +117,9 @@ class OrderedCommandsTest {
     user.wipe("af");
     user.run(OK, "store restore " + user.path("backup") + " " + user.path("af"));
     user.run(FAILED, "group force " + user.path("af")).contains("would be lost", "--yes");
-    user.run(OK, "group force " + user.path("af") + " --yes").containsPattern("orders +1");
+    user.run(FAILED, "group force " + user.path("af") + " --yes").contains("--without-log");
+    user.run(OK, "group force " + user.path("af") + " --yes --without-log")
+        .containsPattern("orders +1");
     user.start("af", "--keeper", "eu", "us", "af");
     user.run(OK, "pub orders b --durable" + user.seed("af")).contains("offset 2");
     user.run(OK, "replay orders" + user.seed("af")).isEqualTo("a\nb");

@@ -94,8 +94,9 @@ public final class StoppedKeepers {
   }
 
   /** See {@link GroupAdmin#force}. */
-  public static Recovery force(Place place) {
-    GroupAdmin.Recovery result = GroupAdmin.force(stopped(place.location()), place.log());
+  public static Recovery force(Place place, boolean withoutLog) {
+    GroupAdmin.Recovery result =
+        GroupAdmin.force(stopped(place.location()), place.log(), withoutLog);
     return new Recovery(result.lastOffsets(), result.formerKeepers(), result.warnings());
   }
 
