@@ -6,6 +6,7 @@ import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.BucketOffsets.Ahead;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
@@ -19,6 +20,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
@@ -40,6 +42,7 @@ final class MemberPosition {
   private final Set<StreamId> unreported = new LinkedHashSet<>();
   private Map<StreamId, Long> start = Collections.emptyMap();
   private long tracked;
+  private int latestTerm;
 
   /** The buckets that have been released since the last {@link #takeChanges}. */
   private long released;
@@ -72,6 +75,7 @@ final class MemberPosition {
   void reset(Map<StreamId, Long> newStart) {
     start = newStart;
     tracked = 0;
+    latestTerm = 0;
     finished.clear();
     cursors.clear();
     unreported.clear();
@@ -212,6 +216,12 @@ final class MemberPosition {
   }
 
   private Cursor cursorOf(StreamId stream) {
+    int term = LogStream.termOf(stream);
+    if (term > latestTerm) {
+      // A term can begin with a restored store, which has lost commits in the closed streams.
+      latestTerm = term;
+      unreported.addAll(new TreeSet<>(finished.keySet()));
+    }
     return cursors.computeIfAbsent(
         stream,
         same -> {
