@@ -42,7 +42,14 @@ final class DurableLoss {
     }
     cluster.start(cluster.keepers);
     trial.resume();
-    trial.awaitLogged(cluster.keepers, "acknowledged events");
+    if (fault == DurableFault.BITS_FLIPPED) {
+      // The scrubber takes a day for a pass, so a replay must find the damage.
+      cluster.on(KEEPER_EU).command("replay");
+      trial.awaitLogged(cluster.keepers, "are damaged");
+      trial.awaitUnavailable(KEEPER_EU);
+    } else {
+      trial.awaitLogged(cluster.keepers, "acknowledged events");
+    }
     cluster.on(KEEPER_EU).command("give-up");
   }
 
