@@ -125,6 +125,14 @@ public final class Compat {
             release,
             "mixed keepers and consumers with failing events",
             MixedFailures.faults(current, release.build()));
+        report(
+            release,
+            "conversion of one keeper",
+            ConvertedTopic.faults(current, release.build(), List.of("a")));
+        report(
+            release,
+            "conversion of three keepers",
+            ConvertedTopic.faults(current, release.build(), List.of("a", "b", "c")));
       }
       Path networkKey = release.files().resolve("network.key");
       if (full && Files.exists(networkKey)) {

@@ -7,29 +7,41 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** The processes a, b and c, which keep the topic {@code orders} and can each run any build. */
+/** The keepers of the topic {@code orders} and their clients, which can each run any build. */
 final class Replicas implements AutoCloseable {
   private final Class<?> program;
   private final Path directory;
   private final String settings;
   private final SortedMap<String, ProbeProcess> running = new TreeMap<>();
 
-  /** Prepares for a probe that takes its name, its data directory, settings, and seeds. */
+  /**
+   * Prepares the keepers a, b and c for a probe that takes its name, its data directory, settings,
+   * and seeds.
+   */
   Replicas(Class<?> program, Path directory) throws IOException {
+    this(program, directory, List.of("a", "b", "c"));
+  }
+
+  Replicas(Class<?> program, Path directory, List<String> keeperNames) throws IOException {
     this.program = program;
     this.directory = directory;
     List<String> keepers = new ArrayList<>();
-    for (String name : List.of("a", "b", "c")) {
-      Path key = Files.createDirectories(directory.resolve(name)).resolve("key");
-      keepers.add(Keys.plain(key).loadOrCreate().peerId().toString());
+    for (String name : keeperNames) {
+      keepers.add(idOf(name));
     }
     settings =
         "kaiku.durable.topics.orders { version = 1, delay-leases = off, keepers.eu = "
             + keepers
             + " }";
+  }
+
+  String idOf(String name) throws IOException {
+    Path key = Files.createDirectories(directory.resolve(name)).resolve("key");
+    return Keys.plain(key).loadOrCreate().peerId().toString();
   }
 
   SortedMap<String, ProbeProcess> running() {
@@ -38,9 +50,14 @@ final class Replicas implements AutoCloseable {
 
   /** Starts a replica, after it has stopped any running one with that name. */
   ProbeProcess start(String name, Build build) throws Exception {
+    return start(name, build, "");
+  }
+
+  ProbeProcess start(String name, Build build, String moreSettings) throws Exception {
     stop(name);
     List<String> arguments =
-        new ArrayList<>(List.of(name, directory.resolve(name).toString(), settings));
+        new ArrayList<>(
+            List.of(name, directory.resolve(name).toString(), settings + "\n" + moreSettings));
     for (ProbeProcess seed : running.values()) {
       arguments.add(seed.await("address"));
     }
@@ -55,6 +72,11 @@ final class Replicas implements AutoCloseable {
         replica.finish();
       }
     }
+  }
+
+  /** Sends SIGKILL to a running replica. */
+  void kill(String name) {
+    Objects.requireNonNull(running.remove(name)).close();
   }
 
   @Override
