@@ -3,12 +3,13 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 
 /**
@@ -18,12 +19,17 @@ import java.util.stream.Collectors;
 public final class KnownTopics {
   private static final int MAX_NAMES = 65_536;
   private static final long REFRESH_MS = 15_000;
-  private static final long FIRST_LIST_TIMEOUT_MS = 2_000;
+
+  /** It exceeds the three seconds for which a list waits for a silent keeper. */
+  private static final long LIST_TIMEOUT_MS = 4_000;
 
   private final DurableModule module;
   private final Set<String> names = ConcurrentHashMap.newKeySet();
-  private final CompletableFuture<Boolean> listed = new CompletableFuture<>();
-  private final AtomicLong dueMs = new AtomicLong(Long.MIN_VALUE);
+  private final AtomicReference<Listing> latest =
+      new AtomicReference<>(new Listing(CompletableFuture.completedFuture(false), Long.MIN_VALUE));
+
+  /** A request for the list, and the time at which the next one is due. */
+  private record Listing(CompletableFuture<Boolean> done, long dueMs) {}
 
   KnownTopics(DurableModule module) {
     this.module = module;
@@ -36,27 +42,32 @@ public final class KnownTopics {
   /**
    * Lists the catalogues, unless that has been done recently.
    *
-   * @return a stage that never fails, and waits only for the first list
+   * @return a stage that never fails, and waits for a list that is under way
    */
   public CompletionStage<?> refresh() {
     if (!module.finder.knowsCatalogue()) {
       return CompletableFuture.completedFuture(false);
     }
-    long due = dueMs.get();
-    if (KeeperActor.monotonicMs() >= due && dueMs.compareAndSet(due, Long.MAX_VALUE)) {
-      var unusedTimeout =
-          listed.completeOnTimeout(false, FIRST_LIST_TIMEOUT_MS, TimeUnit.MILLISECONDS);
-      var unused =
-          module
-              .catalogue()
-              .list()
-              .whenComplete(
-                  (topics, failure) -> {
-                    dueMs.set(KeeperActor.monotonicMs() + REFRESH_MS);
-                    listed.complete(failure == null);
-                  });
+    Listing last = Objects.requireNonNull(latest.get());
+    if (KeeperActor.monotonicMs() >= last.dueMs) {
+      var done = new CompletableFuture<Boolean>();
+      if (latest.compareAndSet(last, new Listing(done, Long.MAX_VALUE))) {
+        list(done.completeOnTimeout(false, LIST_TIMEOUT_MS, TimeUnit.MILLISECONDS));
+      }
     }
-    return listed;
+    return Objects.requireNonNull(latest.get()).done;
+  }
+
+  private void list(CompletableFuture<Boolean> done) {
+    var unused =
+        module
+            .catalogue()
+            .list()
+            .whenComplete(
+                (topics, failure) -> {
+                  latest.set(new Listing(done, KeeperActor.monotonicMs() + REFRESH_MS));
+                  done.complete(failure == null);
+                });
   }
 
   void add(String topic) {
