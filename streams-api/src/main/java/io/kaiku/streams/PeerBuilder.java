@@ -69,9 +69,10 @@ import org.jspecify.annotations.Nullable;
  * reported by {@link #start}.
  */
 public final class PeerBuilder {
+  private static final String KEEP = "kaiku.durable.keep";
+
   private final BuilderConfig config = new BuilderConfig();
   private final List<String> keptOrdered = new ArrayList<>();
-  private List<String> kept = List.of();
   private Config overrides = ConfigFactory.empty();
   private @Nullable Supplier<Identity> identity;
   private @Nullable List<Multiaddr> listen;
@@ -128,29 +129,31 @@ public final class PeerBuilder {
    * otherwise; prefer {@link #keepOrdered} for new topics.
    */
   public PeerBuilder keep(String... topics) {
-    kept = List.of(topics);
-    return setKeptTopics();
+    return set(KEEP, Arrays.asList(topics));
   }
 
   /**
-   * Makes this peer a keeper of durable topics that have one order across all publishers: of these,
-   * and of those that are created at run time. A topic that the store already has keeps its order
-   * until it is converted. This method can be combined with {@link #keep}, and each call adds
-   * topics.
+   * Makes this peer a keeper of durable topics that have one order across all publishers. A topic
+   * that the store already has keeps its order until it is converted.
+   *
+   * @param topics are added to those of earlier calls, and of {@link #keep} or the settings. A call
+   *     without any makes this peer keep the topics that are created at run time.
    */
   public PeerBuilder keepOrdered(String... topics) {
     for (String topic : topics) {
       keptOrdered.add(topic);
       set(ConfigUtil.joinPath("kaiku", "durable", "topics", topic, "order"), "topic");
     }
-    set("kaiku.durable.catalogue.enabled", true);
-    return topics.length == 0 ? this : setKeptTopics();
+    return topics.length == 0 ? set("kaiku.durable.catalogue.enabled", true) : this;
   }
 
-  private PeerBuilder setKeptTopics() {
-    return set(
-        "kaiku.durable.keep",
-        Stream.concat(kept.stream(), keptOrdered.stream()).distinct().toList());
+  private static Config alsoKeeping(Config all, List<String> topics) {
+    if (topics.isEmpty()) {
+      return all;
+    }
+    List<String> kept =
+        Stream.concat(all.getStringList(KEEP).stream(), topics.stream()).distinct().toList();
+    return all.withValue(KEEP, ConfigValueFactory.fromIterable(kept));
   }
 
   /**
@@ -528,7 +531,8 @@ public final class PeerBuilder {
   private CompletionStage<Peer> assemble() {
     List<Config> sources = new ArrayList<>(config.sources());
     sources.addFirst(overrides);
-    var settings = new ReloadableSettings(sources);
+    List<String> ordered = List.copyOf(keptOrdered);
+    var settings = new ReloadableSettings(sources, merged -> alsoKeeping(merged, ordered));
     Config all = settings.initial();
     Config kaiku = all.getConfig("kaiku");
     PeerConfig node = PeerConfig.parse(all);

@@ -36,7 +36,6 @@ final class BusFactory {
     check("proxy", properties.getProxy(), "proxy.url");
     check("durable.directory", properties.getDurable().getDirectory(), "durable.directory");
     checkList("durable.keep", properties.getDurable().getKeep(), "durable.keep");
-    checkList("durable.keep-ordered", properties.getDurable().getKeepOrdered(), "durable.keep");
     checkList("listen", properties.getListen(), "node.listen");
     for (String name : System.getProperties().stringPropertyNames()) {
       if (name.matches("kaiku(\\.[\\w-]+)+")

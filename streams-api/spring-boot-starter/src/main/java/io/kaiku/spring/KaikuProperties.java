@@ -197,10 +197,7 @@ public class KaikuProperties {
     /** Durable topics whose events this service stores, by default ordered by publisher. */
     private List<String> keep = new ArrayList<>();
 
-    /**
-     * Durable topics whose events this service stores in one order. It then also keeps the topics
-     * that are created at run time.
-     */
+    /** Durable topics whose events this service stores in one order. */
     private List<String> keepOrdered = new ArrayList<>();
 
     /**

@@ -51,6 +51,7 @@ class TopicDeclarationsTest {
     Sources.application()
         .withPropertyValues(
             "kaiku.bus.durable.keep-ordered=audit",
+            "kaiku.bus.settings.durable.catalogue.enabled=on",
             "kaiku.bus.durable.declare=orders,refunds",
             "kaiku.bus.durable.directory=" + store)
         .withUserConfiguration(Topics.class)

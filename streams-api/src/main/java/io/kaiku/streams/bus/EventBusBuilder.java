@@ -108,10 +108,13 @@ public final class EventBusBuilder {
   }
 
   /**
-   * Makes this service a keeper of {@linkplain DurableTopic ordered topics}: of these, and of those
-   * that are {@linkplain TopicCatalogue created at run time}. It stores their events in its
-   * {@linkplain #dataFolder data directory}. A topic that the store already has keeps its order
-   * until it is converted. This method can be combined with {@link #keep}.
+   * Makes this service a keeper of {@linkplain DurableTopic ordered topics}: it stores their events
+   * in its {@linkplain #dataFolder data directory}. A topic that the store already has keeps its
+   * order until it is converted.
+   *
+   * @param topics are added to those of earlier calls, and of {@link #keep} or the settings. A call
+   *     without any makes this service keep the topics that are {@linkplain TopicCatalogue created
+   *     at run time}.
    */
   public EventBusBuilder keepOrdered(String... topics) {
     peer.keepOrdered(topics);

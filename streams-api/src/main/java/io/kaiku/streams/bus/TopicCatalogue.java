@@ -29,10 +29,10 @@ import org.slf4j.LoggerFactory;
  * bus.catalogue().change("orders", topic -> topic.withMaxAge(Duration.ofDays(30)));
  * }</pre>
  *
- * <p>Some peer must be a {@linkplain EventBusBuilder#keepOrdered keeper of ordered topics}. Only
- * the peers that its setting {@code kaiku.durable.catalogue.managers} admits can create, change and
- * delete topics. Other peers can read the catalogue, but see at most themselves in each access
- * list. A topic that the settings of its keepers name is changed and removed there.
+ * <p>Some peer must keep such topics, by calling {@link EventBusBuilder#keepOrdered} without
+ * arguments. Only the peers that its setting {@code kaiku.durable.catalogue.managers} admits can
+ * create, change and delete topics. Other peers can read the catalogue, but see at most themselves
+ * in each access list. A topic that the settings of its keepers name is changed and removed there.
  *
  * <p>This class is thread-safe, and no method blocks. A stage fails with {@link
  * DurableException.Refused} if the request cannot be carried out. It fails with a plain {@link

@@ -18,6 +18,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,6 +34,7 @@ public final class ReloadableSettings {
   private final ClassLoader loader = Thread.currentThread().getContextClassLoader();
 
   private final List<Config> overrides;
+  private final UnaryOperator<Config> additions;
 
   /** The deprecated keys that the user has set, by successor. Changes are reported under them. */
   private final Map<String, String> aliasesInUse = new HashMap<>();
@@ -44,6 +46,12 @@ public final class ReloadableSettings {
 
   /** Loads the configuration files, and applies the overrides on top of them, the first on top. */
   public ReloadableSettings(List<Config> overrides) {
+    this(overrides, UnaryOperator.identity());
+  }
+
+  /** Loads the settings, and applies a function that adds to their merged values. */
+  public ReloadableSettings(List<Config> overrides, UnaryOperator<Config> additions) {
+    this.additions = additions;
     this.overrides = List.copyOf(overrides);
     this.initial = read();
     this.effective = values(initial);
@@ -116,7 +124,7 @@ public final class ReloadableSettings {
     List<Config> sources = new ArrayList<>(overrides);
     sources.add(ConfigFactory.defaultOverrides(loader));
     Config merged = overrides.stream().reduce(ConfigFactory.empty(), Config::withFallback);
-    Config all = merged.withFallback(load()).resolve();
+    Config all = additions.apply(merged.withFallback(load()).resolve());
     Config reference = ConfigFactory.defaultReference(loader);
     MisplacedSettings.report(all, reference.getObject("kaiku"), LOG::warn);
     for (var entry : DeprecatedSettings.table()) {

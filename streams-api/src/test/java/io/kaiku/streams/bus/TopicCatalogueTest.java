@@ -43,7 +43,8 @@ class TopicCatalogueTest {
             .listen("/memory/0")
             .dataFolder(directory)
             .keepOrdered("fixed")
-            .keep("unordered")
+            .keepOrdered()
+            .config("kaiku.durable.keep = [unordered]")
             .config("kaiku.durable.catalogue.managers = [\"" + manager.id() + "\"]");
     builder.peer().system(BUSES.system());
     keeper = builder.startBlocking();

@@ -123,5 +123,6 @@ class OrderedKeepersTest {
     EventBus shop = network.start("shop", builder -> builder.keepOrdered("orders"));
 
     assertThat(orders(shop).publish("tea").toCompletableFuture().join().offset()).isOne();
+    assertThat(shop.peer().settings()).containsEntry("kaiku.durable.catalogue.enabled", "\"off\"");
   }
 }
