@@ -88,6 +88,17 @@ final class Site {
                             .toArray(String[]::new)));
     Stream.of(member.bus.peer(), outsider.bus.peer(), witness)
         .forEach(peer -> done(peer.connect(address())));
+    if (order.equals("topic")) {
+      // Without a list of its own, a publisher sends no live events of an ordered topic whose
+      // readers are restricted. This one includes the outsider, so that only the owner can stop it.
+      Set<PeerId> all =
+          Stream.concat(listed.stream(), outsider.ids().stream())
+              .map(Site::parse)
+              .collect(Collectors.toSet());
+      var unused =
+          witness.topic(
+              Route.LIVE_THROUGH_KEEPER.target(), TopicRules.signed().withSubscribers(all));
+    }
   }
 
   PeerBuilder undialable() {
