@@ -47,6 +47,9 @@ final class DurableLoss {
       cluster.on(KEEPER_EU).command("replay");
       trial.awaitLogged(cluster.keepers, "are damaged");
       trial.awaitUnavailable(KEEPER_EU);
+    } else if (fault == DurableFault.STORE_WIPED) {
+      // An empty keeper cannot tell that it has had events, so it begins a new topic in silence.
+      return;
     } else {
       trial.awaitLogged(cluster.keepers, "acknowledged events");
     }
