@@ -146,6 +146,27 @@ class CatalogueSimTest {
   }
 
   @Test
+  void aBatchThatHasOvertakenAnotherFollowsItIntoARecreatedTopic() {
+    var world = DurableWorld.ordered(1, 1);
+    SimPublisher publisher = world.addPublisher();
+    publisher.store(1);
+    world.keeper(0).mutedTo = peer -> true;
+    publisher.publish(1);
+    world.run(20).keeper(0).mutedTo = peer -> false;
+    publisher.publish(1);
+    world
+        .run(20)
+        .operator()
+        .perform(CatalogueRequest.delete(TOPIC, world.operator().find(TOPIC).version()));
+    world.operator().declare(TOPIC, SPEC);
+    publisher.awaitResults();
+    publisher.store(1);
+
+    assertThat(world.replayToEnd(TOPIC, BEGINNING)).isEqualTo(publisher.acknowledged.subList(1, 4));
+    assertThat(world.keeper(0).losses()).isEmpty();
+  }
+
+  @Test
   void everyMajorityMustHaveTheDataCentresOfATopic() {
     var twoSites = new TopicSpec(WEEK, Manifest.Access.OPEN, 2, 2, 0, 0);
     var world = new DurableWorld(1).startOrdered(3, twoSites);
@@ -170,6 +191,7 @@ class CatalogueSimTest {
     world.startOrdered(3, SPEC);
     for (int i = 1; i < 1_000; i++) {
       world.operator().send(world.keeper(0), CatalogueRequest.declare("topic-" + i, SPEC));
+      world.run(40);
     }
     world.addPublisher().store(1);
     world.publishers.getFirst().kill();

@@ -66,6 +66,7 @@ final class StreamSender {
 
     int borrowedBytes;
     @Nullable Receipt receipt;
+    long receiptVersion;
 
     Pending(Batch batch, List<Long> tokens, long deadlineMs) {
       this.batch = batch;
@@ -209,8 +210,14 @@ final class StreamSender {
     for (Pending next : pending) {
       if (refusal == null && ack.events().contains(next.batch.last())) {
         next.receipt = receipts.getOrDefault(next.batch.first(), next.receipt);
+        next.receiptVersion = ack.version();
         next.stores.put(from, ack.store());
         next.refusals.remove(from);
+      } else if (refusal == null && next.receipt != null && next.receiptVersion < ack.version()) {
+        // It has overtaken an earlier batch, which may now be in a new topic of the same name.
+        next.receipt = null;
+        next.stores.clear();
+        resends = true;
       } else if (refusal != null
           && (ack.events().isEmpty() || ack.events().contains(next.batch.last()))
           && !next.stores.containsKey(from)) {
