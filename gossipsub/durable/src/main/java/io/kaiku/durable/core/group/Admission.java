@@ -34,6 +34,9 @@ import org.jspecify.annotations.Nullable;
 final class Admission {
   private static final long MAX_CLOCK_LEAD_MS = 300_000;
 
+  /** Each topic can use one part in so many of the limit on producers, whatever the others use. */
+  private static final long RESERVED_SHARES = 1_000;
+
   private final GroupContext context;
   private final Proposer proposer;
   private final Map<StreamId, Admitted> admitted = new HashMap<>();
@@ -106,7 +109,12 @@ final class Admission {
             ruling instanceof Ruling.Rejected(Refusal cause)
                 ? cause
                 : refusalOfNew(
-                    batch, earlier == null ? 0 : earlier.events, sequencer, tables, clockMs);
+                    batch,
+                    stable,
+                    earlier == null ? 0 : earlier.events,
+                    sequencer,
+                    tables,
+                    clockMs);
         if (refusal != null) {
           refuse(batch.stream(), via, eventsOf(batch), refusal);
           return;
@@ -121,7 +129,12 @@ final class Admission {
   }
 
   private @Nullable Refusal refusalOfNew(
-      Batch batch, long admittedEvents, Sequencer sequencer, TopicTables tables, long clockMs) {
+      Batch batch,
+      long stable,
+      long admittedEvents,
+      Sequencer sequencer,
+      TopicTables tables,
+      long clockMs) {
     Refusal refusal = context.topics.refusalOfNew(batch.stream(), admittedEvents, tables);
     if (refusal != null) {
       return refusal;
@@ -148,7 +161,9 @@ final class Admission {
     }
     // Running publishers have room beyond the limit, because their next batches release their
     // earlier ones.
-    if (sequencer.producers() >= (tables.knows(batch.stream()) ? 2L : 1L) * limits.producers()) {
+    if (sequencer.producers() >= (tables.knows(batch.stream()) ? 2L : 1L) * limits.producers()
+        && RESERVED_SHARES * tables.producers() >= limits.producers()
+        && !(admittedEvents == 0 && tables.releasesBatch(batch.stream(), stable))) {
       return Refusal.PRODUCER_LIMIT;
     }
     if (context.checkpoints.usage().isReached()) {

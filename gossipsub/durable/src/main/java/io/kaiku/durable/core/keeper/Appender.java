@@ -122,15 +122,22 @@ final class Appender {
 
   /** Returns the batches of a request, or null unless all are valid batches of a stream. */
   @Nullable List<Batch> verify(StreamId id, Append request) {
+    // An ordered topic may refuse the successor that vouches for a batch, and all its readers would
+    // then stop at that batch.
+    boolean checksEach = context.group != null;
     List<KeptBatch> batches =
         SignedBatches.verify(
-            context.topic, request.batches(), id.author()::equals, context.isSigned);
+            context.topic,
+            request.batches(),
+            id.author()::equals,
+            checksEach ? message -> true : context.isSigned);
     return batches != null
             && batches.stream()
                 .allMatch(
                     batch ->
                         batch.stream().equals(id)
-                            && batch.signed().largestEventBytes() <= maxEventBytes())
+                            && batch.signed().largestEventBytes() <= maxEventBytes()
+                            && (!checksEach || context.isSigned.test(batch.signed().message())))
         ? batches.stream().map(KeptBatch::signed).toList()
         : null;
   }

@@ -59,6 +59,9 @@ public final class OrderedTopics {
   /** The topics with records that have been neither synced nor flushed. */
   private final Set<String> written = new LinkedHashSet<>();
 
+  /** The topics that have changed since {@link #syncAll}. The retention clock does not count. */
+  private final Set<String> unsynced = new LinkedHashSet<>();
+
   /** The topics with records for which there is no space. */
   private final Set<String> full = new LinkedHashSet<>();
 
@@ -136,6 +139,7 @@ public final class OrderedTopics {
     keepers.remove(topic);
     activeUntilMs.remove(topic);
     written.remove(topic);
+    unsynced.remove(topic);
     full.remove(topic);
     changes.remove(topic);
     out.emit(new KeeperHost.Event(topic, new KeeperEvent.Changed()));
@@ -202,6 +206,7 @@ public final class OrderedTopics {
                     && !full.contains(active.getKey())
                     && (halt != null || !keeperOf(active.getKey()).replicator.isBusy()));
     written.addAll(full);
+    unsynced.addAll(full);
     full.removeIf(topic -> keeperOf(topic).records.unwrittenBytes() == 0);
   }
 
@@ -247,6 +252,7 @@ public final class OrderedTopics {
             == Objects.requireNonNull(LogStream.of(record.stream())).topicId()) {
       activeUntilMs.put(topic, nowMs + ACTIVE_MS);
       written.add(topic);
+      unsynced.add(topic);
       run(
           topic,
           keeper -> {
@@ -292,8 +298,9 @@ public final class OrderedTopics {
   /** Makes all records and the ends of all streams durable. */
   public void syncAll() {
     syncWritten();
-    keepers.values().forEach(keeper -> keeper.streams.save());
-    unordered.store.sync(keepers.keySet());
+    unsynced.forEach(topic -> keeperOf(topic).streams.save());
+    unordered.store.sync(unsynced);
+    unsynced.clear();
   }
 
   /** Returns the number of topics of which it has yet to copy something that another keeper has. */
@@ -345,6 +352,7 @@ public final class OrderedTopics {
       KeeperHost.tag(topic, effects, out, false);
       if (keeper.context.changes.latest() != before) {
         changes.touch(topic);
+        unsynced.add(topic);
       }
     }
   }

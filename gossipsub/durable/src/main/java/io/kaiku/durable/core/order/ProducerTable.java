@@ -54,6 +54,11 @@ final class ProducerTable {
     return rows.containsKey(stream);
   }
 
+  boolean releasesBatch(StreamId stream, long stable) {
+    Row row = rows.get(stream);
+    return row != null && !row.open.isEmpty() && row.open.getFirst().receipt.first() <= stable;
+  }
+
   /** Decides on a batch whose stream is known to be stored up to {@code stable}. */
   Ruling rule(Batch batch, long stable, long timeMs) {
     Row row = rows.get(batch.stream());

@@ -75,6 +75,19 @@ public final class TopicTables {
     return quotas.eventsOf(author, horizonMs);
   }
 
+  /** Returns the number of batches that it remembers of its publishers. */
+  public int producers() {
+    return producers.size();
+  }
+
+  /**
+   * Returns whether the next batch of a stream that is stored up to {@code stable} replaces one of
+   * those.
+   */
+  public boolean releasesBatch(StreamId stream, long stable) {
+    return producers.releasesBatch(stream, stable);
+  }
+
   /** Returns the authors whose events are counted. */
   public Set<PeerId> authors() {
     return quotas.authors();
