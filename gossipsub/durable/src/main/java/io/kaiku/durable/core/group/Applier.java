@@ -174,10 +174,10 @@ final class Applier implements Sequencer.Output {
     String clash = context.catalogue.clashWith(sequencer);
     if (clash != null) {
       context.stop(
-          "its group has created the topic "
+          "its group has the ordered topic "
               + clash
-              + ", under whose name its store has events that are ordered by publisher; back them"
-              + " up, and remove that topic from the stopped store");
+              + ", under whose name its store has other events that are ordered by publisher; back"
+              + " them up, and remove that topic from the stopped store");
       return;
     }
     try {

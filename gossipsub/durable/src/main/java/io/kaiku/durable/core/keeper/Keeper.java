@@ -328,6 +328,11 @@ public final class Keeper
       case PagePart part -> replicator.onPart(from, part);
       case Refused response when context.group != null ->
           replicator.onDeclined(from, response.request());
+      // The other keeper may no longer list this one, because it has converted the topic.
+      case Refused response
+          when response.refusal() == Refusal.DENIED && context.manifest.isKeeper(from) ->
+          context.out.send(from, new Describe(0, context.nowMs, version));
+      case Description response -> sealIfOrdered(from, response.manifest());
       case Inspect request -> inspect(from, request);
       case Intervene request -> afterSync.add(Map.entry(from, subscriptions.onIntervene(request)));
       case Locate request -> afterSync.add(Map.entry(from, locate(from, request)));
@@ -477,6 +482,7 @@ public final class Keeper
         && (changes.manifest() == null ? 0 : changes.manifest().topicId())
             != context.manifest.topicId()) {
       replicator.onDeclined(from, page.request());
+      sealIfOrdered(from, changes.manifest());
     } else if (changes != null
         && replicator.onPage(from, page, changes)
         && context.manifest.isKeeper(from)) {
@@ -487,6 +493,25 @@ public final class Keeper
       expiry.onReplica(from, changes.proposalMs(), page.changes().horizonMs());
       changes.definitions().forEach(subscriptions::define);
       changes.progress().forEach(subscriptions::merge);
+    }
+  }
+
+  /**
+   * Keepers that have lost their stores after a conversion must not acknowledge beside the ordered
+   * topic.
+   */
+  private void sealIfOrdered(PeerId keeper, @Nullable Manifest other) {
+    if (context.group == null
+        && !context.isSealed
+        && other != null
+        && other.isOrdered()
+        && context.manifest.isKeeper(keeper)) {
+      context.isSealed = true;
+      context.out.emit(
+          new KeeperEvent.Warning(
+              "it takes no events until it is in a group with the keeper "
+                  + keeper
+                  + ", which has the topic as an ordered one"));
     }
   }
 

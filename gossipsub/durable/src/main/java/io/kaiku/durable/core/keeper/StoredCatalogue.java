@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.order.Sequencer;
+import io.kaiku.durable.core.order.StreamEnd;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
@@ -88,8 +89,33 @@ public final class StoredCatalogue {
           && !store.topic(name).streams().isEmpty()) {
         return name;
       }
+      if (entry != null
+          && entry.origin() == TopicEntry.Origin.CONVERTED
+          && entry.names().stream()
+              .anyMatch(topic -> hasUnadoptedEvents(topic, entry, sequencer))) {
+        return name;
+      }
     }
     return null;
+  }
+
+  /**
+   * Returns whether this keeper has stable, unexpired events beyond the ends at which a topic was
+   * converted.
+   */
+  private boolean hasUnadoptedEvents(String topic, TopicEntry entry, Sequencer sequencer) {
+    Keeper keeper = unordered.keepers.get(topic);
+    long horizonMs = sequencer.timeMs() - entry.spec().retention().maxAgeMs();
+    return keeper != null
+        && keeper.streams.all().stream()
+            .anyMatch(
+                stream -> {
+                  StreamEnd end =
+                      Objects.requireNonNull(sequencer.tablesOf(topic)).endOf(stream.id);
+                  return stream.lastMs >= horizonMs
+                      && Math.min(stream.stable, stream.synced.highest())
+                          > (end == null ? 0 : end.last());
+                });
   }
 
   /**
