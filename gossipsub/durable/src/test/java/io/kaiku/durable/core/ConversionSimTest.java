@@ -14,6 +14,7 @@ import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.Loss;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -126,6 +127,37 @@ class ConversionSimTest {
 
     assertThat(publisher.receipts).extracting(Receipt::offset).containsExactly(0L, 0L);
     world.assertComplete(world.keeper(0));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void wipedKeepersWithTheOldSettingsLoseNothingUnnoticed(boolean reachSurvivor) {
+    var world = start(1, 3);
+    world.operator().perform(CONVERT);
+    SimKeeper survivor = world.run(1_000).keeper(0);
+    assertThat(survivor.warnings()).anyMatch(text -> text.contains("order = topic"));
+    List<SimKeeper> wiped = world.followers();
+    wiped.forEach(SimKeeper::wipe);
+    survivor.force();
+    survivor.start();
+    survivor.mutedTo = peer -> !reachSurvivor;
+    world.run(5_000);
+    wiped.forEach(SimKeeper::start);
+    SimPublisher publisher = world.run(500).addPublisher(it -> it.mutedTo = survivor.id::equals);
+    publisher.publish(1);
+    world.run(1_000);
+    assertThat(publisher.stored).isEqualTo(reachSurvivor ? 0 : 1);
+
+    survivor.mutedTo = peer -> false;
+    world.operator().send(survivor, CatalogueRequest.found(SimOperator.planOf(world.keepers, "")));
+    if (reachSurvivor) {
+      publisher.store(1);
+      world.assertComplete(survivor);
+    } else {
+      world.runUntil(
+          "a keeper reports its events",
+          () -> wiped.getFirst().machine().problem().orElse("").contains("back them up"));
+    }
   }
 
   @Test

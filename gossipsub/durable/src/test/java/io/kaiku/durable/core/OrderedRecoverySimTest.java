@@ -131,13 +131,42 @@ class OrderedRecoverySimTest {
     keeper.start();
     publisher.store(5);
     world.run(1_000);
+    long version = keeper.status().version();
+    // Only a publisher that continues its stream can tell what is missing.
+    publisher.publish(1);
+    world.run(0);
     keeper.restore(backup);
     keeper.start();
-    publisher.store(3);
+    publisher.store(2);
 
     assertThat(world.settle()).matches(Verdict::isAtLeastOnce);
     assertThat(keeper.losses()).singleElement().asString().contains("5 acknowledged events");
+    assertThat(keeper.status().version()).isGreaterThan(version);
     assertThat(world.verdictOfReplay()).isEqualTo(new Verdict(10, 5, 0, 0, 0, 0));
+  }
+
+  @Test
+  void aMemberThatIsRestoredFromItsTimeAloneServesNobody() {
+    var world = DurableWorld.ordered(1, 1);
+    SimKeeper founder = world.keeper(0);
+    SimPublisher publisher = world.addPublisher();
+    publisher.store(2);
+    SimDisk backup = founder.disk.copy();
+    world.operator().found(List.of(founder, world.addKeeper("us"), world.addKeeper("ap")));
+    founder.restore(backup);
+    founder.start();
+    world.run(6_000);
+    publisher.store(2);
+    founder.stop();
+    founder.start();
+    world.run(1_000);
+    publisher.store(2);
+
+    assertThat(founder.machine().problem())
+        .get()
+        .asString()
+        .contains("start it with an empty store");
+    world.assertComplete(world.keeper(1));
   }
 
   @Test

@@ -1,6 +1,8 @@
 package io.kaiku.durable.core.group;
 
 import io.kaiku.durable.core.order.LogCommand;
+import io.kaiku.kernel.id.PeerId;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,9 +12,10 @@ import java.util.Map;
  * entry for that, because a deposed leader cannot, whereas it may still answer a read of the log.
  */
 final class Barriers {
-  /** Further tasks are dropped. Their clients repeat their requests. */
+  /** Further tasks of clients are dropped. They repeat their requests. */
   private static final int MAX_WAITING = 4_096;
 
+  private static final int MAX_WAITING_PER_PEER = 512;
   private static final long RETRY_MS = 1_000;
 
   private final GroupContext context;
@@ -22,6 +25,7 @@ final class Barriers {
   private final Map<Object, Runnable> current = new LinkedHashMap<>();
 
   private final Map<Object, Runnable> next = new LinkedHashMap<>();
+  private final Map<PeerId, Integer> nextByClient = new HashMap<>();
   private long token;
   private long retryMs;
 
@@ -32,9 +36,21 @@ final class Barriers {
 
   /** Runs a task after the next barrier, unless one with an equal key is waiting. */
   void await(Object key, Runnable task) {
-    if (context.leader != null && next.size() < MAX_WAITING && !current.containsKey(key)) {
+    if (context.leader != null && !current.containsKey(key)) {
       next.put(key, task);
     }
+  }
+
+  /** Does the same for a client, if there is room. */
+  void awaitFor(PeerId client, Object key, Runnable task) {
+    if (context.leader != null && hasRoomFor(client) && !isAwaited(key)) {
+      nextByClient.merge(client, 1, Integer::sum);
+      next.put(key, task);
+    }
+  }
+
+  boolean hasRoomFor(PeerId client) {
+    return next.size() < MAX_WAITING && nextByClient.getOrDefault(client, 0) < MAX_WAITING_PER_PEER;
   }
 
   boolean isAwaited(Object key) {
@@ -43,7 +59,7 @@ final class Barriers {
 
   /** Proposes a command, unless one with an equal key is on its way. */
   void proposeOnce(Object key, LogCommand command) {
-    if (!isAwaited(key) && next.size() < MAX_WAITING) {
+    if (!isAwaited(key)) {
       proposer.add(command);
       await(key, () -> {});
     }
@@ -68,6 +84,7 @@ final class Barriers {
       token = context.random.nextLong() | 1;
       current.putAll(next);
       next.clear();
+      nextByClient.clear();
     }
     if (token != 0 && context.leads() && (isNew || context.nowMs >= retryMs)) {
       retryMs = context.nowMs + RETRY_MS;

@@ -38,12 +38,16 @@ final class CatalogueServer {
    */
   private static final int MAX_OPEN_CHANGES = 4;
 
+  /** Lists are large, and one step sends all that wait. Further clients repeat their requests. */
+  private static final int MAX_OPEN_LISTS = 16;
+
   private final GroupContext context;
   private final Proposer proposer;
   private final Barriers barriers;
   private final CatalogueRules rules;
   private final Reconfiguration reconfiguration;
   private final Set<Caller> changing = new HashSet<>();
+  private final Set<Caller> listing = new HashSet<>();
 
   private record Caller(PeerId peer, @Nullable PeerId via, long client, long request) {}
 
@@ -66,6 +70,8 @@ final class CatalogueServer {
     Sequencer sequencer = context.leading();
     if (request.kind() == CatalogueRequest.Kind.STATUS) {
       reply(caller, new CatalogueReply(CatalogueReply.Outcome.DONE, "", List.of(), status()));
+    } else if (context.isInDoubt()) {
+      reply(caller, unavailable());
     } else if (request.kind() == CatalogueRequest.Kind.FOUND) {
       reply(
           caller,
@@ -86,14 +92,21 @@ final class CatalogueServer {
   }
 
   private void lead(Caller caller, Manage message, Sequencer sequencer) {
-    if (barriers.isAwaited(caller)) {
+    if (barriers.isAwaited(caller) || !barriers.hasRoomFor(caller.peer)) {
       return;
     }
     CatalogueRequest request = message.body();
+    if (request.kind() == CatalogueRequest.Kind.LIST) {
+      listing.removeIf(other -> !barriers.isAwaited(other));
+      if (listing.size() >= MAX_OPEN_LISTS) {
+        return;
+      }
+      listing.add(caller);
+    }
     LogCommand command = decide(caller.peer, request, sequencer).command();
     changing.removeIf(other -> !barriers.isAwaited(other));
     if (command != null && changing.size() >= MAX_OPEN_CHANGES) {
-      barriers.await(caller, () -> onManage(caller.peer, caller.via, message));
+      barriers.awaitFor(caller.peer, caller, () -> onManage(caller.peer, caller.via, message));
       return;
     }
     if (command != null && proposer.hasRoom()) {
@@ -107,7 +120,7 @@ final class CatalogueServer {
                   + " requests: "
                   + request.kind().name().toLowerCase(Locale.ROOT)));
     }
-    barriers.await(caller, () -> conclude(caller, request));
+    barriers.awaitFor(caller.peer, caller, () -> conclude(caller, request));
   }
 
   private CatalogueRules.Decision decide(
@@ -248,6 +261,18 @@ final class CatalogueServer {
    * because the leaders' settings can differ.
    */
   void applySettings() {
+    context
+        .config
+        .configured()
+        .forEach(
+            (name, configured) -> {
+              if (!configured.isOrdered() && context.topics.has(name)) {
+                context.warn(
+                    name,
+                    "it is an ordered topic, but a keeper with these settings and an empty store"
+                        + " would order it by publisher; set kaiku.durable.topic.order = topic");
+              }
+            });
     Sequencer sequencer = context.leading();
     if (sequencer == null) {
       return;

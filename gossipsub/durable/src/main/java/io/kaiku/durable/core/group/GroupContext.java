@@ -74,6 +74,14 @@ final class GroupContext implements GroupView {
   /** Why it has stopped serving its ordered topics, or null. */
   @Nullable String stop;
 
+  /**
+   * Until when a lone keeper serves no ordered topic, because it may be an old copy of a member.
+   */
+  long doubtUntilMs = Long.MIN_VALUE;
+
+  /** The leader that counts this lone keeper as a member, or null. */
+  @Nullable PeerId claimant;
+
   boolean isRemoved;
   long nowMs;
   long clockMs;
@@ -157,6 +165,10 @@ final class GroupContext implements GroupView {
     return !membership.isMember() && sequencer != null;
   }
 
+  boolean isInDoubt() {
+    return nowMs < doubtUntilMs;
+  }
+
   boolean leads() {
     return leader != null && leader.peer().equals(self);
   }
@@ -211,6 +223,14 @@ final class GroupContext implements GroupView {
   String problem() {
     if (stop != null) {
       return stop;
+    }
+    if (isInDoubt()) {
+      return claimant == null
+          ? "its store has been restored, and it checks that no group counts it as a member"
+          : "its store is that of a lone keeper, but the group of "
+              + claimant
+              + " counts it as a member; start it with an empty store, or remove it from that"
+              + " group";
     }
     if (isRemoved) {
       return "it has been removed from its group";

@@ -62,6 +62,9 @@ public final class KeeperPeer
   /** How long the group may wait for something before the operator is warned. */
   private static final long PATIENCE_MS = 30_000;
 
+  /** How long a restored lone keeper waits for a group that it has joined since its backup. */
+  private static final long CLAIM_WAIT_MS = 5_000;
+
   private final GroupContext context;
   private final Proposer proposer;
   private final Barriers barriers;
@@ -125,6 +128,9 @@ public final class KeeperPeer
   }
 
   private void startAlone() {
+    if (context.membership.isReplaced && !context.config.others().isEmpty()) {
+      context.doubtUntilMs = context.nowMs + CLAIM_WAIT_MS;
+    }
     context.leader = new Leadership(context.self, 0);
     applier.install(TableRecovery.recover(context));
     proposer.onLeaderChanged();
@@ -214,6 +220,9 @@ public final class KeeperPeer
 
   private void onMessage(String topic, PeerId from, DurableMessage message) {
     boolean isOrdered = context.topics.has(topic);
+    if (isOrdered && context.isInDoubt()) {
+      return; // Even a refusal would carry a manifest, which clients would follow.
+    }
     switch (message) {
       case Forwarded(PeerId client, DurableMessage inner) -> {
         if (context.isFellow(from)) {
@@ -224,7 +233,8 @@ public final class KeeperPeer
       case Manage request -> server.onManage(from, null, request);
       case Append request when isOrdered -> admission.onAppend(topic, from, null, request);
       case Locate request when isOrdered && request.start().needsEnd() && context.log != null ->
-          barriers.await(List.of(topic, from, request), () -> deliver(topic, from, request));
+          barriers.awaitFor(
+              from, List.of(topic, from, request), () -> deliver(topic, from, request));
       default -> {
         deliver(topic, from, message);
         return;
@@ -484,7 +494,7 @@ public final class KeeperPeer
   /** Leaves the log, and saves what makes the next start quick. It does not close the store. */
   public void close() {
     try {
-      if (context.stop == null && context.isLone()) {
+      if (context.stop == null && context.isLone() && !context.isInDoubt()) {
         Founding.stopAlone(context);
       } else if (context.stop == null) {
         context.topics.syncAll();

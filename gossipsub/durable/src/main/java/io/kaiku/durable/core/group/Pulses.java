@@ -59,7 +59,10 @@ final class Pulses {
     diverged.keySet().retainAll(context.contacts.keySet());
     Roster roster = context.roster();
     Set<PeerId> others =
-        new TreeSet<>(roster == null ? context.config.others() : roster.members().keySet());
+        new TreeSet<>(
+            roster == null || context.isInDoubt()
+                ? context.config.others()
+                : roster.members().keySet());
     if (roster != null) {
       others.addAll(roster.plan().keepers().keySet());
     }
@@ -156,15 +159,6 @@ final class Pulses {
     } else if (!isAnswer && isSameGroup && context.leading() != null && !context.isFellow(from)) {
       dismiss(from, Pulse.Verdict.REMOVED);
     }
-    if (context.isLone()
-        && pulse.verdict() == Pulse.Verdict.WANTED
-        && !pulse.group().equals(membership.formerGroup)) {
-      context.warn(
-          Envelope.GROUP,
-          "it runs alone, but another peer claims it for a keeper group; if it belongs to one, list"
-              + " that group's keepers in kaiku.durable.topic.keepers, and start it with an empty"
-              + " store");
-    }
     if (!pulse.status().peer().equals(from)
         || !(context.isFellow(from) || context.config.others().contains(from))) {
       return;
@@ -179,6 +173,10 @@ final class Pulses {
       onVerdict(from, pulse);
       serve(from, pulse);
     } else if (pulse.verdict() == Pulse.Verdict.WANTED
+        && context.isLone()
+        && !pulse.group().equals(membership.formerGroup)) {
+      onClaimed(from);
+    } else if (pulse.verdict() == Pulse.Verdict.WANTED
         && pulse.group().size() == GroupLog.ID_BYTES
         && mayJoin()) {
       membership.group = pulse.group();
@@ -186,6 +184,17 @@ final class Pulses {
       context.openLog();
       context.emit(Envelope.GROUP, new KeeperEvent.Notice("it joins the keeper group of " + from));
       dueMs = context.nowMs;
+    }
+  }
+
+  /** The doubt outlasts an election in that group, and the next start begins with it. */
+  private void onClaimed(PeerId leader) {
+    context.claimant = leader;
+    context.doubtUntilMs = context.nowMs + FORGET_MS;
+    context.warn(Envelope.GROUP, context.problem());
+    if (!context.membership.isReplaced) {
+      context.membership.isReplaced = true;
+      context.system.save();
     }
   }
 

@@ -118,6 +118,7 @@ public final class StoppedKeeper {
     membership.isReplaced = true;
     // The clock puts this recovery above an earlier one from the same backup.
     membership.revision = Math.max(membership.revision + REVISION_STEP, clockMs);
+    membership.roster = roster.withVersion(membership.revision);
     context.system.saveTwice();
     Sequencer sequencer = TableRecovery.recover(context);
     SortedMap<String, Long> offsets = new TreeMap<>();

@@ -62,6 +62,14 @@ final class TableRecovery {
     Membership membership = context.membership;
     GroupPlan alone = GroupPlan.of(context.config.self(), context.config.dataCentre());
     Roster roster = membership.roster;
+    if (membership.isReplaced
+        && !membership.isFounding
+        && roster != null
+        && roster.version() < membership.revision) {
+      // Clients follow the highest version, and may have seen later ones than a copy has.
+      membership.revision = Math.max(membership.revision, context.clockMs);
+      roster = null;
+    }
     if (roster == null
         || !(membership.isFounding || (roster.plan().equals(alone) && roster.isSettled()))) {
       roster = new Roster(membership.revision + 1, alone.keepers(), alone, true);
@@ -162,8 +170,11 @@ final class TableRecovery {
 
   private void replay(StreamId stream, long after, long last) {
     long done = after;
-    for (Ranges rest;
-        !(rest = store.held(stream).intersect(Ranges.of(done + 1, last))).isEmpty(); ) {
+    while (true) {
+      Ranges rest = store.held(stream).intersect(Ranges.of(done + 1, last));
+      if (rest.isEmpty()) {
+        return;
+      }
       KeptBatch record = KeptBatch.read(store, stream, rest.first(0));
       if (record != null) {
         sequencer.replay(record);
