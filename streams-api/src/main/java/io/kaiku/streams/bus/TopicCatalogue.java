@@ -71,9 +71,7 @@ public final class TopicCatalogue {
     return call(
             "declaring the topic " + name,
             name,
-            () ->
-                declarations.submit(
-                    () -> client.declare(name, definition.applyTo(client.defaults(name)))))
+            () -> declarations.submit(() -> client.declare(name, definition::applyTo)))
         .thenApply(
             entry -> {
               entry.ifPresentOrElse(

@@ -32,8 +32,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A definition states only the properties that have been set, and its accessors return the
  * defaults of the others. A new topic takes those others from the settings {@code kaiku.durable} of
- * the peer that declares it. A definition from the keepers states all properties. Invalid arguments
- * cause a {@link KaikuException.Misconfigured}.
+ * its keepers, and its access lists from the peer that declares it. A definition from the keepers
+ * states all properties. Invalid arguments cause a {@link KaikuException.Misconfigured}.
  */
 public final class TopicDefinition {
   private static final Duration MIN_AGE = Duration.ofMillis(TopicSpec.MIN_AGE_MS);

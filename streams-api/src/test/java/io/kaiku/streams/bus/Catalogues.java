@@ -7,6 +7,7 @@ import io.kaiku.streams.internal.access.PeerAccess;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /** Drives the catalogues of keepers below the public API. */
@@ -25,7 +26,7 @@ final class Catalogues {
   }
 
   static CompletionStage<Optional<TopicEntry>> declare(EventBus bus, String name) {
-    return catalogueOf(bus).declare(name, catalogueOf(bus).defaults(name));
+    return catalogueOf(bus).declare(name, UnaryOperator.identity());
   }
 
   static String idsOf(EventBus... buses) {

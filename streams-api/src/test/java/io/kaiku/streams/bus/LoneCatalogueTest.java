@@ -115,10 +115,38 @@ class LoneCatalogueTest {
     }
     EventBus unrestricted = BUSES.start("eu", closed, shop);
     assertThat(Poll.done(declare(shop, "b"))).isPresent();
+    var closedToAll = new Manifest.Access(null, List.of(), null);
+    Poll.done(catalogueOf(shop).declare("secret", spec -> spec.withAccess(closedToAll)));
+    assertDenied(catalogueOf(shop).delete("secret"));
+    assertDenied(catalogueOf(shop).change("secret", spec -> spec.withAccess(Manifest.Access.OPEN)));
+    assertThat(Poll.done(catalogueOf(shop).delete("b"))).isTrue();
     Poll.done(unrestricted.stop());
 
     BUSES.start("eu", closed + "durable.topics.a.readers = []", shop);
     assertDenied(catalogueOf(shop).delete("a"));
+  }
+
+  @Test
+  void aNewTopicHasTheDefaultsOfItsKeeper() {
+    EventBus keeper = BUSES.start("eu", keeperIn(directory) + "durable.topic.max-age = 365d");
+    EventBus shop = BUSES.start("eu", "", keeper);
+
+    assertThat(Poll.done(declare(shop, "orders")).orElseThrow().spec().retention().maxAgeMs())
+        .isEqualTo(Duration.ofDays(365).toMillis());
+  }
+
+  @Test
+  void aTopicIsNotCreatedAgainWhileItsKeeperIsAway() {
+    EventBus catalogue = BUSES.start("eu", keeperIn(directory.resolve("a")));
+    EventBus keeper = BUSES.start("eu", Orders.keptIn(directory.resolve("b")), catalogue);
+    Orders.publish(catalogue, 1, 1);
+    Poll.done(keeper.stop());
+    EventBus shop = BUSES.start("eu", "durable.topic.keepers = " + idsOf(catalogue), catalogue);
+
+    assertThat(declare(shop, "orders"))
+        .failsWithin(Duration.ofMinutes(1))
+        .withThrowableThat()
+        .withMessageContaining("belongs to the keeper " + keeper.id());
   }
 
   @Test

@@ -103,9 +103,9 @@ public final class DirectoryModule
     }
   }
 
-  /** Sets the observer of each new or changed offer of a remote peer. It runs in the actor. */
-  public void observeOffers(Consumer<Offer> observer) {
-    this.observer = observer;
+  /** Adds an observer of each new or changed offer of a remote peer. It runs in the actor. */
+  public synchronized void observeOffers(Consumer<Offer> observer) {
+    this.observer = this.observer.andThen(observer);
   }
 
   /**

@@ -36,7 +36,7 @@ public final class CatalogueClient {
   }
 
   /** Returns what this peer's settings and access lists say about a topic. */
-  public TopicSpec defaults(String topic) {
+  private TopicSpec ownDefaults(String topic) {
     return settings
         .of(topic)
         .specOf(topic, module.lists().liveListsOf(topic))
@@ -53,10 +53,20 @@ public final class CatalogueClient {
     return new TreeMap<>(settings.defaults.keepers());
   }
 
-  /** Creates a topic unless it exists. The result is empty if it is ordered by publisher. */
-  public CompletableFuture<Optional<TopicEntry>> declare(String name, TopicSpec spec) {
+  /**
+   * Creates a topic unless it exists. The result is empty if it is ordered by publisher.
+   *
+   * @param definition is applied to the defaults of the keepers, with the access lists of this peer
+   */
+  public CompletableFuture<Optional<TopicEntry>> declare(
+      String name, UnaryOperator<TopicSpec> definition) {
+    TopicSpec own = ownDefaults(name);
     return run(
-        name, CatalogueOperations.declare(withQuota(name, spec)), entry -> module.known.add(name));
+        name,
+        CatalogueOperations.declare(
+            defaults ->
+                withQuota(name, definition.apply(defaults.orElse(own).withAccess(own.access())))),
+        entry -> module.known.add(name));
   }
 
   /** Finds a topic. The result is empty if it is ordered by publisher. */

@@ -109,10 +109,12 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   record ChildEnded(ChildActor<?, ?, ?, ?> child, Runnable respawn) implements Command {}
 
   /** The services that other peers announce. */
-  @FunctionalInterface
   public interface Announcements {
     /** Returns the peers that announce a service, with their addresses. It must not block. */
     Map<PeerId, List<Multiaddr>> providersOf(String service);
+
+    /** Returns a peer that announces the service of a topic, or has recently done so, or null. */
+    @Nullable PeerId lastProviderOf(String service);
   }
 
   /** Creates the module of a peer. */
@@ -266,7 +268,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
           path);
     }
     try {
-      keeper = new KeeperActor(setup, new Managers(settings, lists, node), mirror, finder);
+      keeper = new KeeperActor(setup, new Managers(settings, lists, mirror, node), mirror, finder);
     } catch (StoreException e) {
       throw new UnusableFileException(
           "kaiku.durable", "this peer cannot keep its topics", String.valueOf(e.getMessage()), e);

@@ -5,14 +5,13 @@ import io.kaiku.durable.core.group.KeeperPeer;
 import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.keeper.KeeperHost;
-import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Forwarded;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupPlan;
 import io.kaiku.durable.core.rpc.GroupStatus;
-import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -87,6 +86,7 @@ final class KeeperActor
     this.catalogue =
         setup.catalogue(
             this::isManager,
+            finder,
             this::context,
             () -> actor().execute(() -> command(KeeperPeer.Command.WAKE)));
     this.managers = managers;
@@ -136,8 +136,8 @@ final class KeeperActor
     return Objects.requireNonNull(context);
   }
 
-  private boolean isManager(PeerId peer) {
-    return managers.includes(peer, keeper.groupStatus().roster(), context());
+  private boolean isManager(PeerId peer, CatalogueRequest request) {
+    return managers.includes(peer, request, keeper.groupStatus().roster(), context());
   }
 
   /** Starts a new keeper if the store has been reopened. */
@@ -254,8 +254,6 @@ final class KeeperActor
     rollbacks.forget(topic);
     if (!keeper.keeps(topic)) {
       metrics.onDeleted(topic);
-    } else if (!keeper.manifest(topic).access().equals(Manifest.Access.OPEN)) {
-      managers.onRestrictedTopic(DeadLetterRecord.originOf(topic));
     }
   }
 

@@ -157,6 +157,10 @@ final class KeeperFinder {
     return settings.of(topic).lists(peer) || announcersOf(topic).containsKey(peer);
   }
 
+  @Nullable PeerId lastAnnouncerOf(String topic) {
+    return announcements.lastProviderOf(DurableModule.serviceOf(topic));
+  }
+
   private Map<PeerId, List<Multiaddr>> announcersOf(String topic) {
     return announcements.providersOf(DurableModule.serviceOf(topic));
   }

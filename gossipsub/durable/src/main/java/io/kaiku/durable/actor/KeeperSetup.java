@@ -1,10 +1,14 @@
 package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.group.CatalogueConfig;
+import io.kaiku.durable.core.group.CataloguePolicy;
 import io.kaiku.durable.core.group.GroupLog;
 import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.ProtocolContext;
@@ -12,9 +16,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.Predicate;
+import java.util.function.BiPredicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Derives the configuration of a keeper from the settings of its peer. */
 final class KeeperSetup {
@@ -62,7 +67,10 @@ final class KeeperSetup {
    * @param wakeUp see {@link GroupLogProvider#factory}
    */
   CatalogueConfig catalogue(
-      Predicate<PeerId> isManager, Supplier<ProtocolContext> context, Runnable wakeUp) {
+      BiPredicate<PeerId, CatalogueRequest> managers,
+      KeeperFinder finder,
+      Supplier<ProtocolContext> context,
+      Runnable wakeUp) {
     SortedMap<String, CatalogueConfig.Configured> configured = new TreeMap<>();
     for (String topic : kept) {
       ManifestSettings manifest = settings.of(topic);
@@ -85,12 +93,36 @@ final class KeeperSetup {
         settings.fellowsOf(self),
         configured,
         settings.catalogue.prefixes(),
-        isManager,
+        new Policy(managers, finder, settings),
         this::orderedTopic,
         nowMs -> System.currentTimeMillis(),
         canJoinGroup() ? logs : null,
         whyNoGroup(),
         CatalogueConfig.Limits.DEFAULT);
+  }
+
+  private record Policy(
+      BiPredicate<PeerId, CatalogueRequest> managers, KeeperFinder finder, DurableSettings settings)
+      implements CataloguePolicy {
+    @Override
+    public boolean mayManage(PeerId peer, CatalogueRequest request) {
+      return managers.test(peer, request);
+    }
+
+    @Override
+    public @Nullable PeerId keeperOf(String topic) {
+      return finder.lastAnnouncerOf(topic);
+    }
+
+    /** The keeper's access lists apply anyway. */
+    @Override
+    public TopicSpec defaultsOf(String topic) {
+      return settings
+          .of(topic)
+          .specOf(topic, TopicAccess.OPEN)
+          .withAccess(Manifest.Access.OPEN)
+          .withSettingsVersion(0);
+    }
   }
 
   private Keeper.Config orderedTopic(String topic, Manifest manifest) {

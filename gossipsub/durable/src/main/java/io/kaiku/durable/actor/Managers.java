@@ -1,5 +1,7 @@
 package io.kaiku.durable.actor;
 
+import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
@@ -8,6 +10,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.swarm.Swarm;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,9 +25,10 @@ final class Managers {
   private final DurableSettings settings;
   private final TopicLists lists;
   private final PeerConfig node;
-  private boolean hasWarned;
+  private final CatalogueMirror mirror;
 
-  Managers(DurableSettings settings, TopicLists lists, PeerConfig node) {
+  Managers(DurableSettings settings, TopicLists lists, CatalogueMirror mirror, PeerConfig node) {
+    this.mirror = mirror;
     this.settings = settings;
     this.lists = lists;
     this.node = node;
@@ -39,14 +43,32 @@ final class Managers {
     }
   }
 
-  boolean includes(PeerId peer, @Nullable Roster roster, ProtocolContext context) {
+  boolean includes(
+      PeerId peer, CatalogueRequest request, @Nullable Roster roster, ProtocolContext context) {
     return settings.catalogue.enabled()
         && (peer.equals(context.localPeer())
             || settings.defaults.keepers().containsKey(peer)
             || (roster != null && roster.names(peer))
             || settings.catalogue.managers().contains(peer)
-            || includesAll()
+            || (includesAll() && !(isAutomatic() && bypassesLists(peer, request)))
             || (isAutomatic() && isOnThisHost(peer, context.swarm())));
+  }
+
+  /**
+   * Returns whether a request concerns a topic whose lists restrict the peer. One about the group
+   * concerns all topics.
+   */
+  private boolean bypassesLists(PeerId peer, CatalogueRequest request) {
+    Stream<String> topics =
+        switch (request.kind()) {
+          case FIND, DECLARE, CHANGE, DELETE, CONVERT -> Stream.of(request.name());
+          default -> mirror.names().stream();
+        };
+    return topics
+        .flatMap(topic -> mirror.manifestOf(topic).stream())
+        .map(Manifest::access)
+        .anyMatch(
+            access -> !(access.mayPublish(peer) && access.mayRead(peer) && access.mayManage(peer)));
   }
 
   private boolean includesAll() {
@@ -87,16 +109,5 @@ final class Managers {
         && (path.ip().equals(local.ip())
             || (local.scope() == AddressScope.UNSPECIFIED
                 && path.scope() == AddressScope.LOOPBACK));
-  }
-
-  /** Warns once if the access lists of a topic in the catalogue bind no peer. */
-  void onRestrictedTopic(String topic) {
-    if (!hasWarned && isAutomatic() && includesAll()) {
-      hasWarned = true;
-      LOG.warn(
-          "the topic {} has access lists, but every peer of the network may change them; list the"
-              + " managers in kaiku.durable.catalogue.managers",
-          topic);
-    }
   }
 }

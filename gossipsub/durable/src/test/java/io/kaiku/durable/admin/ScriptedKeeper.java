@@ -98,7 +98,7 @@ public final class ScriptedKeeper implements AutoCloseable {
             new TreeMap<>(
                 Map.of(LEGACY, new CatalogueConfig.Configured(SPEC.withSettingsVersion(1), false))),
             List.of(),
-            manager -> true,
+            (manager, any) -> true,
             ScriptedKeeper::configOf,
             ms -> START_MS + ms,
             (group, founds, applied) -> new SoloLog(),

@@ -234,7 +234,7 @@ class OrderedYearSimTest {
             List.of(),
             Collections.emptySortedMap(),
             List.of(),
-            SELF::equals,
+            (peer, request) -> peer.equals(SELF),
             (topic, manifest) ->
                 new Keeper.Config(
                     topic,

@@ -123,7 +123,7 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
         manifest.keepers().keySet().stream().filter(other -> !other.equals(id)).toList(),
         configured,
         List.of(),
-        peer -> peer.equals(world.operator().id),
+        (peer, request) -> peer.equals(world.operator().id),
         this::configOf,
         this::clockMs,
         (group, founds, appliedIndex) -> log = new SimGroupLog(this, group, founds, appliedIndex),

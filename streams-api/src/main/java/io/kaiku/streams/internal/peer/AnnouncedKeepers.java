@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.Notes;
+import io.kaiku.services.core.Offer;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class AnnouncedKeepers {
   static final long MEMORY_MS = 7 * 86_400_000L;
+  private static final String KEEPER_PREFIX = "/kaiku/keeper/";
 
   private final int capacity;
   private final SequencedMap<String, Entry> entries = new LinkedHashMap<>();
@@ -38,6 +40,14 @@ final class AnnouncedKeepers {
             store.remove(service);
           }
         });
+  }
+
+  void onOffer(Offer offer) {
+    for (String service : offer.services().keySet()) {
+      if (service.startsWith(KEEPER_PREFIX)) {
+        onAnnounced(service, offer.peer());
+      }
+    }
   }
 
   synchronized void onAnnounced(String service, PeerId keeper) {

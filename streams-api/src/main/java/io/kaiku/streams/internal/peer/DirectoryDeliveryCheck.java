@@ -27,7 +27,6 @@ import org.jspecify.annotations.Nullable;
  * lost: durable topics, and topics whose subscribers all discard such messages. Thread-safe.
  */
 public final class DirectoryDeliveryCheck implements DeliveryCheck {
-  private static final String KEEPER_PREFIX = "/kaiku/keeper/";
   private static final String HINT_PREFIX = "/kaiku/ignores-plain/";
   private static final int MAX_TOPICS = 16_384;
 
@@ -49,7 +48,7 @@ public final class DirectoryDeliveryCheck implements DeliveryCheck {
     this.catalogued = durable.knownTopics();
     this.liveTopics = uplink.liveTopics();
     if (uplink.serviceEnabled()) {
-      directory.observeOffers(this::onOffer);
+      directory.observeOffers(keepers::onOffer);
     }
   }
 
@@ -133,14 +132,6 @@ public final class DirectoryDeliveryCheck implements DeliveryCheck {
     }
     PeerId keeper = keepers.onMissing(service, System.nanoTime() / 1_000_000);
     return keeper == null ? null : "kept until recently by " + keeper;
-  }
-
-  private void onOffer(Offer offer) {
-    for (String service : offer.services().keySet()) {
-      if (service.startsWith(KEEPER_PREFIX)) {
-        keepers.onAnnounced(service, offer.peer());
-      }
-    }
   }
 
   private static String hintOf(String topic) {

@@ -8,7 +8,6 @@ import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.TopicAccess;
-import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerHandle;
@@ -18,8 +17,6 @@ import io.kaiku.services.actor.OfferIndex;
 import io.kaiku.streams.internal.StreamsConfig;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.topic.TopicManager;
-import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -60,14 +57,7 @@ public final class DurableRuntime {
         new DurableSettings(kaiku.getConfig("durable"), node.dataFolder()),
         self,
         directory.dataCentre(),
-        service -> {
-          Map<PeerId, List<Multiaddr>> providers = new LinkedHashMap<>();
-          directory
-              .index()
-              .providersOf(service)
-              .forEach(offer -> providers.put(offer.peer(), offer.addresses()));
-          return providers;
-        });
+        new DirectoryAnnouncements(directory, kaiku.getBoolean("durable.catalogue.enabled")));
   }
 
   /**

@@ -19,6 +19,7 @@ import io.kaiku.streams.internal.access.PeerAccess;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
+import java.util.function.UnaryOperator;
 import org.eclipse.jetty.server.Handler;
 
 /** An event bus with durable topics, which it may also keep. */
@@ -55,7 +56,7 @@ final class KaikuLog implements LogClient {
   void declare() {
     for (String name : topicSet.names()) {
       CommandFutures.await(
-          catalogue().declare(name, catalogue().defaults(name)),
+          catalogue().declare(name, UnaryOperator.identity()),
           "creating " + name,
           CATALOGUE_TIMEOUT_S);
     }

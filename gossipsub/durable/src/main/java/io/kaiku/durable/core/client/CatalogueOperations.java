@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
@@ -28,8 +29,13 @@ public final class CatalogueOperations {
 
   private CatalogueOperations() {}
 
-  /** Creates the topic unless it exists. The result is empty if it is ordered by publisher. */
-  public static Operation<Optional<TopicEntry>> declare(TopicSpec spec) {
+  /**
+   * Creates the topic unless it exists. The result is empty if it is ordered by publisher.
+   *
+   * @param spec returns its properties for the defaults of its keepers
+   */
+  public static Operation<Optional<TopicEntry>> declare(
+      Function<Optional<TopicSpec>, TopicSpec> spec) {
     return session ->
         locate(
             session,
@@ -37,7 +43,9 @@ public final class CatalogueOperations {
             () -> create(session, spec));
   }
 
-  private static void create(CatalogueSession<Optional<TopicEntry>> session, TopicSpec spec) {
+  private static void create(
+      CatalogueSession<Optional<TopicEntry>> session,
+      Function<Optional<TopicSpec>, TopicSpec> spec) {
     List<GroupStatus> groups = candidates(session);
     if (groups.isEmpty()) {
       session.fail(
@@ -58,9 +66,10 @@ public final class CatalogueOperations {
               + session.topic
               + "; give each its own kaiku.durable.catalogue.prefixes, or make them one group");
     } else {
+      PeerId member = GroupSurvey.authorOf(groups.getFirst());
       session.askGroup(
-          GroupSurvey.authorOf(groups.getFirst()),
-          CatalogueRequest.declare(session.topic, spec),
+          member,
+          CatalogueRequest.declare(session.topic, spec.apply(session.defaults)),
           reply -> completeWithAny(session, reply));
     }
   }
@@ -244,6 +253,7 @@ public final class CatalogueOperations {
         CatalogueRequest.find(session.topic),
         reply -> {
           if (reply.outcome() == Outcome.NOT_FOUND) {
+            session.defaults = reply.topics().stream().findFirst().map(TopicEntry::spec);
             search(session, groups.subList(1, groups.size()), ifFound, ifAbsent);
           } else {
             ifFound.accept(groups.getFirst(), reply);

@@ -5,6 +5,7 @@ import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Manage;
 import io.kaiku.durable.core.rpc.DurableMessage.Managed;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -43,6 +44,10 @@ public final class CatalogueSession<R>
 
   final GroupSurvey survey;
   final String topic;
+
+  /** The defaults of the keepers that have last said that they lack the topic. */
+  Optional<TopicSpec> defaults = Optional.empty();
+
   private final long client;
   private final List<Event<R>> events = new ArrayList<>();
   private @Nullable Wait wait;

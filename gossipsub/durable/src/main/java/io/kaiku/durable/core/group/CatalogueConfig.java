@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.function.BiFunction;
 import java.util.function.LongUnaryOperator;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +19,6 @@ import org.jspecify.annotations.Nullable;
  *     there are any, it does not begin a catalogue of its own.
  * @param configured the topics in its settings, without their dead letters
  * @param prefixes see {@link GroupStatus}
- * @param isManager whether a peer may change the catalogue and the group
  * @param topicConfigs returns the configuration of an ordered topic, or of its dead letters, with a
  *     manifest
  * @param clock converts the monotonic time of a step into the time of day
@@ -32,7 +30,7 @@ public record CatalogueConfig(
     List<PeerId> others,
     SortedMap<String, Configured> configured,
     List<String> prefixes,
-    Predicate<PeerId> isManager,
+    CataloguePolicy policy,
     BiFunction<String, Manifest, Keeper.Config> topicConfigs,
     LongUnaryOperator clock,
     GroupLog.@Nullable Factory logs,

@@ -60,7 +60,7 @@ final class CatalogueRules {
     TopicEntry entry = sequencer.entries().get(name);
     return switch (request.kind()) {
       case LIST -> list(sequencer.entries().tailMap(name, false).values());
-      case FIND -> entry == null ? absent(name) : Decision.done(List.of(entry));
+      case FIND -> entry == null ? absentWithDefaults(name) : Decision.done(List.of(entry));
       case DECLARE ->
           entry == null ? declare(name, specOf(request), sequencer) : Decision.done(List.of(entry));
       case CHANGE -> entry == null ? absent(name) : change(entry, request, sequencer);
@@ -109,6 +109,16 @@ final class CatalogueRules {
         : Decision.of(CatalogueReply.Outcome.NOT_FOUND, "the topic " + name + " does not exist");
   }
 
+  private Decision absentWithDefaults(String name) {
+    CatalogueReply reply = absent(name).reply();
+    TopicSpec defaults = context.config.policy().defaultsOf(name);
+    List<TopicEntry> template =
+        defaults == null || reply.outcome() != CatalogueReply.Outcome.NOT_FOUND
+            ? List.of()
+            : List.of(new TopicEntry(name, 0, 0, defaults, TopicEntry.Origin.CREATED));
+    return new Decision(new CatalogueReply(reply.outcome(), reply.text(), template, null), null);
+  }
+
   private Decision declare(String name, TopicSpec spec, Sequencer sequencer) {
     CatalogueConfig.Configured configured = context.config.configured().get(name);
     List<String> prefixes = context.config.prefixes();
@@ -118,6 +128,16 @@ final class CatalogueRules {
     if (!prefixes.isEmpty() && prefixes.stream().noneMatch(name::startsWith)) {
       return Decision.refused(
           "these keepers create only topics whose names begin with one of " + prefixes);
+    }
+    PeerId other = context.config.policy().keeperOf(name);
+    if (other != null && !other.equals(context.self) && !context.isFellow(other)) {
+      return Decision.of(
+          CatalogueReply.Outcome.UNAVAILABLE,
+          "the topic "
+              + name
+              + " belongs to the keeper "
+              + other
+              + "; start that keeper, or if it is gone for good, restart these keepers");
     }
     return isTooShort(spec) ? tooShort() : create(name, spec, sequencer);
   }

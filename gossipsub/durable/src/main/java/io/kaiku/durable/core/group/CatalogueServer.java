@@ -75,7 +75,7 @@ final class CatalogueServer {
     } else if (request.kind() == CatalogueRequest.Kind.FOUND) {
       reply(
           caller,
-          context.config.isManager().test(from)
+          context.config.policy().mayManage(from, request)
               ? found(Objects.requireNonNull(request.plan()))
               : denied(from));
     } else if (sequencer != null) {
@@ -103,7 +103,9 @@ final class CatalogueServer {
       }
       listing.add(caller);
     }
-    LogCommand command = decide(caller.peer, request, sequencer).command();
+    // A change can end the right by which it is made.
+    boolean isManager = context.config.policy().mayManage(caller.peer, request);
+    LogCommand command = decide(caller.peer, isManager, request, sequencer).command();
     changing.removeIf(other -> !barriers.isAwaited(other));
     if (command != null && changing.size() >= MAX_OPEN_CHANGES) {
       barriers.awaitFor(caller.peer, caller, () -> onManage(caller.peer, caller.via, message));
@@ -120,12 +122,12 @@ final class CatalogueServer {
                   + " requests: "
                   + request.kind().name().toLowerCase(Locale.ROOT)));
     }
-    barriers.awaitFor(caller.peer, caller, () -> conclude(caller, request));
+    barriers.awaitFor(caller.peer, caller, () -> conclude(caller, isManager, request));
   }
 
   private CatalogueRules.Decision decide(
-      PeerId from, CatalogueRequest request, Sequencer sequencer) {
-    if (context.config.isManager().test(from)) {
+      PeerId from, boolean isManager, CatalogueRequest request, Sequencer sequencer) {
+    if (isManager) {
       return rules.decide(request, sequencer);
     }
     boolean onlyReads =
@@ -158,24 +160,14 @@ final class CatalogueServer {
             only(peer, spec.access().readers()),
             only(peer, spec.access().managers()));
     return new TopicEntry(
-        entry.name(),
-        entry.id(),
-        entry.version(),
-        new TopicSpec(
-            spec.retention(),
-            access,
-            spec.copies(),
-            spec.dataCentres(),
-            spec.deduplicationMs(),
-            spec.settingsVersion()),
-        entry.origin());
+        entry.name(), entry.id(), entry.version(), spec.withAccess(access), entry.origin());
   }
 
   private static @Nullable List<PeerId> only(PeerId peer, @Nullable List<PeerId> list) {
     return list == null ? null : list.stream().filter(peer::equals).toList();
   }
 
-  private void conclude(Caller caller, CatalogueRequest request) {
+  private void conclude(Caller caller, boolean isManager, CatalogueRequest request) {
     Sequencer sequencer = context.leading();
     if (sequencer == null) {
       reply(caller, unavailable());
@@ -186,7 +178,7 @@ final class CatalogueServer {
               CatalogueReply.Outcome.UNAVAILABLE,
               "the disk of the keeper " + context.self + " is full"));
     } else {
-      reply(caller, decide(caller.peer, request, sequencer).reply());
+      reply(caller, decide(caller.peer, isManager, request, sequencer).reply());
     }
   }
 

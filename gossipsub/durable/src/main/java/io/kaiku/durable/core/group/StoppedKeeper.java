@@ -185,7 +185,7 @@ public final class StoppedKeeper {
             List.of(),
             Collections.emptySortedMap(),
             List.of(),
-            peer -> false,
+            (peer, request) -> false,
             (topic, manifest) ->
                 new Keeper.Config(
                     topic,

@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
  * The result of a {@link CatalogueRequest}.
  *
  * @param text the cause and the remedy, or the progress
- * @param topics for a peer that is not a manager, each access list names at most that peer
+ * @param topics for a peer that is not a manager, each access list names at most that peer. If a
+ *     topic is not found, this is the entry that the keepers' defaults would give it.
  */
 public record CatalogueReply(
     Outcome outcome, String text, List<TopicEntry> topics, @Nullable GroupStatus group) {

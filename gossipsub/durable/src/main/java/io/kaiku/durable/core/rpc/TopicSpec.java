@@ -48,6 +48,10 @@ public record TopicSpec(
     return new TopicSpec(retention, access, copies, dataCentres, deduplicationMs, version);
   }
 
+  public TopicSpec withAccess(Manifest.Access lists) {
+    return new TopicSpec(retention, lists, copies, dataCentres, deduplicationMs, settingsVersion);
+  }
+
   /** Returns the number of entries in its access lists. */
   public int listedPeers() {
     return Stream.of(access.publishers(), access.readers(), access.managers())

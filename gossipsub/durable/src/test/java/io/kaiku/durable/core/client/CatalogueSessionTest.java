@@ -65,8 +65,8 @@ class CatalogueSessionTest {
     random = new SplittableRandom(seed);
     KeeperPeer rest = addKeeper("n");
     KeeperPeer shop = addKeeper("shop.");
-    done("shop.orders", CatalogueOperations.declare(SPEC));
-    done("news", CatalogueOperations.declare(SPEC));
+    done("shop.orders", CatalogueOperations.declare(defaults -> SPEC));
+    done("news", CatalogueOperations.declare(defaults -> SPEC));
     assertThat(shop.topics()).containsExactly("shop.orders", "shop.orders.dead");
     assertThat(rest.topics()).containsExactly("news", "news.dead");
 
@@ -107,7 +107,7 @@ class CatalogueSessionTest {
             .sorted()
             .toList();
     names.stream()
-        .map(name -> begin(name, CatalogueOperations.declare(SPEC)))
+        .map(name -> begin(name, CatalogueOperations.declare(defaults -> SPEC)))
         .toList()
         .forEach(this::await);
 
@@ -116,28 +116,33 @@ class CatalogueSessionTest {
 
   @Test
   void aNameNeedsExactlyOneCatalogue() {
-    assertFails("a", CatalogueOperations.declare(SPEC), Outcome.UNAVAILABLE, "catalogue.enabled");
+    assertFails(
+        "a",
+        CatalogueOperations.declare(defaults -> SPEC),
+        Outcome.UNAVAILABLE,
+        "catalogue.enabled");
     assertThat(done("", GroupOperations.groups())).isEmpty();
     addKeeper("a");
     addKeeper("ab");
 
-    assertFails("abc", CatalogueOperations.declare(SPEC), Outcome.REFUSED, "could both create");
-    assertFails("b", CatalogueOperations.declare(SPEC), Outcome.REFUSED, "begin with");
+    assertFails(
+        "abc", CatalogueOperations.declare(defaults -> SPEC), Outcome.REFUSED, "could both create");
+    assertFails("b", CatalogueOperations.declare(defaults -> SPEC), Outcome.REFUSED, "begin with");
   }
 
   @Test
   void aSilentKeeperPreventsOnlyWhatCouldConcernIt() {
     addKeeper("old");
     addKeeper("shop.");
-    done("old", CatalogueOperations.declare(SPEC));
+    done("old", CatalogueOperations.declare(defaults -> SPEC));
     seeds.add(SimPeer.numbered(9));
 
-    assertThat(done("old", CatalogueOperations.declare(SPEC))).isPresent();
-    assertThat(done("shop.orders", CatalogueOperations.declare(SPEC))).isPresent();
+    assertThat(done("old", CatalogueOperations.declare(defaults -> SPEC))).isPresent();
+    assertThat(done("shop.orders", CatalogueOperations.declare(defaults -> SPEC))).isPresent();
     assertThat(done("", GroupOperations.groups())).hasSize(2);
     assertFails(
         "new",
-        CatalogueOperations.declare(SPEC),
+        CatalogueOperations.declare(defaults -> SPEC),
         Outcome.UNAVAILABLE,
         seeds.getLast() + " does not respond");
     assertFails("", CatalogueOperations.list(), Outcome.UNAVAILABLE, "does not respond");
@@ -148,7 +153,7 @@ class CatalogueSessionTest {
     addKeeper();
     seeds.add(SimPeer.numbered(9));
 
-    assertThat(done("orders", CatalogueOperations.declare(SPEC))).isPresent();
+    assertThat(done("orders", CatalogueOperations.declare(defaults -> SPEC))).isPresent();
     assertThat(done("", CatalogueOperations.list())).hasSize(1);
   }
 
@@ -161,7 +166,7 @@ class CatalogueSessionTest {
             List.of(),
             new TreeMap<>(),
             List.of(prefixes),
-            peer -> true,
+            (peer, request) -> true,
             (topic, manifest) ->
                 new Keeper.Config(
                     topic, self, manifest, Keeper.Succession.CHECKED, 0, message -> true, ms -> ms),

@@ -1,0 +1,23 @@
+package io.kaiku.durable.core.group;
+
+import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.id.PeerId;
+import org.jspecify.annotations.Nullable;
+
+/** What a keeper's settings and its network say about requests to its catalogue. */
+@FunctionalInterface
+public interface CataloguePolicy {
+  /** Returns whether a peer may make a request as a manager. */
+  boolean mayManage(PeerId peer, CatalogueRequest request);
+
+  /** Returns a peer that announces a topic, or has recently done so, or null. */
+  default @Nullable PeerId keeperOf(String topic) {
+    return null;
+  }
+
+  /** Returns what a declaration should take for the properties that it does not state, or null. */
+  default @Nullable TopicSpec defaultsOf(String topic) {
+    return null;
+  }
+}
