@@ -126,7 +126,11 @@ public final class Logging extends ContextAwareBase implements Configurator {
   }
 
   private static LoggerContext context() {
-    return (LoggerContext) LoggerFactory.getILoggerFactory();
+    // SLF4J returns a substitute while another thread initialises it, which it does under this
+    // lock.
+    synchronized (LoggerFactory.class) {
+      return (LoggerContext) LoggerFactory.getILoggerFactory();
+    }
   }
 
   @Override

@@ -192,7 +192,9 @@ final class Reconfiguration {
     if (status.revision() < roster.version()) {
       return " applies the log";
     }
-    return status.laggingTopics() == 0 ? null : " copies " + status.laggingTopics() + " topics";
+    return status.laggingTopics() == 0
+        ? null
+        : " copies " + status.laggingTopics() + " of the topics";
   }
 
   private String absenceOf(PeerId keeper) {
