@@ -37,7 +37,7 @@ class TopicCatalogueTest {
 
   @BeforeAll
   static void start(@TempDir Path directory) {
-    manager = BUSES.start("eu", "durable.topics.configured.max-age = 30d");
+    manager = BUSES.start("eu", "durable.topic.max-age = 2d");
     EventBusBuilder builder =
         EventBus.builder()
             .listen("/memory/0")
@@ -45,6 +45,7 @@ class TopicCatalogueTest {
             .keepOrdered("fixed")
             .keepOrdered()
             .config("kaiku.durable.keep = [unordered]")
+            .config("kaiku.durable.topics.configured.max-age = 30d")
             .config("kaiku.durable.catalogue.managers = [\"" + manager.id() + "\"]");
     builder.peer().system(BUSES.system());
     keeper = builder.startBlocking();
@@ -109,7 +110,7 @@ class TopicCatalogueTest {
   }
 
   @Test
-  void unstatedPropertiesComeFromTheSettingsOfTheDeclaringPeer() {
+  void unstatedPropertiesComeFromTheSettingsOfTheKeeper() {
     TopicDefinition plain = TopicDefinition.of("plain");
     Poll.done(catalogue.declare(plain));
     Poll.done(catalogue.declare(TopicDefinition.of("configured")));
