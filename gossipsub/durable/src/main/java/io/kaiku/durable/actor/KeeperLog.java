@@ -90,7 +90,7 @@ final class KeeperLog {
 
   private static String subjectOf(String topic) {
     return topic.equals(Envelope.GROUP)
-        ? "the keeper"
+        ? "this keeper"
         : "the keeper of topic " + Printable.replaceControls(topic, '?');
   }
 

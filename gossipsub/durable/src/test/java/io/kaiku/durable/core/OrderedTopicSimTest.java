@@ -47,6 +47,20 @@ class OrderedTopicSimTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 3})
+  void aHealthyKeeperNeverReportsMissingEvents(int keepers) {
+    var world = DurableWorld.ordered(1, keepers);
+    SimPublisher publisher = world.addPublisher();
+
+    while (publisher.stored < 20) {
+      publisher.publish(1);
+      assertThat(world.run(1).keepers)
+          .map(SimKeeper::status)
+          .allMatch(status -> status.unavailable() + status.behind() == 0);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
   void anIdIsRememberedThroughAnOutageUntilItsWindowEnds(int keepers) {
     var world =
         new DurableWorld(1)

@@ -557,7 +557,8 @@ public final class Keeper
 
   /** Announcements lag behind what is stable, so only later ones prove that an event is lost. */
   private void completeGiveUp() {
-    if (context.nowMs - giveUpMs > GIVE_UP_TIMEOUT_MS) {
+    // Records that wait for space are still in the log.
+    if (context.nowMs - giveUpMs > GIVE_UP_TIMEOUT_MS || records.unwrittenBytes() > 0) {
       givingUp.clear();
     } else if (!givingUp.isEmpty() && !replicator.isUpToDateSince(giveUpMs)) {
       replicator.onNews(keeper -> true);

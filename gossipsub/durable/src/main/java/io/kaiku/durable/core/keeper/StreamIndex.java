@@ -242,7 +242,7 @@ final class StreamIndex {
     KeptStream stream = getOrAdd(id);
     stream.lastMs = Math.max(stream.lastMs, timeMs);
     markStable(stream, last);
-    unsynced.add(stream);
+    refresh(stream);
   }
 
   /** Takes over the end of a stream from the tables, and returns whether that has changed it. */
