@@ -140,6 +140,7 @@ final class ArchitectureRules {
         List.of(
             "app",
             "streams",
+            "durable",
             "identify",
             "kademlia",
             "gossipsub",

@@ -35,6 +35,8 @@ class RuleViolationsTest {
               Map.entry("only actors and the layers above use Pekko", "NettyWithPekko"),
               Map.entry(
                   "the leaf reaches neither Pekko nor virtual threads", "LeafWithVirtualThread"),
+              Map.entry("only keeper groups use Ratis", "NodeReadingThroughRatis"),
+              Map.entry("neither reads nor exits through Ratis", "NodeReadingThroughRatis"),
               Map.entry("no Java serialisation", "NodeUsingSerialisation")));
 
   @TestFactory

@@ -76,7 +76,6 @@ final class BusHealth {
     }
     bus.storeFailure().ifPresent(cause -> details.put("storeFailure", cause));
     PeerAccess.durableOf(bus.peer())
-        .module()
         .keeperProblem()
         .ifPresent(cause -> details.put("keeperProblem", cause));
     var undeclared = declarations.problems();

@@ -46,7 +46,7 @@ class CatalogueSettingsTest {
 
   @Test
   void theFellowsOfAKeeperComeFromTheListsThatApplyToIt() {
-    String lists = "topic.keepers = [%s], topics.a.keepers = [%s, %s]".formatted(C, A, B);
+    String lists = "topic.keepers = [" + C + "], topics.a.keepers = " + List.of(A, B);
 
     assertThat(parse(lists).fellowsOf(A)).containsExactly(B);
     assertThat(parse(lists + ", catalogue.enabled = on").fellowsOf(A)).containsExactly(C, B);

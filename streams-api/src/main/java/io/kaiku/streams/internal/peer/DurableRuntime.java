@@ -102,6 +102,11 @@ public final class DurableRuntime {
     return module;
   }
 
+  /** Returns why this peer cannot serve its ordered topics. */
+  public Optional<String> keeperProblem() {
+    return module.keeperProblem();
+  }
+
   public PubSub pubSub() {
     return pubSub;
   }
