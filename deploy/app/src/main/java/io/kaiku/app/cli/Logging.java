@@ -125,6 +125,7 @@ public final class Logging extends ContextAwareBase implements Configurator {
     return level;
   }
 
+  @SuppressWarnings("LockOnNonEnclosingClassLiteral")
   private static LoggerContext context() {
     // SLF4J returns a substitute while another thread initialises it, which it does under this
     // lock.
