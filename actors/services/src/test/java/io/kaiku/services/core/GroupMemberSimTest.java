@@ -6,7 +6,9 @@ import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.services.core.GroupSimulation.Node;
 import io.kaiku.simkit.GroupHistoryChecker.Verdict;
 import io.kaiku.simkit.SeedRunner;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -232,7 +234,13 @@ class GroupMemberSimTest {
     if (seed % 3 != 0) {
       group.policy = new QueuePolicy(200, 1 + group.random.nextInt(3), 0, 1_000, 5, 0);
       group.maxHandlerMs = 60;
-      group.fails = event -> event.key().hashCode() % 4 == 0 && group.random.nextInt(3) == 0;
+      // A leaving member reports an event as missed whose back-off outlasts its grace.
+      Map<GroupSimulation.Event, Integer> failures = new HashMap<>();
+      group.fails =
+          event ->
+              event.key().hashCode() % 4 == 0
+                  && group.random.nextInt(3) == 0
+                  && failures.merge(event, 1, Integer::sum) <= 5;
     }
     IntStream.range(0, 3).forEach(i -> group.join().oldWireFormat = seed % 5 == 0 && i > 0);
     group.run(2_000);
