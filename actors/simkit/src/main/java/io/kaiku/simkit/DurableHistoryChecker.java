@@ -87,7 +87,7 @@ public final class DurableHistoryChecker {
 
   /**
    * Requires each event that is published from now on to follow all that were acknowledged before
-   * it, whoever has published them.
+   * it, regardless of their publisher.
    */
   public synchronized void requireTopicOrder() {
     isOrdered = true;

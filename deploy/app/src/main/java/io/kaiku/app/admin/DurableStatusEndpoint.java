@@ -16,8 +16,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
 /**
- * Responds with the status of durable topics. Its routes may be open to everybody, so it uses only
- * known topics, and leaves half of the peer's clients of durable topics to other work.
+ * Responds with the status of durable topics. Its routes may need no token, so it uses only known
+ * topics, and leaves half of the peer's clients of durable topics to other work.
  */
 final class DurableStatusEndpoint {
   /** The most topics whose status is being requested. Each takes two clients. */

@@ -5,10 +5,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.internal.store.KeeperGroups;
 import java.util.List;
 
-/**
- * Serves {@link ManagementRequest}s. Listings may be open to everybody, so they have their own
- * limit.
- */
+/** Serves {@link ManagementRequest}s. Listings may need no token, so they have their own limit. */
 final class ManagementEndpoint {
   private final BlockingRequests listings = new BlockingRequests("listings");
   private final BlockingRequests changes = new BlockingRequests("changes");

@@ -60,7 +60,7 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   /** Whether its log has stopped for lack of space, although its store still works. */
   boolean isLogFull;
 
-  /** Whether it believes that it leads until it hears of another leader. */
+  /** Whether it acts as the leader until it hears of another leader. */
   boolean clingsToLead;
 
   private KeeperPeer keeper;

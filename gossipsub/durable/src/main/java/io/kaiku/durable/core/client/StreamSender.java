@@ -233,7 +233,7 @@ final class StreamSender {
     advance(manifest, out);
   }
 
-  /** A receipt is final whoever leads now, but only the present leader can refuse. */
+  /** A receipt from any leader is final, but only the present leader can refuse. */
   private boolean counts(PeerId from, Ack ack, Manifest manifest) {
     if (!ack.receipts().isEmpty()) {
       // A conversion discards the batches after a gap. Their acknowledgements must be forgotten

@@ -33,8 +33,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class CatalogueServer {
   /**
-   * A change takes several syncs, during which the keeper serves nobody, so further ones wait for
-   * their turn.
+   * A change takes several syncs, during which the keeper serves no request, so further ones wait
+   * for their turn.
    */
   private static final int MAX_OPEN_CHANGES = 4;
 

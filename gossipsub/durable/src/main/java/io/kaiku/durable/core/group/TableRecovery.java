@@ -143,7 +143,7 @@ final class TableRecovery {
 
   /**
    * A gap below this number is damage. A gap above it is a write that a power cut has interrupted,
-   * which nobody was told of.
+   * which was never acknowledged.
    */
   private long provenDurable(StreamId stream) {
     while (!store.held(stream).isEmpty()) {

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * own stream. Immutable.
  *
  * <p>A record is a zero byte, with which no batch begins, its format version, the header with a
- * length prefix, and the unchanged batch. Nobody signs the header, so a record is identical at all
+ * length prefix, and the unchanged batch. The header is not signed, so a record is identical at all
  * keepers.
  */
 public final class KeptBatch {
@@ -210,7 +210,7 @@ public final class KeptBatch {
         .slice(0, HASH_BYTES);
   }
 
-  /** Returns what its publisher is told of a record. */
+  /** Returns the acknowledgement of a record. */
   public Receipt receipt() {
     return new Receipt(
         batch.first(), LogStream.offsetOf(stream(), first()), timeMs(), header().duplicates);

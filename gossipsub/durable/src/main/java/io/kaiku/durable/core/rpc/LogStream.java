@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * readers finish the lower terms first.
  *
  * <p>All fields are packed into a {@link StreamId}, so stores and positions treat it like the
- * stream of a publisher. Its author is not a valid key, so nobody can sign a batch of it.
+ * stream of a publisher. Its author is not a valid key, so no peer can sign a batch of it.
  *
  * @param lane the tag of the {@link Mailbox} in a postbox, and otherwise 0
  * @param term from 1
