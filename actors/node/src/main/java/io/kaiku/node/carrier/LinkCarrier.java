@@ -302,6 +302,12 @@ public final class LinkCarrier<M> implements Carrier<M> {
     return link != null && link.isLimited();
   }
 
+  /** Returns the event loop that writes the messages to a peer, or null. Thread-safe. */
+  public @Nullable Executor eventLoopOf(PeerId peer) {
+    MessageStreamSender link = links.get(peer);
+    return link == null ? null : link.eventLoop();
+  }
+
   /** Returns the round-trip time to a peer in milliseconds, or 0 if it is not known yet. */
   public long roundTripMs(PeerId peer) {
     MessageStreamSender link = links.get(peer);

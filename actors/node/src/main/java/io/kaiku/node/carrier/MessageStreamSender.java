@@ -61,7 +61,7 @@ final class MessageStreamSender {
   private final Tools tools;
   private final StreamRecovery<Frame> recovery = new StreamRecovery<>();
   private final DuplicatePeerIdDetector duplicates = new DuplicatePeerIdDetector();
-  private @Nullable Substream substream;
+  private volatile @Nullable Substream substream;
   private @Nullable Ending lastEnding;
   private Runnable resetStaleInbound = () -> {};
   private boolean pinged;
@@ -347,7 +347,8 @@ final class MessageStreamSender {
 
   /** Returns the event loop that writes, or null while no substream is open. */
   @Nullable Executor eventLoop() {
-    return writer == null || substream == null ? null : substream.connection().loop();
+    Substream current = substream;
+    return writer == null || current == null ? null : current.connection().loop();
   }
 
   /** Writes queued frames as far as the substream has demand. Thread-safe. */

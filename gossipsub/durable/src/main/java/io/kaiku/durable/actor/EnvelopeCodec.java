@@ -9,7 +9,9 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.CompressingCodec;
 import io.kaiku.node.carrier.LinkCodec;
+import io.kaiku.node.carrier.LoopAffinity;
 import java.util.List;
+import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * that a transfer does not delay leases and acknowledgements. Pulses go first, so that the polls of
  * thousands of topics do not make a member look absent.
  */
-final class EnvelopeCodec implements CompressingCodec<Envelope> {
+final class EnvelopeCodec implements CompressingCodec<Envelope>, LoopAffinity {
   /** Requests are repeated, so an older message is of no use. */
   private static final long TTL_MS = 30_000;
 
@@ -26,6 +28,12 @@ final class EnvelopeCodec implements CompressingCodec<Envelope> {
 
   EnvelopeCodec(@Nullable PubSub pubSub) {
     this.pubSub = pubSub;
+  }
+
+  /** The {@link RoutingActor} only passes messages on. */
+  @Override
+  public boolean mayRunOn(Executor loop) {
+    return true;
   }
 
   @Override

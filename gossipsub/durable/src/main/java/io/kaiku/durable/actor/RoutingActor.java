@@ -9,6 +9,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Managed;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.actor.GossipsubModule;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -16,6 +17,8 @@ import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.node.carrier.FrameReader;
 import io.kaiku.node.carrier.LinkCarrier;
 import io.kaiku.node.carrier.LinkConfig;
+import io.kaiku.node.carrier.LoopAffinity;
+import io.kaiku.node.concurrent.ActorThreads;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.StateMachineAdapter;
@@ -26,6 +29,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.WeakHashMap;
+import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.DispatcherSelector;
@@ -140,13 +144,23 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
     if (to.equals(context.localPeer())) {
       deliver(to, envelope, RoutingActor::noCredit);
     } else {
-      execute(
-          () -> {
-            for (Envelope part : envelope.split(partBytesFor(to))) {
-              carrier.send(to, part);
-              carrier.handOver();
-            }
-          });
+      Executor loop = isSmall(envelope) ? carrier.eventLoopOf(to) : null;
+      ActorThreads.send(loop, () -> execute(() -> sendInParts(to, envelope)));
+    }
+  }
+
+  private static boolean isSmall(Envelope envelope) {
+    long bytes = 0;
+    for (Bytes batch : envelope.batches()) {
+      bytes += batch.size();
+    }
+    return bytes <= LoopAffinity.MAX_BYTES;
+  }
+
+  private void sendInParts(PeerId to, Envelope envelope) {
+    for (Envelope part : isSmall(envelope) ? List.of(envelope) : envelope.split(partBytesFor(to))) {
+      carrier.send(to, part);
+      carrier.handOver();
     }
   }
 
