@@ -49,6 +49,12 @@ public final class TopicPublisher
   /** The events that the machine has not seen. Guarded by this. */
   private List<Pending> queued = new ArrayList<>();
 
+  /**
+   * The content of those events. The sealed batch has a copy, so it need not survive until the
+   * result. Guarded by this.
+   */
+  private List<Batch.Entry> queuedEntries = new ArrayList<>();
+
   private boolean aborted;
 
   /** Whether it has ended because it was idle. Guarded by this. */
@@ -74,17 +80,19 @@ public final class TopicPublisher
   }
 
   private static final class Pending {
-    final Batch.Entry entry;
+    final int bytes;
     final Outcome outcome;
 
     /** Whether it counts against the {@link WindowBudget} instead of the window's number. */
     boolean inTransit;
 
-    Pending(Batch.Entry entry, Outcome outcome) {
-      this.entry = entry;
+    Pending(int bytes, Outcome outcome) {
+      this.bytes = bytes;
       this.outcome = outcome;
     }
   }
+
+  private record Queued(List<Pending> events, List<Batch.Entry> entries) {}
 
   TopicPublisher(
       DurableModule module,
@@ -113,10 +121,10 @@ public final class TopicPublisher
           new DurableFailure(DurableFailure.Kind.NOT_STORED, String.valueOf(refusal.getMessage())));
       return;
     }
-    var event = new Pending(entry, outcome);
+    var event = new Pending(entry.size(), outcome);
     try {
       TopicPublisher current = this;
-      while (!current.enqueue(event)) {
+      while (!current.enqueue(event, entry)) {
         current = module.publisher(destination, pubSub);
       }
     } catch (DurableFailure e) {
@@ -125,11 +133,12 @@ public final class TopicPublisher
   }
 
   /** Returns false if the event has to go to a successor. */
-  private synchronized boolean enqueue(Pending event) {
+  private synchronized boolean enqueue(Pending event, Batch.Entry entry) {
     if (suspended) {
       return false;
     }
     queued.add(event);
+    queuedEntries.add(entry);
     if (aborted) {
       abort();
     } else if (queued.size() == 1) {
@@ -153,23 +162,22 @@ public final class TopicPublisher
     }
   }
 
-  private synchronized List<Pending> takeQueued() {
-    List<Pending> taken = queued;
+  private synchronized Queued takeQueued() {
+    var taken = new Queued(queued, queuedEntries);
     queued = new ArrayList<>();
+    queuedEntries = new ArrayList<>();
     return taken;
   }
 
   private void submit() {
-    List<Pending> events = takeQueued();
+    Queued taken = takeQueued();
     long firstToken = nextToken;
-    events.forEach(event -> submitted.put(nextToken++, event));
+    taken.events.forEach(event -> submitted.put(nextToken++, event));
     int maxBatchBytes =
         isLive
             ? pubSub.settings().router().maxMessageBytes(pubSub.publishConfig(topic))
             : Batch.MAX_BYTES;
-    command(
-        new DurablePublisher.Publish(
-            firstToken, events.stream().map(event -> event.entry).toList(), maxBatchBytes));
+    command(new DurablePublisher.Publish(firstToken, taken.entries, maxBatchBytes));
   }
 
   @Override
@@ -204,7 +212,7 @@ public final class TopicPublisher
   private void onInTransit(List<Long> tokens) {
     List<Pending> events =
         tokens.stream().map(submitted::get).map(Objects::requireNonNull).toList();
-    long bytes = events.stream().mapToLong(event -> event.entry.size()).sum();
+    long bytes = events.stream().mapToLong(event -> event.bytes).sum();
     if (pubSub.settings().adaptiveWindow()
         && module.budget.reserve(memoryOf(events.size(), bytes))) {
       events.forEach(event -> event.inTransit = true);
@@ -293,10 +301,10 @@ public final class TopicPublisher
     long bytesInTransit = 0;
     int inTransit = 0;
     for (Pending event : events) {
-      bytes += event.entry.size();
+      bytes += event.bytes;
       if (event.inTransit) {
         inTransit++;
-        bytesInTransit += event.entry.size();
+        bytesInTransit += event.bytes;
       }
     }
     module.budget.release(memoryOf(inTransit, bytesInTransit));
@@ -317,6 +325,6 @@ public final class TopicPublisher
   synchronized void abort() {
     aborted = true;
     window.close();
-    fail(takeQueued(), DurableFailure.Kind.NOT_STORED, "the peer has stopped");
+    fail(takeQueued().events, DurableFailure.Kind.NOT_STORED, "the peer has stopped");
   }
 }
