@@ -48,8 +48,11 @@ final class LogServer implements LogStateMachine.Observer {
   /** A last resort: the keeper's own limit on uncommitted bytes is lower. */
   static final int MAX_PROPOSED_BYTES = 48 << 20;
 
-  /** Under load, the next entries carry the commit index within this time. */
-  private static final long COMMIT_NOTICE_MS = 2;
+  /**
+   * The least time between two heartbeats that announce a commit. Under load, the next entries
+   * carry the commit index sooner, and a heartbeat for each commit would double the requests.
+   */
+  private static final long COMMIT_NOTICE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
   /** A follower that has responded this recently is spared a snapshot. */
   private static final long RETAIN_FOR_MS = 10_000;
@@ -77,6 +80,7 @@ final class LogServer implements LogStateMachine.Observer {
   private final AtomicBoolean changesLeader = new AtomicBoolean();
   private final AtomicBoolean noticeDue = new AtomicBoolean();
   private final AtomicBoolean roleCheckDue = new AtomicBoolean();
+  private volatile long nextNoticeNanos = System.nanoTime();
   private long purgedIndex = -1;
 
   LogServer(
@@ -277,11 +281,13 @@ final class LogServer implements LogStateMachine.Observer {
   @Override
   public void onApplied() {
     if (division.getInfo().isLeader() && noticeDue.compareAndSet(false, true)) {
-      var unused = commands.schedule(this::announceCommit, COMMIT_NOTICE_MS, TimeUnit.MILLISECONDS);
+      long delayNanos = nextNoticeNanos - System.nanoTime();
+      var unused = commands.schedule(this::announceCommit, delayNanos, TimeUnit.NANOSECONDS);
     }
   }
 
   private void announceCommit() {
+    nextNoticeNanos = System.nanoTime() + COMMIT_NOTICE_NANOS;
     noticeDue.set(false);
     // The index is read first, so a link that still runs afterwards belongs to its term or a later
     // one.
