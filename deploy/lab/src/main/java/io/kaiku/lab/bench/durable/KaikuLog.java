@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 import java.util.function.UnaryOperator;
-import org.eclipse.jetty.server.Handler;
 
 /** An event bus with durable topics, which it may also keep. */
 final class KaikuLog implements LogClient {
