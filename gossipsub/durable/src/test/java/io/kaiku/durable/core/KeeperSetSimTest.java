@@ -144,6 +144,9 @@ class KeeperSetSimTest {
     world.run(20_000).settle();
 
     assertThat(world.keeper(0).events).hasAtLeastOneElementOfType(KeeperEvent.Damaged.class);
+    // A flip may have hit the saved stable position, without which a keeper that runs alone holds
+    // its last events back. Further events replace that record.
+    world.publishFor(1_000).settle();
     world.assertEachKeeperHasEverything();
   }
 
