@@ -49,10 +49,16 @@ public final class DurablePublisher
   private static final long IDLE_MS = 60_000;
 
   /**
-   * The unacknowledged batches beyond which only full ones are sealed. Events that arrive during a
-   * sync thus share a signature, without a timer.
+   * The unacknowledged batches beyond which only full ones are sealed. The others are spread over
+   * the time that an acknowledgement takes, so that no event waits for a whole round trip.
    */
-  private static final int MAX_PARTIAL_BATCHES = 4;
+  private static final int MAX_PARTIAL_BATCHES = 8;
+
+  /**
+   * On a short path, a batch that is not full waits this long for the previous acknowledgement.
+   * Events that arrive during a sync thus share a signature and a message.
+   */
+  private static final long MIN_PAUSE_MS = 8;
 
   /** The limit on sealed batches, without those that are {@link InTransit}. */
   private static final long MAX_UNACKNOWLEDGED_BYTES = 8 << 20;
@@ -73,6 +79,8 @@ public final class DurablePublisher
   private @Nullable StreamSender sender;
   private long busyMs;
   private boolean ticking;
+  private long sealedMs;
+  private boolean isPausing;
 
   /** An input from the application. */
   public sealed interface Command {}
@@ -89,9 +97,11 @@ public final class DurablePublisher
   public record Publish(long firstToken, List<Batch.Entry> entries, int maxBatchBytes)
       implements Command {}
 
-  /** The only timer. */
+  /** A timer. */
   public enum Timer {
-    TICK
+    TICK,
+    /** Ends the pause before a batch that is not full. */
+    SEAL
   }
 
   /**
@@ -159,6 +169,7 @@ public final class DurablePublisher
           tick(nowMs, out);
         }
       }
+      case In.Fired(Timer timer) when timer == Timer.SEAL -> isPausing = false;
       case In.Fired(Timer timer) -> tick(nowMs, out);
       case In.Received(PeerId from, Description response)
           when response.client() == view.client && view.keepers().contains(from) ->
@@ -176,6 +187,10 @@ public final class DurablePublisher
     seal(nowMs, out);
     if (sender != null) {
       sender.send(nowMs, out);
+      if (!isPausing && !queue.isEmpty() && nowMs < pauseEndMs(sender)) {
+        isPausing = true;
+        out.after(pauseEndMs(sender) - nowMs, Timer.SEAL);
+      }
     }
   }
 
@@ -259,11 +274,16 @@ public final class DurablePublisher
     return event;
   }
 
-  private boolean mayAddBatch() {
+  private long pauseEndMs(StreamSender current) {
+    return sealedMs + Math.max(MIN_PAUSE_MS, current.latencyMs() / MAX_PARTIAL_BATCHES);
+  }
+
+  private boolean mayAddBatch(long nowMs) {
     return !queue.isEmpty()
         && (sender == null || sender.hasRoom())
         && (sender == null
-            || sender.batches() < MAX_PARTIAL_BATCHES
+            || sender.batches() == 0
+            || (sender.batches() < MAX_PARTIAL_BATCHES && nowMs >= pauseEndMs(sender))
             || (sender.waitingBytes() < MAX_UNACKNOWLEDGED_BYTES
                 && (queuedBytes >= maxBatchBytes || queue.size() >= Batch.MAX_EVENTS)));
   }
@@ -284,7 +304,7 @@ public final class DurablePublisher
     if (manifest == null || queue.isEmpty()) {
       return;
     }
-    boolean canStore = mayAddBatch() && view.canStore(nowMs);
+    boolean canStore = mayAddBatch(nowMs) && view.canStore(nowMs);
     long clockMs = view.clockMs(nowMs);
     if (canStore
         && stream != null
@@ -307,7 +327,7 @@ public final class DurablePublisher
     }
     StreamWriter writer = stream == null ? newWriter() : stream.writer();
     stream = new OpenStream(writer, clockMs, manifest.version(), manifest.retention().maxAgeMs());
-    while (mayAddBatch()) {
+    while (mayAddBatch(nowMs)) {
       List<Long> tokens = new ArrayList<>();
       long deadlineMs = queue.getFirst().deadlineMs;
       while (!queue.isEmpty() && writer.fits(queue.getFirst().entry, maxBatchBytes)) {
@@ -321,6 +341,7 @@ public final class DurablePublisher
               ? new StreamSender(view, batch.stream().epoch(), batch.first() - 1)
               : sender;
       sender.add(batch, tokens, deadlineMs);
+      sealedMs = nowMs;
       if (sender.batches() > MAX_PARTIAL_BATCHES) {
         sender.borrowForLatest(out);
       }

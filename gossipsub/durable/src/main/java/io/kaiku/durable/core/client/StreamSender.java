@@ -119,6 +119,15 @@ final class StreamSender {
     return view.isOrdered() ? List.of() : view.keepers();
   }
 
+  /** Returns the time that the fastest keeper takes to acknowledge a batch. */
+  long latencyMs() {
+    long least = SendWindow.PROMPT_MS;
+    for (SendWindow window : windows.values()) {
+      least = Math.min(least, window.latencyMs());
+    }
+    return least;
+  }
+
   /** Returns whether any batch of the stream has met the acknowledgement rule. */
   boolean hasStored() {
     return stable > 0;
