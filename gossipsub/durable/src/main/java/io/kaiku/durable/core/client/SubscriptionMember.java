@@ -53,6 +53,12 @@ public final class SubscriptionMember
   private static final long TICK_MS = 250;
   private static final long MAX_RELEASE_DELAY_MS = 2_000;
 
+  /**
+   * How long a periodic heartbeat waits for the responses to the previous one. At a fixed rate, the
+   * members of overloaded keepers would fill the queues until every grant arrived expired.
+   */
+  private static final long MAX_HEARTBEAT_PAUSE_MS = 1_000;
+
   private final Options options;
   private final KeeperView view;
   private final SubscriptionChange opening;
@@ -500,12 +506,19 @@ public final class SubscriptionMember
             && dispatcher.draining() == 0
             && finalRequest == Long.MAX_VALUE;
     boolean needsCommit = dispatcher.takeNeedsCommit();
-    if (isTick || released || missing != 0 || isFinal || needsCommit) {
+    if ((isTick && !awaitsGrants(nowMs)) || released || missing != 0 || isFinal || needsCommit) {
       heartbeat(current, nowMs, out);
     }
     awaitedRequest = needsCommit ? lastRequest : awaitedRequest;
     finalRequest = isFinal ? lastRequest : finalRequest;
     reader.request(nowMs, out);
+  }
+
+  private boolean awaitsGrants(long nowMs) {
+    Long lastMs = sentMs.get(lastRequest);
+    return lastMs != null
+        && votes.answered() < lastRequest
+        && nowMs - lastMs < MAX_HEARTBEAT_PAUSE_MS;
   }
 
   /**

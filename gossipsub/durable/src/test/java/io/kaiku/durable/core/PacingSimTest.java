@@ -1,0 +1,98 @@
+package io.kaiku.durable.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.core.rpc.DurableMessage;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+
+/** Checks how clients adapt the rate of their messages to the time that the responses take. */
+class PacingSimTest {
+  private static final int EVENTS = 1_000;
+
+  private final DurableWorld world = DurableWorld.ordered(1, 1);
+
+  private void setRoundTripMs(long roundTripMs) {
+    world.net.latency((from, to, random) -> roundTripMs / 2);
+  }
+
+  private AtomicInteger countResponses(Class<? extends DurableMessage> type) {
+    var count = new AtomicInteger();
+    world.keeper(0).tamper =
+        message -> {
+          count.addAndGet(type.isInstance(message) ? 1 : 0);
+          return message;
+        };
+    return count;
+  }
+
+  private SimPublisher connectedPublisher() {
+    SimPublisher publisher = world.addPublisher();
+    publisher.publish(1);
+    world.runUntil("the first event is stored", publisher.open::isEmpty);
+    return publisher;
+  }
+
+  /** Publishes an event each millisecond, and returns the mean latency by Little's law. */
+  private long publishSteadily(SimPublisher publisher) {
+    long waitedMs = 0;
+    for (int event = 0; event < EVENTS || !publisher.open.isEmpty(); event++) {
+      if (event < EVENTS) {
+        publisher.publish(1);
+      }
+      world.run(1);
+      waitedMs += publisher.open.size();
+    }
+    return waitedMs / EVENTS;
+  }
+
+  @Test
+  void eventsShareTheirBatchesOnAShortPath() {
+    setRoundTripMs(4);
+    SimPublisher publisher = connectedPublisher();
+    AtomicInteger acknowledgements = countResponses(DurableMessage.Ack.class);
+
+    assertThat(publishSteadily(publisher)).isLessThan(8);
+    assertThat(acknowledgements.get()).isBetween(EVENTS / 8, EVENTS / 3);
+  }
+
+  @Test
+  void batchesAreSpreadOverALongRoundTrip() {
+    setRoundTripMs(80);
+
+    assertThat(publishSteadily(connectedPublisher())).isBetween(79L, 90L);
+  }
+
+  @Test
+  void theLastEventOfABurstDoesNotWaitForTheAcknowledgementOfTheFirst() {
+    setRoundTripMs(80);
+    SimPublisher publisher = connectedPublisher();
+    publisher.publish(1);
+    world.run(1);
+    publisher.publish(1);
+
+    world.run(95);
+
+    assertThat(publisher.open).isEmpty();
+  }
+
+  @Test
+  void aMemberOfASlowKeeperSendsFewerHeartbeatsAndStillConsumes() {
+    setRoundTripMs(4);
+    SimPublisher publisher = connectedPublisher();
+    world.addMember();
+    world.run(2_000);
+    AtomicInteger grants = countResponses(DurableMessage.Grant.class);
+    world.run(10_000);
+    assertThat(grants.get()).isGreaterThanOrEqualTo(39);
+
+    setRoundTripMs(2_000);
+    world.run(3_000);
+    grants.set(0);
+    world.run(10_000);
+    assertThat(grants.get()).isBetween(9, 11);
+
+    publisher.publish(20);
+    assertThat(world.settle().isExactlyOnce()).isTrue();
+  }
+}
