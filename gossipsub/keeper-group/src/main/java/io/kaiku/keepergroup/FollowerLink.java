@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
@@ -34,10 +35,14 @@ final class FollowerLink {
   /** Leaves room on the substream for the appender's requests. */
   private static final int MAX_NOTICES = 8;
 
+  /** Larger requests show that throughput matters more than the wait for the next one. */
+  private static final int MAX_STAGGERED_BYTES = 512 << 10;
+
   final LogAppender appender;
 
   private final PeerId peer;
   private final RaftTransport transport;
+  private final AppendStagger stagger;
   private final ServerFate fate;
   private final AtomicLong sentCommit = new AtomicLong(-1);
   private final Semaphore notices = new Semaphore(MAX_NOTICES);
@@ -49,11 +54,15 @@ final class FollowerLink {
   private boolean needsProbe;
   private boolean hasWarned;
   private long pauseMs = MIN_PAUSE_MS;
+  private long roundTripMs;
+  private long repliedMs;
 
-  FollowerLink(LogAppender appender, RaftTransport transport, ServerFate fate) {
+  FollowerLink(
+      LogAppender appender, RaftTransport transport, AppendStagger stagger, ServerFate fate) {
     this.appender = appender;
     this.peer = RaftIds.voterOf(appender.getFollowerId().toByteString()).peer();
     this.transport = transport;
+    this.stagger = stagger;
     this.fate = fate;
   }
 
@@ -68,14 +77,35 @@ final class FollowerLink {
   AppendEntriesReplyProto append(AppendEntriesRequestProto request) throws InterruptedException {
     while (true) {
       awaitReady(request.getServerRequest(), request.getLeaderTerm());
+      awaitTurn(request);
       try {
+        long sentMs = nowMs();
         CompletableFuture<Bytes> response = send(RaftFrames.encodeAppend(request));
         onSent(request);
-        return appendReply(response);
+        AppendEntriesReplyProto reply = appendReply(response);
+        repliedMs = nowMs();
+        roundTripMs = repliedMs - sentMs;
+        return reply;
       } catch (IOException e) {
         onFailure(e);
       }
     }
+  }
+
+  private void awaitTurn(AppendEntriesRequestProto request) throws InterruptedException {
+    long nowMs = nowMs();
+    if (request.getEntriesCount() > 0
+        && request.getSerializedSize() <= MAX_STAGGERED_BYTES
+        && nowMs - repliedMs < roundTripMs / 4) {
+      long delayMs = stagger.delayMs(appender.getFollowerId(), roundTripMs, nowMs);
+      if (delayMs > 0) {
+        fate.pause(delayMs);
+      }
+    }
+  }
+
+  private static long nowMs() {
+    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
   }
 
   InstallSnapshotReplyProto install(InstallSnapshotRequestProto request)

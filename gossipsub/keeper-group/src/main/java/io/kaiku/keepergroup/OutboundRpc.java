@@ -52,6 +52,7 @@ final class OutboundRpc implements RaftServerRpc, ServerFactory {
   private final LogStorage storage;
   private final ServerFate fate;
   private final Map<RaftPeerId, FollowerLink> followers = new ConcurrentHashMap<>();
+  private final AppendStagger stagger = new AppendStagger();
   private final AtomicLong voteRequests = new AtomicLong();
   private volatile @Nullable RaftServer server;
 
@@ -122,7 +123,7 @@ final class OutboundRpc implements RaftServerRpc, ServerFactory {
     }
     LogAppender appender = LogAppender.newLogAppenderDefault(division, leader, follower);
     followers.values().removeIf(link -> !link.appender.isRunning());
-    followers.put(follower.getId(), new FollowerLink(appender, transport, fate));
+    followers.put(follower.getId(), new FollowerLink(appender, transport, stagger, fate));
     return appender;
   }
 
