@@ -9,8 +9,11 @@ import org.jspecify.annotations.Nullable;
  * requests to two followers alternate, it waits only a quarter. Thread-safe.
  */
 final class AppendStagger {
+  /** The only size of a group in which one follower can stand in for all others. */
+  static final int VOTERS = 3;
+
   /** On a shorter path, the times vary too much for a phase to last. */
-  private static final long MIN_ROUND_TRIP_MS = 20;
+  static final long MIN_ROUND_TRIP_MS = 20;
 
   /** A longer time shows a stall, and a delay would endanger the heartbeats. */
   private static final long MAX_ROUND_TRIP_MS = 300;

@@ -55,6 +55,7 @@ final class FollowerLink {
   private boolean hasWarned;
   private long pauseMs = MIN_PAUSE_MS;
   private long roundTripMs;
+  private long leastRoundTripMs = Long.MAX_VALUE;
   private long repliedMs;
 
   FollowerLink(
@@ -85,6 +86,7 @@ final class FollowerLink {
         AppendEntriesReplyProto reply = appendReply(response);
         repliedMs = nowMs();
         roundTripMs = repliedMs - sentMs;
+        leastRoundTripMs = Math.min(leastRoundTripMs, roundTripMs);
         return reply;
       } catch (IOException e) {
         onFailure(e);
@@ -94,9 +96,12 @@ final class FollowerLink {
 
   private void awaitTurn(AppendEntriesRequestProto request) throws InterruptedException {
     long nowMs = nowMs();
-    if (request.getEntriesCount() > 0
+    // A near follower that is slow because it is busy would only fall further behind.
+    if (leastRoundTripMs >= AppendStagger.MIN_ROUND_TRIP_MS
+        && request.getEntriesCount() > 0
         && request.getSerializedSize() <= MAX_STAGGERED_BYTES
-        && nowMs - repliedMs < roundTripMs / 4) {
+        && nowMs - repliedMs < roundTripMs / 4
+        && appender.getServer().getRaftConf().getAllPeers().size() == AppendStagger.VOTERS) {
       long delayMs = stagger.delayMs(appender.getFollowerId(), roundTripMs, nowMs);
       if (delayMs > 0) {
         fate.pause(delayMs);

@@ -149,7 +149,12 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
     }
   }
 
+  /** Other kinds of messages can be large without having batches. */
   private static boolean isSmall(Envelope envelope) {
+    if (!(envelope.message() instanceof Ack
+        || envelope.message() instanceof DurableMessage.Append)) {
+      return false;
+    }
     long bytes = 0;
     for (Bytes batch : envelope.batches()) {
       bytes += batch.size();

@@ -50,8 +50,8 @@ public final class TopicPublisher
   private List<Pending> queued = new ArrayList<>();
 
   /**
-   * The content of those events. The sealed batch has a copy, so it need not survive until the
-   * result. Guarded by this.
+   * The content of those events. It is kept apart, so that a payload can be collected as soon as it
+   * has been copied into a batch. Guarded by this.
    */
   private List<Batch.Entry> queuedEntries = new ArrayList<>();
 

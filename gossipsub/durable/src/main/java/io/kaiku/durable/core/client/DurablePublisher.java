@@ -60,6 +60,12 @@ public final class DurablePublisher
    */
   private static final long MIN_PAUSE_MS = 8;
 
+  /**
+   * The unacknowledged batches beyond which further ones may be {@link InTransit}. With small
+   * events, the caller's default window ends soon after these.
+   */
+  private static final int UNBORROWED_BATCHES = 4;
+
   /** The limit on sealed batches, without those that are {@link InTransit}. */
   private static final long MAX_UNACKNOWLEDGED_BYTES = 8 << 20;
 
@@ -340,9 +346,9 @@ public final class DurablePublisher
           sender == null
               ? new StreamSender(view, batch.stream().epoch(), batch.first() - 1)
               : sender;
-      sender.add(batch, tokens, deadlineMs);
+      sender.add(batch, tokens, nowMs, deadlineMs);
       sealedMs = nowMs;
-      if (sender.batches() > MAX_PARTIAL_BATCHES) {
+      if (sender.batches() > UNBORROWED_BATCHES) {
         sender.borrowForLatest(out);
       }
     }

@@ -34,7 +34,6 @@ final class SendWindow {
   private final Deque<Sent> inFlight = new ArrayDeque<>();
   private long bytes;
   private long pathBytes;
-  private long latencyMs;
   private long maxBytes = MIN_BYTES;
   private long timeoutMs = TIMEOUTS.minMs();
 
@@ -51,11 +50,6 @@ final class SendWindow {
   /** Returns the delivery rate times the round trip without queueing. */
   long pathBytes() {
     return pathBytes;
-  }
-
-  /** Returns the time that the latest acknowledgement has taken, up to {@link #PROMPT_MS}. */
-  long latencyMs() {
-    return Math.min(latencyMs, PROMPT_MS);
   }
 
   void onSent(long last, int size, long nowMs) {
@@ -75,7 +69,6 @@ final class SendWindow {
         all.remove();
         bytes -= sent.bytes;
         long delayMs = Math.max(1, nowMs - sent.sentMs);
-        latencyMs = delayMs;
         // All that was in flight when the batch was sent has been delivered during its delay.
         pathBytes = sent.bytesInFlight * Math.min(leastRoundTripMs, delayMs) / delayMs;
         long change = delayMs <= PROMPT_MS ? sent.bytes : -sent.bytes / 2;

@@ -47,6 +47,7 @@ final class StreamSender {
   private int borrowedBytes;
 
   private long stable;
+  private long latencyMs;
   private boolean abandoned;
   private KeeperView.@Nullable Route route;
 
@@ -57,6 +58,7 @@ final class StreamSender {
 
   private static final class Pending {
     final Batch batch;
+    final long sealedMs;
     final long deadlineMs;
     final Map<PeerId, Bytes> stores = new HashMap<>();
     final Map<PeerId, Refusal> refusals = new LinkedHashMap<>();
@@ -68,9 +70,10 @@ final class StreamSender {
     @Nullable Receipt receipt;
     long receiptVersion;
 
-    Pending(Batch batch, List<Long> tokens, long deadlineMs) {
+    Pending(Batch batch, List<Long> tokens, long sealedMs, long deadlineMs) {
       this.batch = batch;
       this.tokens = tokens;
+      this.sealedMs = sealedMs;
       this.deadlineMs = deadlineMs;
     }
   }
@@ -119,13 +122,9 @@ final class StreamSender {
     return view.isOrdered() ? List.of() : view.keepers();
   }
 
-  /** Returns the time that the fastest keeper takes to acknowledge a batch. */
+  /** Returns the time that the latest batch has taken to be stored, up to half a second. */
   long latencyMs() {
-    long least = SendWindow.PROMPT_MS;
-    for (SendWindow window : windows.values()) {
-      least = Math.min(least, window.latencyMs());
-    }
-    return least;
+    return latencyMs;
   }
 
   /** Returns whether any batch of the stream has met the acknowledgement rule. */
@@ -145,8 +144,8 @@ final class StreamSender {
     return abandoned;
   }
 
-  void add(Batch batch, List<Long> tokens, long deadlineMs) {
-    pending.add(new Pending(batch, tokens, deadlineMs));
+  void add(Batch batch, List<Long> tokens, long nowMs, long deadlineMs) {
+    pending.add(new Pending(batch, tokens, nowMs, deadlineMs));
     bytes += batch.message().encodedSize();
   }
 
@@ -239,7 +238,7 @@ final class StreamSender {
     } else if (window != null) {
       window.onRefused();
     }
-    advance(manifest, out);
+    advance(manifest, nowMs, out);
   }
 
   /** A receipt from any leader is final, but only the present leader can refuse. */
@@ -274,10 +273,11 @@ final class StreamSender {
         : !manifest.canBeMetWithout(refusing);
   }
 
-  private void advance(Manifest manifest, Outbox<DurableMessage, Timer, Event> out) {
+  private void advance(Manifest manifest, long nowMs, Outbox<DurableMessage, Timer, Event> out) {
     while (!pending.isEmpty() && isStored(pending.getFirst(), manifest)) {
       Pending done = pending.remove();
       stable = done.batch.last();
+      latencyMs = Math.min(nowMs - done.sealedMs, SendWindow.PROMPT_MS);
       bytes -= done.batch.message().encodedSize();
       borrowedBytes -= done.borrowedBytes;
       view.config.memory().resize(borrowedBytes);
@@ -317,7 +317,7 @@ final class StreamSender {
     windows.forEach((keeper, window) -> window.rewindIfOverdue(view.roundTripMs(keeper), nowMs));
     Manifest manifest = view.manifest();
     if (manifest != null) {
-      advance(manifest, out);
+      advance(manifest, nowMs, out);
     }
     reportUnknown(
         nowMs,
