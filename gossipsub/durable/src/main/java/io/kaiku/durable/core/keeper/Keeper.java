@@ -89,6 +89,7 @@ public final class Keeper
 
   private final KeeperAccess lists;
   private final SubscriptionTable subscriptions;
+  private final RequestGuard requests;
   private final RetentionClock retentionClock;
   private final Expiry expiry;
   private final WarningLog warnings;
@@ -214,6 +215,7 @@ public final class Keeper
     records = new RecordWriter(context, streams, appender);
     replicator = new Replicator(context, streams, appender, records, random.nextLong(1L << 40));
     subscriptions = new SubscriptionTable(context, streams, saved, config.leaseDelayMs);
+    requests = new RequestGuard(context, streams, subscriptions);
     retentionClock = new RetentionClock(context, saved.clock);
     expiry = new Expiry(context, retentionClock, streams, subscriptions);
     warnings = new WarningLog(context, this::health);
@@ -314,7 +316,7 @@ public final class Keeper
             || message instanceof Read
             || message instanceof Page
             || message instanceof PagePart);
-    Refusal refusal = refusalOf(from, message);
+    Refusal refusal = requests.refusalOf(from, message);
     if (refusal != null) {
       refuse(from, message, refusal);
       return;
@@ -358,67 +360,6 @@ public final class Keeper
         context.manifest.version(),
         found == null || context.isOwner(from, request.name()) ? found : found.withoutStart(),
         reads.positionAt(request.start(), context.visibleTo(from)));
-  }
-
-  /** In a postbox, each reader manages its own subscription, which must have a key. */
-  private boolean mayDefine(PeerId from, Definition definition) {
-    Manifest.Access access = context.access;
-    if (!context.isPostbox) {
-      return access.mayManage(from);
-    }
-    boolean isOwner = context.isOwner(from, definition.name()) && access.mayRead(from);
-    return definition.deleted()
-        ? isOwner || context.isOverseer(from)
-        : isOwner
-            && !definition.key().isEmpty()
-            && definition.start().keySet().stream()
-                .allMatch(subscriptions.mayHaveOffset(definition.name()));
-  }
-
-  /**
-   * A postbox has no retries, because they would let a subscription read the streams of another.
-   */
-  private boolean mayIntervene(PeerId from, Intervene request) {
-    return context.isOverseer(from)
-        && (!context.isPostbox || request.retries().isEmpty())
-        && (context.access.mayManage(from) || (!request.applies() && context.access.mayRead(from)));
-  }
-
-  private @Nullable Refusal refusalOf(PeerId from, DurableMessage message) {
-    Manifest manifest = context.manifest;
-    Manifest.Access access = context.access;
-    boolean isAllowed =
-        switch (message) {
-          case Read request when request.replica() ->
-              manifest.isKeeper(from) || manifest.retired().contains(from);
-          case Read request -> access.mayRead(from);
-          case Heartbeat request -> access.mayRead(from) && context.isOwner(from, request.name());
-          case Locate request ->
-              access.mayRead(from)
-                  || access.mayManage(from)
-                  || (context.isPostbox && access.mayPublish(from));
-          case Intervene request -> mayIntervene(from, request);
-          case Define request -> mayDefine(from, request.definition());
-          case Inspect request ->
-              context.isOverseer(from)
-                  && (access.mayManage(from)
-                      || (!request.givesUp() && (access.mayRead(from) || manifest.isKeeper(from))));
-          default -> true;
-        };
-    if (!isAllowed || (context.group != null && EarlierClients.hasSent(message))) {
-      return Refusal.DENIED;
-    }
-    if (message instanceof Locate request && request.start().offset() > 0) {
-      if (context.group == null || context.isPostbox) {
-        return Refusal.NO_OFFSETS;
-      }
-      return request.start().offset() > streams.lastOffset() + 1 ? Refusal.BEYOND_END : null;
-    }
-    if ((message instanceof Heartbeat || message instanceof Define || message instanceof Intervene)
-        && !manifest.isKeeper(context.self)) {
-      return Refusal.RETIRED;
-    }
-    return message instanceof Define request ? subscriptions.refusalOf(request.definition()) : null;
   }
 
   private void refuse(PeerId to, DurableMessage message, Refusal refusal) {

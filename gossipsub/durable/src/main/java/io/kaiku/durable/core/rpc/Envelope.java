@@ -2,7 +2,6 @@ package io.kaiku.durable.core.rpc;
 
 import static io.kaiku.durable.core.rpc.ValueDecoder.each;
 import static io.kaiku.durable.core.rpc.ValueDecoder.number;
-import static io.kaiku.kernel.proto.ProtoBytes.toByteString;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
@@ -125,235 +124,12 @@ public record Envelope(String topic, DurableMessage message) {
 
   /** Returns the encoding, without a length prefix. */
   public Bytes encode() {
-    return ProtoBytes.encode(toWire());
+    return ProtoBytes.encode(EnvelopeEncoder.toWire(this));
   }
 
   /** Returns the encoding with its length prefix. */
   public Bytes encodeDelimited() {
-    return ProtoBytes.encodeDelimited(toWire());
-  }
-
-  private Wire.Envelope toWire() {
-    var wire = Wire.Envelope.newBuilder().setTopic(topic);
-    batches().forEach(batch -> wire.addBatches(toByteString(batch)));
-    var filled =
-        switch (message) {
-          case Forwarded(PeerId client, DurableMessage inner) ->
-              new Envelope(topic, inner)
-                  .toWire().toBuilder().setForwardedFor(ValueEncoder.peer(client));
-          case Manage request ->
-              wire.setClient(request.client())
-                  .setRequest(request.request())
-                  .setManage(request.body().toWire());
-          case Managed response ->
-              wire.setClient(response.client())
-                  .setRequest(response.request())
-                  .setManaged(response.body().toWire());
-          case Announce(Pulse pulse) -> wire.setPulse(pulse.toWire());
-          case Describe request ->
-              wire.setClient(request.client())
-                  .setExtended(request.extended())
-                  .setVersion(request.version())
-                  .setDescribe(Wire.Describe.newBuilder().setSentMs(request.sentMs()));
-          case Description response -> encode(response, wire);
-          case Append request ->
-              wire.setAppend(
-                  Wire.Append.newBuilder()
-                      .setEpoch(toByteString(request.epoch()))
-                      .setStable(request.stable()));
-          case Ack response ->
-              withRefusal(wire, response.refusal())
-                  .setVersion(response.version())
-                  .setStore(toByteString(response.store()))
-                  .setAck(
-                      Wire.Ack.newBuilder()
-                          .setEpoch(toByteString(response.epoch()))
-                          .addAllReceipts(
-                              response.receipts().stream().map(Receipt::toWire).toList())
-                          .addAllEvents(ValueEncoder.ranges(response.events())));
-          case Read request -> encode(request, wire);
-          case Page response -> encode(response, wire);
-          case PagePart response ->
-              wire.setClient(response.client()).setRequest(response.request()).setPagePart(true);
-          case Locate request ->
-              wire.setClient(request.client())
-                  .setRequest(request.request())
-                  .setLocate(
-                      Wire.Locate.newBuilder()
-                          .setName(request.name())
-                          .setTimeMs(request.start().timeMs())
-                          .setOffset(request.start().offset()));
-          case Located response -> encode(response, wire);
-          case Define request ->
-              wire.setClient(request.client())
-                  .setRequest(request.request())
-                  .setDefine(ValueEncoder.definition(request.definition()));
-          case Defined response ->
-              wire.setClient(response.client())
-                  .setRequest(response.request())
-                  .setVersion(response.version())
-                  .setDefined(true);
-          case Heartbeat request -> encode(request, wire);
-          case Grant response -> encode(response, wire);
-          case Inspect request ->
-              wire.setClient(request.client())
-                  .setExtended(request.extended())
-                  .setInspect(request.givesUp());
-          case DurableMessage.Intervene request ->
-              wire.setClient(request.client())
-                  .setRequest(request.request())
-                  .setIntervene(FailureEncoder.intervene(request));
-          case DurableMessage.Intervened response ->
-              wire.setClient(response.client())
-                  .setRequest(response.request())
-                  .setVersion(response.version())
-                  .setIntervened(FailureEncoder.intervened(response));
-          case Report response ->
-              withRefusal(wire, response.status().refusal())
-                  .setClient(response.client())
-                  .setVersion(response.status().version())
-                  .setReport(ValueEncoder.report(response.status()));
-          case Refused response ->
-              withRefusal(wire, response.refusal())
-                  .setClient(response.client())
-                  .setRequest(response.request())
-                  .setRefused(true);
-        };
-    return filled.build();
-  }
-
-  private static Wire.Envelope.Builder encode(Description response, Wire.Envelope.Builder wire) {
-    var body =
-        Wire.Description.newBuilder()
-            .setSentMs(response.sentMs())
-            .setClockMs(response.clockMs())
-            .setStreamRefusal(Refusal.codeOf(response.streamRefusal()));
-    if (response.manifest() != null) {
-      body.setManifest(ValueEncoder.manifest(response.manifest()));
-    }
-    if (response.leader() != null) {
-      body.setLeader(response.leader().toWire());
-    }
-    if (response.enforcement() != null) {
-      body.setEnforcement(response.enforcement().toWire());
-    }
-    return withRefusal(wire, response.refusal())
-        .setClient(response.client())
-        .setStore(toByteString(response.store()))
-        .setDescription(body);
-  }
-
-  private static Wire.Envelope.Builder encode(Read request, Wire.Envelope.Builder wire) {
-    var body =
-        Wire.Read.newBuilder()
-            .setReplica(request.replica())
-            .setIncarnation(request.cursor().incarnation())
-            .setChange(request.cursor().change())
-            .setWaitMs(request.waitMs())
-            .setExtraBytes(request.extraBytes());
-    request
-        .wants()
-        .forEach(
-            want ->
-                body.addWants(
-                    Wire.Want.newBuilder()
-                        .setStream(ValueEncoder.stream(want.stream()))
-                        .setFirst(want.first())
-                        .setLast(want.last())));
-    return wire.setClient(request.client())
-        .setRequest(request.request())
-        .setVersion(request.version())
-        .setExtended(request.extended())
-        .setRead(body);
-  }
-
-  private static Wire.Envelope.Builder encode(Page response, Wire.Envelope.Builder wire) {
-    Changes changes = response.changes();
-    var body =
-        Wire.Page.newBuilder()
-            .setIncarnation(changes.cursor().incarnation())
-            .setChange(changes.cursor().change())
-            .setComplete(changes.complete())
-            .setTruncated(response.truncated())
-            .setHorizonMs(changes.horizonMs());
-    changes.streams().forEach(state -> body.addStreams(ValueEncoder.streamState(state)));
-    ReplicaChanges replica = changes.replica();
-    if (replica != null) {
-      var extra = Wire.ReplicaChanges.newBuilder().setProposalMs(replica.proposalMs());
-      if (replica.manifest() != null) {
-        extra.setManifest(ValueEncoder.manifest(replica.manifest()));
-      }
-      replica
-          .definitions()
-          .forEach(definition -> extra.addDefinitions(ValueEncoder.definition(definition)));
-      replica.progress().forEach(progress -> extra.addProgress(ValueEncoder.progress(progress)));
-      body.setReplica(extra);
-      wire.setStore(toByteString(replica.store()));
-    }
-    return wire.setClient(response.client()).setRequest(response.request()).setPage(body);
-  }
-
-  private static Wire.Envelope.Builder encode(Located response, Wire.Envelope.Builder wire) {
-    var body = Wire.Located.newBuilder().addAllPosition(ValueEncoder.position(response.position()));
-    if (response.definition() != null) {
-      body.setDefinition(ValueEncoder.definition(response.definition()));
-    }
-    return wire.setClient(response.client())
-        .setRequest(response.request())
-        .setVersion(response.version())
-        .setLocated(body);
-  }
-
-  private static Wire.Envelope.Builder encode(Heartbeat request, Wire.Envelope.Builder wire) {
-    var body =
-        Wire.Heartbeat.newBuilder()
-            .setAvailable(request.available())
-            .setReading(request.reading())
-            .setLoad(FailureEncoder.load(request.load()))
-            .setProgress(
-                ValueEncoder.progress(
-                    new Progress(
-                        request.name(),
-                        request.generation(),
-                        0,
-                        request.offsets(),
-                        request.failures())));
-    request
-        .claims()
-        .forEach(
-            claim ->
-                body.addClaims(
-                    Wire.Claim.newBuilder()
-                        .setBuckets(claim.buckets())
-                        .setToken(claim.token())
-                        .setRenewal(claim.renewal())));
-    if (request.role() != null) {
-      body.setRole(request.role());
-    }
-    return wire.setClient(request.client()).setRequest(request.request()).setHeartbeat(body);
-  }
-
-  private static Wire.Envelope.Builder encode(Grant response, Wire.Envelope.Builder wire) {
-    Leases leases = response.leases();
-    var body =
-        Wire.Grant.newBuilder()
-            .setHorizonMs(response.horizonMs())
-            .setProgress(ValueEncoder.progress(response.progress()))
-            .setGranted(leases.granted())
-            .setOutbid(leases.outbid())
-            .setHighestToken(leases.highestToken())
-            .addAllMembers(leases.members())
-            .setCommitRefusal(Refusal.codeOf(response.commitRefusal()));
-    if (response.otherRole() != null) {
-      body.setOtherRole(response.otherRole());
-    }
-    if (response.definition() != null) {
-      body.setDefinition(ValueEncoder.definition(response.definition()));
-    }
-    return wire.setClient(response.client())
-        .setRequest(response.request())
-        .setVersion(response.version())
-        .setGrant(body);
+    return ProtoBytes.encodeDelimited(EnvelopeEncoder.toWire(this));
   }
 
   /** Decodes a message. Returns null for a kind that a later release has added. */
@@ -584,13 +360,6 @@ public record Envelope(String topic, DurableMessage message) {
       throw new MalformedException("not a message of type Envelope: " + e.getMessage(), e);
     }
     return batches;
-  }
-
-  private static Wire.Envelope.Builder withRefusal(
-      Wire.Envelope.Builder wire, @Nullable Refusal refusal) {
-    Refusal general = refusal == null ? null : refusal.general();
-    return wire.setRefusal(Refusal.codeOf(general))
-        .setSpecificRefusal(refusal == general ? 0 : Refusal.codeOf(refusal));
   }
 
   private static @Nullable Refusal refusalOf(Wire.Envelope wire) {

@@ -1,0 +1,89 @@
+package io.kaiku.durable.core.keeper;
+
+import io.kaiku.durable.core.rpc.Definition;
+import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Define;
+import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
+import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
+import io.kaiku.durable.core.rpc.DurableMessage.Intervene;
+import io.kaiku.durable.core.rpc.DurableMessage.Locate;
+import io.kaiku.durable.core.rpc.DurableMessage.Read;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.kernel.id.PeerId;
+import org.jspecify.annotations.Nullable;
+
+/** Decides whether a keeper serves a request. {@link Appender} decides that for batches. */
+final class RequestGuard {
+  private final KeeperContext context;
+  private final StreamIndex streams;
+  private final SubscriptionTable subscriptions;
+
+  RequestGuard(KeeperContext context, StreamIndex streams, SubscriptionTable subscriptions) {
+    this.context = context;
+    this.streams = streams;
+    this.subscriptions = subscriptions;
+  }
+
+  /** Returns why the request is refused, or null if it is served. */
+  @Nullable Refusal refusalOf(PeerId from, DurableMessage message) {
+    Manifest manifest = context.manifest;
+    Manifest.Access access = context.access;
+    boolean isAllowed =
+        switch (message) {
+          case Read request when request.replica() ->
+              manifest.isKeeper(from) || manifest.retired().contains(from);
+          case Read request -> access.mayRead(from);
+          case Heartbeat request -> access.mayRead(from) && context.isOwner(from, request.name());
+          case Locate request ->
+              access.mayRead(from)
+                  || access.mayManage(from)
+                  || (context.isPostbox && access.mayPublish(from));
+          case Intervene request -> mayIntervene(from, request);
+          case Define request -> mayDefine(from, request.definition());
+          case Inspect request ->
+              context.isOverseer(from)
+                  && (access.mayManage(from)
+                      || (!request.givesUp() && (access.mayRead(from) || manifest.isKeeper(from))));
+          default -> true;
+        };
+    if (!isAllowed || (context.group != null && EarlierClients.hasSent(message))) {
+      return Refusal.DENIED;
+    }
+    if (message instanceof Locate request && request.start().offset() > 0) {
+      if (context.group == null || context.isPostbox) {
+        return Refusal.NO_OFFSETS;
+      }
+      return request.start().offset() > streams.lastOffset() + 1 ? Refusal.BEYOND_END : null;
+    }
+    if ((message instanceof Heartbeat || message instanceof Define || message instanceof Intervene)
+        && !manifest.isKeeper(context.self)) {
+      return Refusal.RETIRED;
+    }
+    return message instanceof Define request ? subscriptions.refusalOf(request.definition()) : null;
+  }
+
+  /** In a postbox, each reader manages its own subscription, which must have a key. */
+  private boolean mayDefine(PeerId from, Definition definition) {
+    Manifest.Access access = context.access;
+    if (!context.isPostbox) {
+      return access.mayManage(from);
+    }
+    boolean isOwner = context.isOwner(from, definition.name()) && access.mayRead(from);
+    return definition.deleted()
+        ? isOwner || context.isOverseer(from)
+        : isOwner
+            && !definition.key().isEmpty()
+            && definition.start().keySet().stream()
+                .allMatch(subscriptions.mayHaveOffset(definition.name()));
+  }
+
+  /**
+   * A postbox has no retries, because they would let a subscription read the streams of another.
+   */
+  private boolean mayIntervene(PeerId from, Intervene request) {
+    return context.isOverseer(from)
+        && (!context.isPostbox || request.retries().isEmpty())
+        && (context.access.mayManage(from) || (!request.applies() && context.access.mayRead(from)));
+  }
+}
