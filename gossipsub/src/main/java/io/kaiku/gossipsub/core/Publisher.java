@@ -47,6 +47,13 @@ final class Publisher {
   private static final long HOLD_MS = 10_000;
 
   /**
+   * The held bytes beyond which batches that keepers have stored are dropped. Most durable topics
+   * have no live subscriber, so their publishers would otherwise spend much of their time on
+   * garbage collection.
+   */
+  private static final long MAX_HELD_STORED_BYTES = 1 << 20;
+
+  /**
    * How long the result of a publish to a newly used topic is delayed, to wait for a remote
    * subscription that may already be in transit.
    */
@@ -87,6 +94,10 @@ final class Publisher {
       this.publication = publication;
       this.entry = entry;
       this.heldSinceMs = heldSinceMs;
+    }
+
+    private boolean isStoredAndCompleted() {
+      return publication == null && entry.message().isStored();
     }
   }
 
@@ -389,6 +400,9 @@ final class Publisher {
    */
   private Entry cache(LocalTopic topic, Bytes id, GossipMessage message) {
     var entry = new Entry(id, message, context.self, Served.EMPTY, context.nowMs);
+    if (message.isStored() && forwarder.firstHop(topic).isEmpty()) {
+      return entry;
+    }
     if (!message.isBatch()
         || !topic.bridges.isEmpty()
         || context.retained.dataCentreAcks.hasDataCentres(context.network, context.nowMs)) {
@@ -442,6 +456,11 @@ final class Publisher {
     topicsWithHeld.add(topic);
     heldBytes += held.entry.message().encodedSize();
     completeHeld(topic);
+    while (heldBytes > MAX_HELD_STORED_BYTES
+        && topic.held.size() > 1
+        && topic.held.element().isStoredAndCompleted()) {
+      evictOldest(topic);
+    }
     while (heldBytes > context.config.limits().maxPendingBytes()) {
       evictOldest(topicsWithHeld.iterator().next());
     }

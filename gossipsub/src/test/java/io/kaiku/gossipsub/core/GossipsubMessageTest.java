@@ -30,12 +30,14 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.machine.In;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -462,6 +464,26 @@ class GossipsubMessageTest {
     batch.markStored();
     router.command(new Publish(5, batch)).heartbeats(11);
     assertThat(router.events(GossipsubEvent.Unclaimed.class)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 30", "true, 20"})
+  void holdsFewerStoredBatchesForTheFirstSubscriber(boolean isStored, int held) {
+    var writer = new StreamWriter("t", router.author, new SplittableRandom(1));
+    List<GossipMessage> batches = new ArrayList<>();
+    for (int i = 0; i < 30; i++) {
+      writer.add(new Batch.Entry(Bytes.EMPTY, Bytes.wrap(new byte[50_000])));
+      batches.add(writer.seal(SignaturePolicy.STRICT_SIGN, false, 1));
+      if (isStored) {
+        batches.getLast().markStored();
+      }
+      router.command(new Publish(i, batches.getLast()));
+    }
+
+    router.withKaikuPeers("t", "", 1, 1);
+
+    assertThat(router.sentTo(1).stream().flatMap(rpc -> rpc.messages().stream()))
+        .containsExactlyElementsOf(batches.subList(30 - held, 30));
   }
 
   @Test
