@@ -238,7 +238,7 @@ groups:
           unless on (job, instance) up offset 15m == 1))
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} found damaged events in its store"
+          summary: "{{ $labels.instance }} found damaged or missing events in a store"
 
   - name: kaiku-keeper-groups
     rules:

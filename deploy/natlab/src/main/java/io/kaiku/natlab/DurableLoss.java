@@ -10,8 +10,8 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * The faults that destroy acknowledged events. The keepers must report the loss, and all guarantees
- * must hold for the events that follow.
+ * The faults that destroy acknowledged events. The loss must be reported, and all guarantees must
+ * hold for the events that follow.
  */
 final class DurableLoss {
   private static final String DIVERGED = "has applied entries that its group's log no longer has";
@@ -48,7 +48,8 @@ final class DurableLoss {
       trial.awaitLogged(cluster.keepers, "are damaged");
       trial.awaitUnavailable(KEEPER_EU);
     } else if (fault == DurableFault.STORE_WIPED) {
-      // An empty keeper cannot tell that it has had events, so it begins a new topic in silence.
+      // An empty keeper cannot tell that it has had events, so it begins a new topic.
+      trial.awaitLogged(CLIENTS, "has returned with another store");
       return;
     } else {
       trial.awaitLogged(cluster.keepers, "acknowledged events");

@@ -73,7 +73,7 @@ abstract class Client<C, T, E> extends ChildActor<C, DurableMessage, T, E> {
                 Mailbox.isPostbox(topic)
                     ? new MailboxCipher(context.self().identity(), topic).signedKey()
                     : Bytes.EMPTY,
-            module.finder.trustFor(topic, this::onEnforcement),
+            module.finder.trustFor(topic, this::onEnforcement, context.tools()),
             memory);
     Machine<C, DurableMessage, T, E> machine = createMachine(config, random);
     module.routes.put(id, this);

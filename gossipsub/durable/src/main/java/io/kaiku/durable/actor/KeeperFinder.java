@@ -10,6 +10,7 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.protocol.Tools;
 import io.kaiku.swarm.peers.PeerInfo;
 import io.kaiku.swarm.peers.Provenance;
 import java.util.Collection;
@@ -177,15 +178,17 @@ final class KeeperFinder {
         || lists.names(topic, keeper);
   }
 
-  KeeperTrust trustFor(String topic, BiConsumer<PeerId, Enforcement> reports) {
-    return new Trust(topic, reports);
+  KeeperTrust trustFor(String topic, BiConsumer<PeerId, Enforcement> reports, Tools tools) {
+    return new Trust(topic, reports, tools);
   }
 
   private final class Trust implements KeeperTrust {
     private final String topic;
     private final BiConsumer<PeerId, Enforcement> reports;
+    private final Tools tools;
 
-    Trust(String topic, BiConsumer<PeerId, Enforcement> reports) {
+    Trust(String topic, BiConsumer<PeerId, Enforcement> reports, Tools tools) {
+      this.tools = tools;
       this.reports = reports;
       this.topic = topic;
     }
@@ -235,6 +238,11 @@ final class KeeperFinder {
     @Override
     public void onEnforcement(PeerId keeper, Enforcement enforcement) {
       reports.accept(keeper, enforcement);
+    }
+
+    @Override
+    public void onStoreLost(PeerId keeper) {
+      KeeperLog.reportLostStore(topic, keeper, tools);
     }
 
     @Override

@@ -118,6 +118,22 @@ final class KeeperLog {
         topic);
   }
 
+  static void reportLostStore(String topic, PeerId keeper, Tools tools) {
+    tools.counters().count("store.damaged");
+    tools
+        .log()
+        .warn(
+            "store.damaged",
+            keeper,
+            () ->
+                "the only keeper of topic "
+                    + topic
+                    + ", "
+                    + keeper
+                    + ", has returned with another store, which lacks the acknowledged events;"
+                    + " mount its former volume, or restore a backup");
+  }
+
   static void warnIfServerIsShared(EventStore store) {
     if (store instanceof PostgresStore database && database.sharesServer()) {
       LOG.warn(

@@ -16,6 +16,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -67,6 +68,24 @@ class OrderedRecoverySimTest {
     // It may have applied later entries before it was stopped.
     assertThat(world.replayAt(witness, TOPIC))
         .startsWith(publisher.acknowledged.subList(0, 5).toArray(Event[]::new));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 1", "3, 0"})
+  void clientsReportAWipedKeeperIfItHadTheOnlyCopy(int keepers, int reports) {
+    var world = DurableWorld.ordered(1, keepers);
+    SimPublisher publisher = world.addPublisher();
+    publisher.store(2);
+    world.keeper(0).kill();
+    world.keeper(0).start();
+    world.run(3_000);
+    assertThat(publisher.lostStores).isZero();
+
+    world.keeper(0).wipe();
+    world.keeper(0).start();
+    world.run(5_000);
+
+    assertThat(publisher.lostStores).isEqualTo(reports);
   }
 
   @Test

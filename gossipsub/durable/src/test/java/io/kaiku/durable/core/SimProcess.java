@@ -40,6 +40,7 @@ abstract class SimProcess<C, T, E> {
   long sentBytes;
   long clockErrorMs;
   int borrowedBytes;
+  int lostStores;
   Predicate<PeerId> mutedTo = peer -> false;
 
   /** How long a message takes to transmit. */
@@ -108,7 +109,12 @@ abstract class SimProcess<C, T, E> {
         DurableWorld::isSigned,
         this::clockMs,
         id::bytes,
-        ClientConfig.KeeperTrust.ALL,
+        new ClientConfig.KeeperTrust() {
+          @Override
+          public void onStoreLost(PeerId keeper) {
+            lostStores++;
+          }
+        },
         bytes -> {
           borrowedBytes = bytes <= world.maxBorrowedBytes ? bytes : borrowedBytes;
           return borrowedBytes == bytes;

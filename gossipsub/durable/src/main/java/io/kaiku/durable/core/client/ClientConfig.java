@@ -90,5 +90,8 @@ public record ClientConfig(
 
     /** Receives the report of an accepted keeper. */
     default void onEnforcement(PeerId keeper, Enforcement enforcement) {}
+
+    /** Reports that the only keeper of an ordered topic has returned with a store that lacks it. */
+    default void onStoreLost(PeerId keeper) {}
   }
 }

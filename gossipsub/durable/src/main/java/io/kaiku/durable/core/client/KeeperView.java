@@ -58,6 +58,10 @@ final class KeeperView {
   private final Map<PeerId, Contact> contacts = new LinkedHashMap<>();
   private List<PeerId> seeds = List.of();
   private @Nullable Manifest manifest;
+
+  /** The store in which a keeper last had the topic, or null after its loss has been reported. */
+  private @Nullable Bytes lastStore;
+
   private long probeDueMs = Long.MIN_VALUE;
   private long replacedSinceMs = Long.MAX_VALUE;
 
@@ -242,6 +246,7 @@ final class KeeperView {
             response.refusal(),
             response.enforcement(),
             response.leader()));
+    checkStore(from, response);
     Manifest offered = response.manifest();
     if (offered != null
         && (manifest == null || offered.version() > manifest.version() || isReplacedBy(offered))) {
@@ -250,10 +255,32 @@ final class KeeperView {
           .filter(keeper -> !contacts.containsKey(keeper))
           .forEach(keeper -> probe(keeper, nowMs, out));
     }
+    if (offered != null && keepers().contains(from)) {
+      lastStore = response.store();
+    }
     if (response.enforcement() != null
         && keepers().contains(from)
         && config.trust().objectionTo(keepers()) == null) {
       config.trust().onEnforcement(from, response.enforcement());
+    }
+  }
+
+  /** An empty keeper cannot know that it has had events, so its clients report the loss. */
+  private void checkStore(PeerId keeper, Description response) {
+    if (manifest == null
+        || !manifest.isOrdered()
+        || keepers().size() > 1
+        || !manifest.isKeeper(keeper)) {
+      return;
+    }
+    Manifest offered = response.manifest();
+    boolean lacksTopic =
+        offered == null
+            ? response.refusal() == Refusal.NOT_KEPT
+            : offered.topicId() != manifest.topicId();
+    if (lacksTopic && lastStore != null && !lastStore.equals(response.store())) {
+      lastStore = null;
+      config.trust().onStoreLost(keeper);
     }
   }
 
