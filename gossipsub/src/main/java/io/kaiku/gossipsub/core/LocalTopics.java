@@ -55,6 +55,8 @@ final class LocalTopics {
     /** The local messages that wait for a first remote subscriber, oldest first. */
     final Deque<Publisher.HeldMessage> held = new ArrayDeque<>(0);
 
+    long heldBytes;
+
     final long createdMs;
     TopicConfig config;
     boolean joined;

@@ -47,11 +47,13 @@ final class Publisher {
   private static final long HOLD_MS = 10_000;
 
   /**
-   * The held bytes beyond which batches that keepers have stored are dropped. Most durable topics
-   * have no live subscriber, so their publishers would otherwise spend much of their time on
+   * The bytes that topics share for holding batches that keepers have stored. Most durable topics
+   * have no live subscriber, so with more, their publishers would spend much of their time on
    * garbage collection.
    */
   private static final long MAX_HELD_STORED_BYTES = 1 << 20;
+
+  private static final long MIN_STORED_SHARE_BYTES = 64 << 10;
 
   /**
    * How long the result of a publish to a newly used topic is delayed, to wait for a remote
@@ -434,7 +436,10 @@ final class Publisher {
     List<Neighbour> targets = topic.held.isEmpty() ? List.of() : forwarder.firstHop(topic);
     while (!targets.isEmpty() && !topic.held.isEmpty()) {
       HeldMessage held = removeOldest(topic);
-      trackHeld(held, forwarder.publish(topic, held.entry, targets));
+      GossipMessage message = held.entry.message();
+      // A stored batch is not cached while its topic has no subscriber.
+      Entry entry = message.isStored() ? entryForResend(topic, held.entry.id, message) : held.entry;
+      trackHeld(held, forwarder.publish(topic, entry, targets));
     }
   }
 
@@ -454,9 +459,12 @@ final class Publisher {
   private void hold(LocalTopic topic, HeldMessage held) {
     topic.held.add(held);
     topicsWithHeld.add(topic);
-    heldBytes += held.entry.message().encodedSize();
+    int size = held.entry.message().encodedSize();
+    heldBytes += size;
+    topic.heldBytes += size;
     completeHeld(topic);
-    while (heldBytes > MAX_HELD_STORED_BYTES
+    long share = Math.max(MIN_STORED_SHARE_BYTES, MAX_HELD_STORED_BYTES / topicsWithHeld.size());
+    while (topic.heldBytes > share
         && topic.held.size() > 1
         && topic.held.element().isStoredAndCompleted()) {
       evictOldest(topic);
@@ -518,7 +526,9 @@ final class Publisher {
 
   private HeldMessage removeOldest(LocalTopic topic) {
     HeldMessage oldest = topic.held.remove();
-    heldBytes -= oldest.entry.message().encodedSize();
+    int size = oldest.entry.message().encodedSize();
+    heldBytes -= size;
+    topic.heldBytes -= size;
     if (topic.held.isEmpty()) {
       topicsWithHeld.remove(topic);
     }

@@ -467,8 +467,11 @@ class GossipsubMessageTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"false, 30", "true, 20"})
-  void holdsFewerStoredBatchesForTheFirstSubscriber(boolean isStored, int held) {
+  @CsvSource({"false, 0, 30", "true, 0, 20", "true, 3, 10"})
+  void holdsFewerStoredBatchesForTheFirstSubscriber(boolean isStored, int otherMessages, int held) {
+    for (int i = 0; i < otherMessages; i++) {
+      router.publish(100 + i, "other", Bytes.wrap(new byte[600_000]));
+    }
     var writer = new StreamWriter("t", router.author, new SplittableRandom(1));
     List<GossipMessage> batches = new ArrayList<>();
     for (int i = 0; i < 30; i++) {
