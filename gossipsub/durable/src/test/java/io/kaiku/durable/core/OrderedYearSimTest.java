@@ -13,6 +13,7 @@ import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
@@ -146,6 +147,8 @@ class OrderedYearSimTest {
       nowMs += 60_000;
       if (minute % 30 == 0) {
         step(new In.Fired<>(new KeeperHost.Timer(Envelope.GROUP, Keeper.Timer.TICK)));
+        // An idle topic leaves its retention clock to the kernel's write-back, which SimDisk lacks.
+        store.topic(DeadLetterRecord.topicFor(TOPIC)).syncState();
       }
       publish(application);
     }
