@@ -83,6 +83,22 @@ class FailingEventsSimTest {
         .returns(false, SubscriptionDetails::stalled);
   }
 
+  @Test
+  void aClockThatIsSetBackDoesNotProlongTheWaitForAnAttempt() {
+    publish(1, i -> "bad");
+    world.keepers.forEach(keeper -> keeper.clockErrorMs = DurableWorld.DAY_MS);
+    var policy = new QueuePolicy(1, QueuePolicy.UNLIMITED, 20_000);
+    SimMember member = addMember(policy, event -> true);
+    world.runUntil("the event has failed", () -> !member.failedCallsMs.isEmpty());
+    member.stop();
+    world.keepers.forEach(keeper -> keeper.clockErrorMs = 0);
+
+    SimMember fixed = addMember(policy, event -> false);
+
+    assertThat(world.runUntil("it is handled", () -> !fixed.handled.isEmpty()))
+        .isBetween(10_000L, 30_000L);
+  }
+
   @ParameterizedTest
   @CsvSource({"6000, 0", "80, 200000"})
   void beyondItsBoundItDelaysOnlyItsBucket(int failing, int bytes) {

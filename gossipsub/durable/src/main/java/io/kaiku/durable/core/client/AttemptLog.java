@@ -27,9 +27,6 @@ final class AttemptLog {
   /** The crashes that precede the first trial of an event; see {@link Probation}. */
   private static final int CRASHES_BEFORE_TRIAL = 2;
 
-  /** The longest delay of an attempt. It limits the effect of a wrong clock. */
-  private static final long MAX_DELAY_MS = 86_400_000;
-
   private final KeeperView view;
   private final QueuePolicy policy;
 
@@ -117,6 +114,7 @@ final class AttemptLog {
                 crashes == 1 ? Math.min(count, policy.maxAttempts() - 1) : count,
                 "the consumer has crashed, or its stream has ended, while handling it",
                 0,
+                0,
                 failure.attempts().givenUp()));
   }
 
@@ -133,6 +131,7 @@ final class AttemptLog {
                 Math.min(made.count(), policy.maxAttempts() - 1),
                 made.error(),
                 made.dueMs(),
+                made.delayMs(),
                 false));
   }
 
@@ -165,18 +164,20 @@ final class AttemptLog {
       job.restore(
           attempts.count(),
           attempts.error(),
-          nowMs + Math.clamp(attempts.dueMs() - view.clockMs(nowMs), 0, MAX_DELAY_MS),
+          nowMs + Math.clamp(attempts.dueMs() - view.clockMs(nowMs), 0, attempts.delayMs()),
           attempts.givenUp());
     }
   }
 
   /** Records the attempts of a job. An overdue call counts already, because it may never return. */
   void onFailed(MemberJob job, long nowMs) {
+    long delayMs = Math.max(job.dueMs(), nowMs) - nowMs;
     var attempts =
         new Attempts(
             job.attempts() + (job.isOverdue() ? 1 : 0),
             DeadLetterRecord.disclosable(view.config.topic(), job.error()),
-            view.clockMs(nowMs) + Math.max(job.dueMs(), nowMs) - nowMs,
+            view.clockMs(nowMs) + delayMs,
+            delayMs,
             job.isGivenUp());
     // The process has survived this call, so the event is no longer suspected.
     put(job.bucket(), recordOrNew(job, nowMs).withAttempts(attempts).withTrial(0, false));
@@ -218,7 +219,7 @@ final class AttemptLog {
             String cause = "skipped by an operator: " + failure.attempts().error();
             put(
                 bucket,
-                failure.withAttempts(new Attempts(failure.attempts().count(), cause, 0, true)));
+                failure.withAttempts(new Attempts(failure.attempts().count(), cause, 0, 0, true)));
             queue.jobs(bucket).stream()
                 .filter(job -> !job.isNotice() && job.ref().equals(event))
                 .forEach(job -> queue.giveUp(job, cause, nowMs));

@@ -54,7 +54,7 @@ final class FailureTable {
   FailedEvent reported(FailedEvent failure) {
     FailedEvent.Attempts made = failure.attempts();
     return skips.contains(failure.event())
-        ? failure.withAttempts(new FailedEvent.Attempts(made.count(), made.error(), 0, true))
+        ? failure.withAttempts(new FailedEvent.Attempts(made.count(), made.error(), 0, 0, true))
         : failure;
   }
 

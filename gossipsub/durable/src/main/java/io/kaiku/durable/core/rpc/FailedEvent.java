@@ -32,13 +32,18 @@ public record FailedEvent(
    *
    * @param error the cause of the latest; empty if the event is only on trial
    * @param dueMs the earliest time of the next
+   * @param delayMs the wait that was left when this was recorded, at most a day. It limits the wait
+   *     if a clock has been set back since.
    */
-  public record Attempts(int count, String error, long dueMs, boolean givenUp) {
-    public static final Attempts NONE = new Attempts(0, "", 0, false);
+  public record Attempts(int count, String error, long dueMs, long delayMs, boolean givenUp) {
+    public static final Attempts NONE = new Attempts(0, "", 0, 0, false);
 
-    /** Truncates the error. */
+    private static final long MAX_DELAY_MS = 86_400_000;
+
+    /** Limits the error and the delay. */
     public Attempts {
       error = truncate(error, MAX_ERROR_BYTES);
+      delayMs = Math.clamp(delayMs, 0, MAX_DELAY_MS);
     }
   }
 
@@ -67,7 +72,7 @@ public record FailedEvent(
         "",
         isRetry,
         sinceMs,
-        new Attempts(attempts.count, "", attempts.dueMs, attempts.givenUp),
+        new Attempts(attempts.count, "", attempts.dueMs, attempts.delayMs, attempts.givenUp),
         crashes,
         onTrial);
   }

@@ -113,7 +113,11 @@ final class FailureDecoder {
         wire.getRetry(),
         number(wire.getSinceMs()),
         new FailedEvent.Attempts(
-            count(wire.getAttempts()), wire.getError(), number(wire.getDueMs()), wire.getGivenUp()),
+            count(wire.getAttempts()),
+            wire.getError(),
+            number(wire.getDueMs()),
+            wire.getDelayMs(),
+            wire.getGivenUp()),
         count(wire.getCrashes()),
         wire.getOnTrial());
   }

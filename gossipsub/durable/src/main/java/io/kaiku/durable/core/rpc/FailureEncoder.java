@@ -107,6 +107,7 @@ final class FailureEncoder {
         .setAttempts(attempts.count())
         .setError(attempts.error())
         .setDueMs(attempts.dueMs())
+        .setDelayMs((int) attempts.delayMs())
         .setGivenUp(attempts.givenUp())
         .setCrashes(failure.crashes())
         .setOnTrial(failure.onTrial())

@@ -120,7 +120,7 @@ class FailureStateVectors {
                     "käufer",
                     false,
                     2_000,
-                    new FailedEvent.Attempts(4, "locked", 3_000, true),
+                    new FailedEvent.Attempts(4, "locked", 3_000, 0, true),
                     0,
                     false),
                 new FailedEvent(
@@ -131,7 +131,7 @@ class FailureStateVectors {
                     "c",
                     true,
                     2_002,
-                    new FailedEvent.Attempts(1, "again", 3_002, false),
+                    new FailedEvent.Attempts(1, "again", 3_002, 0, false),
                     0,
                     false)));
     var rest =

@@ -66,7 +66,7 @@ class InterventionAccessTest {
             "card",
             false,
             1,
-            new FailedEvent.Attempts(2, "declined", 1, false),
+            new FailedEvent.Attempts(2, "declined", 1, 1, false),
             0,
             false);
     var state =
