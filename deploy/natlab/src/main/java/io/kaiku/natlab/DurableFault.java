@@ -362,8 +362,13 @@ enum DurableFault {
               EU.stream()
                   .map(node -> cluster.on(node).get("clockMs") - System.currentTimeMillis())
                   .allMatch(errorMs -> Math.round(errorMs / 86_400e3) == days));
-      trial.awaitCommitted();
-      trial.awaitAllWorking();
+      if (days < 0 && cluster.layout == DurableLayout.LONE) {
+        // Events with such a timestamp would expire as soon as the only clock is corrected.
+        trial.awaitProblem(KEEPER_EU, "correct the clock");
+      } else {
+        trial.awaitCommitted();
+        trial.awaitAllWorking();
+      }
     }
   }
 
