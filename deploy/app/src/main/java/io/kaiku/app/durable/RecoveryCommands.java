@@ -38,6 +38,7 @@ final class RecoveryCommands {
 
     final StoppedKeepers.Place place() {
       if (!Files.isDirectory(directory)) {
+        // The message omits the value, which may be a JDBC URL with a password.
         throw new CommandException(
             ExitCode.USAGE,
             "DIR is not a directory; name the keeper's data directory, and a database with"

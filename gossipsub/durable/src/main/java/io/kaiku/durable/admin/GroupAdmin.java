@@ -90,7 +90,9 @@ public final class GroupAdmin {
       Bytes group = StoppedKeeper.groupOf(events);
       Roster roster = StoppedKeeper.rosterOf(events);
       if (group.isEmpty() || roster == null) {
-        throw location.failure("does not belong to a member of a keeper group");
+        throw location.failure(
+            "does not belong to a member of a keeper group; if it has already been forced, start"
+                + " it");
       }
       if (!withoutLog) {
         requireLog(
@@ -98,6 +100,7 @@ public final class GroupAdmin {
             log,
             group,
             "If the log is lost, or the store is a restored backup, add --without-log");
+        requireEntries(new SurvivingLog(provider.get(), log, group));
       }
       var source = new SurvivingLog(provider.get(), log, group);
       StoppedKeeper.Forced forced =
@@ -173,6 +176,18 @@ public final class GroupAdmin {
     } catch (IOException e) {
       throw new StoreException.Failed(
           "the group's log in " + log + " cannot be read: " + TextReader.describe(e), e);
+    }
+  }
+
+  private static void requireEntries(SurvivingLog log) {
+    log.read(event -> {});
+    if (!log.exists) {
+      throw new StoreException.Failed(
+          "the group's log in "
+              + log.directory
+              + " has no readable entry. If kaiku group rejoin has set it aside, replace the"
+              + " directory log there with set-aside. To use only the store, add --without-log",
+          null);
     }
   }
 

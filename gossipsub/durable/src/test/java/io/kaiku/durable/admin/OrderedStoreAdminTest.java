@@ -170,6 +170,17 @@ class OrderedStoreAdminTest {
     assertThat(log.isSetAside).isFalse();
   }
 
+  @Test
+  void aLogThatWasSetAsideIsNotSkippedUnasked() {
+    runAsMember();
+    Map<Bytes, Bytes> before = membership();
+    log.events.clear();
+
+    assertThatThrownBy(() -> force(data)).hasMessageContainingAll("set-aside", "--without-log");
+
+    assertThat(membership()).isEqualTo(before);
+  }
+
   private Map<Bytes, Bytes> membership() {
     try (EventStore store = open(data)) {
       return store.topic(Envelope.GROUP).state();
