@@ -179,7 +179,7 @@ final class DurableApi {
   private static String whyUnknown(@Nullable Throwable failure) {
     return failure != null && ErrorReporter.unwrap(failure) instanceof DurableException cause
         ? cause.reason()
-        : "no peer of the network is known to keep the topic";
+        : "no peer of the network is known to keep the topic; create it if it does not exist";
   }
 
   private void publishAgain(HttpCall call, DurableTopic<Bytes> topic) {

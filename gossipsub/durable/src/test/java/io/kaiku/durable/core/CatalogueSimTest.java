@@ -81,6 +81,24 @@ class CatalogueSimTest {
     assertThat(world.keepers).allMatch(keeper -> keeper.status().subscriptions().isEmpty());
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  void anEventForADeletedTopicFailsSoonAndDoesNotReachItsSuccessor(int keepers) {
+    var world = DurableWorld.ordered(1, keepers);
+    SimPublisher publisher = world.addPublisher();
+    publisher.store(1);
+    world
+        .operator()
+        .perform(CatalogueRequest.delete(TOPIC, world.operator().find(TOPIC).version()));
+
+    publisher.publish(1);
+
+    assertThat(world.runUntil("it has failed", publisher.open::isEmpty)).isLessThan(4_000);
+    world.operator().declare(TOPIC, SPEC);
+    publisher.store(1);
+    assertThat(world.run(5_000).keeper(0).status().lastOffset()).isEqualTo(1);
+  }
+
   @Test
   void aReaderGetsNoEventsOfADeletedTopicFromAKeeperThatMissedTheDeletion() {
     var world = DurableWorld.ordered(1, 3);

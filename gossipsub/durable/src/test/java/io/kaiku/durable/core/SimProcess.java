@@ -114,6 +114,12 @@ abstract class SimProcess<C, T, E> {
           public void onStoreLost(PeerId keeper) {
             lostStores++;
           }
+
+          @Override
+          public boolean isCatalogueOnly(PeerId seed) {
+            return world.processOf(seed) instanceof SimKeeper keeper
+                && keeper.order == SimKeeper.Order.UNLISTED;
+          }
         },
         bytes -> {
           borrowedBytes = bytes <= world.maxBorrowedBytes ? bytes : borrowedBytes;
@@ -136,7 +142,11 @@ abstract class SimProcess<C, T, E> {
           effect -> {
             switch (effect) {
               case Out.Send(PeerId to, DurableMessage message) ->
-                  out.send(to, new Envelope(topic, message));
+                  out.send(
+                      to,
+                      new Envelope(
+                          message instanceof DurableMessage.Manage ? Envelope.GROUP : topic,
+                          message));
               case Out.After(long afterMs, T timer) -> out.after(afterMs, timer);
               case Out.Dial(PeerId peer) -> out.dial(peer);
               case Out.Emit(E event) -> out.emit(event);

@@ -48,6 +48,7 @@ final class StreamSender {
 
   private long stable;
   private long latencyMs;
+  private long absentSinceMs = Long.MAX_VALUE;
   private boolean abandoned;
   private KeeperView.@Nullable Route route;
 
@@ -309,6 +310,13 @@ final class StreamSender {
   }
 
   void tick(long nowMs, Outbox<DurableMessage, Timer, Event> out) {
+    absentSinceMs = view.isAbsent(nowMs) ? Math.min(absentSinceMs, nowMs) : Long.MAX_VALUE;
+    if (absentSinceMs <= nowMs - KeeperView.ABSENCE_MS) {
+      // Otherwise the batches would be stored in a later topic of the same name.
+      reportUnknown(Long.MAX_VALUE, () -> view.explain(nowMs), out);
+      abandoned = true;
+      return;
+    }
     windows.keySet().retainAll(view.keepers());
     if (resends) {
       resends = false;
