@@ -6,13 +6,17 @@ import static io.kaiku.durable.core.DurableWorld.TOPIC;
 import static io.kaiku.durable.core.SimOperator.planOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.durable.core.client.CatalogueOperations;
+import io.kaiku.durable.core.client.CatalogueSession;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.SeedRunner;
 import io.kaiku.simkit.SimDisk;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -106,6 +110,19 @@ class OrderedRecoverySimTest {
     world.keepers.forEach(world::assertComplete);
   }
 
+  private static CatalogueSession.Event<Optional<TopicEntry>> find(
+      DurableWorld world, String topic) {
+    var client =
+        new SimClient<>(
+            world,
+            topic,
+            (config, random) -> new CatalogueSession<Optional<TopicEntry>>(config),
+            CatalogueOperations.find());
+    world.runUntil("the lookup has ended", () -> !client.events.isEmpty());
+    client.kill();
+    return client.events.getFirst();
+  }
+
   @Test
   void forceKeepsTheSurvivorsLogAndStopsTheOldMajority() {
     var world = DurableWorld.ordered(1, 3);
@@ -129,6 +146,8 @@ class OrderedRecoverySimTest {
     assertThat(old)
         .allSatisfy(
             keeper -> assertThat(keeper.losses()).singleElement().asString().contains("by force"));
+    assertThat(find(world, TOPIC)).isInstanceOf(CatalogueSession.Done.class);
+    assertThat(find(world, "new")).asString().contains("does not exist");
     old.forEach(SimKeeper::wipe);
     old.forEach(SimKeeper::start);
     world.run(3_500).operator().found(world.keepers.reversed());

@@ -215,6 +215,7 @@ public final class KeeperGroups {
     List<GroupStatus> known =
         via.isEmpty() ? join(catalogue.groups()) : List.of(statusOf(NamedKeeper.parse(via)));
     List<GroupStatus> groups = known.stream().filter(group -> group.roster() != null).toList();
+    groups = narrow(groups, group -> known.stream().noneMatch(group::isSupersededBy));
     groups =
         narrow(
             groups,

@@ -270,7 +270,11 @@ public final class CatalogueOperations {
   }
 
   private static List<GroupStatus> catalogues(CatalogueSession<?> session) {
-    return session.survey.groups().stream().filter(GroupSurvey::hasCatalogue).toList();
+    List<GroupStatus> groups = session.survey.groups();
+    return groups.stream()
+        .filter(GroupSurvey::hasCatalogue)
+        .filter(group -> groups.stream().noneMatch(group::isSupersededBy))
+        .toList();
   }
 
   /** Returns the catalogues that could create the topic. */

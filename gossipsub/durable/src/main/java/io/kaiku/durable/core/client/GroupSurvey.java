@@ -182,7 +182,7 @@ final class GroupSurvey {
     GroupStatus own = contacts.containsKey(keeper) ? contactOf(keeper).status : null;
     Bytes key =
         own != null
-            ? keyOf(own)
+            ? keyOf(statuses().filter(own::isSupersededBy).findFirst().orElse(own))
             : statuses()
                 .filter(status -> status.roster() != null && status.roster().names(keeper))
                 .map(GroupSurvey::keyOf)

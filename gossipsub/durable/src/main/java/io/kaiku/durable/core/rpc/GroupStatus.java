@@ -59,6 +59,21 @@ public record GroupStatus(
     }
   }
 
+  /**
+   * Returns whether this group has no leader, and one of its members has left it by force, which
+   * raises the roster's version, and is now in the other.
+   */
+  public boolean isSupersededBy(GroupStatus other) {
+    return leader == null
+        && !id.isEmpty()
+        && !id.equals(other.id)
+        && roster != null
+        && other.roster != null
+        && other.roster.version() > roster.version()
+        && !members.getFirst().problem().isEmpty()
+        && other.roster.members().keySet().stream().anyMatch(roster::names);
+  }
+
   Wire.GroupStatus toWire() {
     var wire =
         Wire.GroupStatus.newBuilder()
