@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.durable.core.client.CatalogueOperations;
 import io.kaiku.durable.core.client.CatalogueSession;
 import io.kaiku.durable.core.keeper.KeeperEvent;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
@@ -90,6 +91,43 @@ class OrderedRecoverySimTest {
     world.run(5_000);
 
     assertThat(publisher.lostStores).isEqualTo(reports);
+  }
+
+  @Test
+  void aWipedLoneKeeperRenewsNoLeaseThatItHasSuperseded() {
+    var world = new DurableWorld(1);
+    world.startKeepers(1, SimKeeper.Order.TOPIC, DurableWorld.WEEK, Manifest.Access.OPEN);
+    SimMember late = world.addMember();
+    world.addPublisher();
+    world.run(3_000).keeper(0).wipe();
+    late.mutedTo = peer -> true;
+    world.keeper(0).start();
+    SimMember newcomer = world.addMember();
+    world.publishFor(4_000);
+    assertThat(newcomer.handled).isNotEmpty();
+    late.mutedTo = peer -> false;
+    long fenced = world.publishFor(10_000).checker.verdict().fenced();
+
+    assertThat(world.publishFor(10_000).settle().fenced()).isEqualTo(fenced);
+  }
+
+  @Test
+  void aWipedLoneKeeperGivesAwayNoLeaseThatMayStillBeValid() {
+    var world = new DurableWorld(1);
+    world.startKeepers(1, SimKeeper.Order.TOPIC, DurableWorld.WEEK, Manifest.Access.OPEN);
+    world.addMember();
+    SimMember late = world.addMember();
+    world.addPublisher();
+    world.run(3_000).keeper(0).wipe();
+    world.run(1_000).keeper(0).start();
+
+    late.mutedTo = peer -> true;
+    world.publishFor(5_000);
+    late.mutedTo = peer -> false;
+    world.publishFor(15_000);
+
+    assertThat(world.settle()).matches(Verdict::isExactlyOnce).returns(0L, Verdict::fenced);
+    assertThat(late.handled).isNotEmpty();
   }
 
   @Test

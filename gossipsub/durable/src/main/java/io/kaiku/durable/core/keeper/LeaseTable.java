@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
  * This keeper's votes on the owners of the buckets of one subscription. A member owns a bucket
  * while a majority of the keepers has granted it a lease.
  *
- * <p>A new lease needs a higher fencing token than any before it. A renewal does not: a majority
- * has accepted its token, and only this keeper may have granted a higher one to a member that lost
- * the vote.
+ * <p>A new lease needs a higher fencing token than any before it. With several keepers, a renewal
+ * does not: a majority has accepted its token, and only this keeper may have granted a higher one
+ * to a member that lost the vote.
  */
 final class LeaseTable {
 
@@ -41,6 +41,9 @@ final class LeaseTable {
   private final long[] untilMs = new long[BucketOffsets.BUCKETS];
   private final Map<Long, Member> members = new LinkedHashMap<>();
   private boolean changed;
+
+  /** Until when members may hold leases that a lone keeper has lost with its store. */
+  private long forgottenUntilMs = Long.MIN_VALUE;
 
   private record Member(
       PeerId peer, long request, boolean available, long heardMs, SubscriptionDetails.Load load) {}
@@ -92,6 +95,7 @@ final class LeaseTable {
    *
    * @param mayVote false if this keeper may have forgotten a lease, so that it only renews those
    *     that it knows
+   * @param isAlone whether it is the only keeper, whose votes alone decide
    * @param isCurrent whether the member and this keeper have the same generation, which a new lease
    *     requires
    */
@@ -99,6 +103,7 @@ final class LeaseTable {
       PeerId from,
       Heartbeat heartbeat,
       boolean mayVote,
+      boolean isAlone,
       boolean isCurrent,
       long nowMs,
       long clockMs) {
@@ -112,6 +117,13 @@ final class LeaseTable {
             heartbeat.available() && isCurrent,
             nowMs,
             heartbeat.load()));
+    if (isAlone
+        && heartbeat.claims().stream()
+            .filter(claim -> claim.token() <= maxToken)
+            .anyMatch(this::renewsUnknownLease)) {
+      forgottenUntilMs = nowMs + Leases.DURATION_MS;
+    }
+    boolean grantsNew = isCurrent && nowMs >= forgottenUntilMs;
     long granted = 0;
     long outbid = 0;
     for (int bucket = 0; bucket < BucketOffsets.BUCKETS; bucket++) {
@@ -120,8 +132,8 @@ final class LeaseTable {
       boolean isFree = mayVote && (holders[bucket] == 0 || nowMs >= untilMs[bucket]);
       if (claim == null || claim.token() > maxToken) {
         set(bucket, holds ? 0 : holders[bucket], tokens[bucket]);
-      } else if ((holds || isFree) && (claim.renewal() || isCurrent)) {
-        if (claim.renewal()
+      } else if ((holds || isFree) && (claim.renewal() || grantsNew)) {
+        if ((claim.renewal() && (!isAlone || claim.token() == tokens[bucket]))
             || claim.token() > tokens[bucket]
             || (holds && claim.token() == tokens[bucket])) {
           set(bucket, member, Math.max(tokens[bucket], claim.token()));
@@ -133,6 +145,11 @@ final class LeaseTable {
       }
     }
     return new Leases(granted, outbid, highestToken(), availableMembers(nowMs));
+  }
+
+  private boolean renewsUnknownLease(Claim claim) {
+    return claim.renewal()
+        && BucketOffsets.filter(claim.buckets(), bucket -> claim.token() > tokens[bucket]) != 0;
   }
 
   private long highestToken() {

@@ -444,14 +444,16 @@ final class SubscriptionTable {
             from, new PagePart(heartbeat.client(), PagePart.FOR_RETRIES, List.of(batch)));
       }
     }
+    boolean isAlone = context.manifest.keepers().size() == 1;
     // With several keepers, a store that was wiped or restored must not vote before the leases that
     // it has forgotten have ended.
-    boolean mayVote = context.manifest.keepers().size() == 1 || context.nowMs >= votesFromMs;
+    boolean mayVote = isAlone || context.nowMs >= votesFromMs;
     Leases leases =
         save(
             entry.leases,
             heartbeat,
-            entry.leases.vote(from, heartbeat, mayVote, isCurrent, context.nowMs, context.clockMs));
+            entry.leases.vote(
+                from, heartbeat, mayVote, isAlone, isCurrent, context.nowMs, context.clockMs));
     long acquired =
         leases.granted()
             & heartbeat.claims().stream()
