@@ -117,10 +117,7 @@ final class LeaseTable {
             heartbeat.available() && isCurrent,
             nowMs,
             heartbeat.load()));
-    if (isAlone
-        && heartbeat.claims().stream()
-            .filter(claim -> claim.token() <= maxToken)
-            .anyMatch(this::renewsUnknownLease)) {
+    if (isAlone && forgottenUntilMs == Long.MIN_VALUE && renewsUnknownLease(heartbeat)) {
       forgottenUntilMs = nowMs + Leases.DURATION_MS;
     }
     boolean grantsNew = isCurrent && nowMs >= forgottenUntilMs;
@@ -147,9 +144,17 @@ final class LeaseTable {
     return new Leases(granted, outbid, highestToken(), availableMembers(nowMs));
   }
 
-  private boolean renewsUnknownLease(Claim claim) {
-    return claim.renewal()
-        && BucketOffsets.filter(claim.buckets(), bucket -> claim.token() > tokens[bucket]) != 0;
+  private boolean renewsUnknownLease(Heartbeat heartbeat) {
+    for (int bucket = 0; bucket < BucketOffsets.BUCKETS; bucket++) {
+      Claim claim = claimOn(bucket, heartbeat);
+      if (claim != null
+          && claim.renewal()
+          && holders[bucket] != heartbeat.client()
+          && claim.token() >= tokens[bucket]) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private long highestToken() {
