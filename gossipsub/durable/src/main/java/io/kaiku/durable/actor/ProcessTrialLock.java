@@ -1,6 +1,8 @@
 package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.TrialLock;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
@@ -8,9 +10,33 @@ import org.jspecify.annotations.Nullable;
 final class ProcessTrialLock implements TrialLock {
   private static final AtomicReference<@Nullable TrialLock> HOLDER = new AtomicReference<>();
 
+  /** The members with calls on probation. Guarded by itself. */
+  private static final Set<TrialLock> CALLERS = new HashSet<>();
+
   @Override
   public boolean tryAcquire() {
-    return HOLDER.compareAndSet(null, this) || equals(HOLDER.get());
+    synchronized (CALLERS) {
+      HOLDER.compareAndSet(null, this);
+      return equals(HOLDER.get()) && CALLERS.stream().allMatch(this::equals);
+    }
+  }
+
+  @Override
+  public boolean tryBeginCall() {
+    synchronized (CALLERS) {
+      if (isHeldByAnother()) {
+        return false;
+      }
+      CALLERS.add(this);
+      return true;
+    }
+  }
+
+  @Override
+  public void endCalls() {
+    synchronized (CALLERS) {
+      CALLERS.remove(this);
+    }
   }
 
   @Override

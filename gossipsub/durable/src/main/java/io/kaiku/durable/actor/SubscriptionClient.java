@@ -193,6 +193,7 @@ public final class SubscriptionClient
   @Override
   void onInterrupted() {
     runner().ifPresent(HandlerRunner::close);
+    trialLock.endCalls();
     trialLock.release();
   }
 

@@ -232,7 +232,7 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
   public boolean admit(MemberJob job, long nowMs) {
     job.token = attempts.tokenOf(job.bucket());
     job.expiredMs = expiredMs;
-    return nowMs < leasedUntilMs && probation.admit(job);
+    return nowMs < leasedUntilMs && probation.admit(job, nowMs);
   }
 
   @Override

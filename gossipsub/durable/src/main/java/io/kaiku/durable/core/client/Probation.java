@@ -50,6 +50,7 @@ final class Probation {
   private int permits;
   private int started;
   private long roundMs;
+  private long admittedMs;
   private long trialsUntilMs;
   private long untilMs = Long.MAX_VALUE;
   private boolean awaitsCommit;
@@ -80,14 +81,18 @@ final class Probation {
   }
 
   /** Returns whether a job starts now. */
-  boolean admit(MemberJob job) {
+  boolean admit(MemberJob job, long nowMs) {
     if (roundSize == 0 || job.isGivenUp() || job.isNotice()) {
       return true;
     }
-    if (awaitsCommit || permits == 0 || (trial != null && !trial.equals(job))) {
+    if (awaitsCommit
+        || permits == 0
+        || (trial != null && !trial.equals(job))
+        || !lock.tryBeginCall()) {
       next = job;
       return false;
     }
+    admittedMs = nowMs;
     permits--;
     started++;
     running.add(job);
@@ -95,6 +100,9 @@ final class Probation {
   }
 
   void onDropped(MemberJob job) {
+    if (job.equals(next) && trial == null && !awaitsCommit) {
+      lock.release();
+    }
     next = job.equals(next) ? null : next;
     if (job.equals(trial)) {
       endTrial();
@@ -122,7 +130,13 @@ final class Probation {
    */
   boolean step(long nowMs) {
     awaitsLock = false;
-    running.removeIf(job -> !job.isRunning() || job.isOverdue());
+    if (!running.isEmpty()) {
+      running.removeIf(job -> !job.isRunning() || job.isOverdue());
+      // A call that hangs must not hold up the trials of other subscriptions for ever.
+      if (running.isEmpty() || nowMs - admittedMs >= ROUND_TIMEOUT_MS) {
+        lock.endCalls();
+      }
+    }
     if (trial != null && running.contains(trial)) {
       untilMs = nowMs + DURATION_MS;
       return false;
@@ -156,6 +170,7 @@ final class Probation {
     boolean isSecondTrial = isTrial && attempts.hasCrashed(first);
     if (isSecondTrial ? !lock.tryAcquire() : lock.isHeldByAnother()) {
       awaitsLock = true;
+      untilMs = nowMs + DURATION_MS;
       return;
     }
     trialsUntilMs = Math.min(trialsUntilMs, nowMs + TRIALS_MS);

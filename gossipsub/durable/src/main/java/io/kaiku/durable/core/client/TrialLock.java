@@ -8,7 +8,10 @@ public interface TrialLock {
   /** The lock of a process with one subscription. */
   TrialLock UNSHARED = new TrialLock() {};
 
-  /** Returns whether the caller now holds the lock. */
+  /**
+   * Takes the lock if it is free. Returns whether the caller holds it, and the calls of all others
+   * have ended.
+   */
   default boolean tryAcquire() {
     return true;
   }
@@ -17,6 +20,14 @@ public interface TrialLock {
   default boolean isHeldByAnother() {
     return false;
   }
+
+  /** Registers that the caller starts a call on probation, unless another holds the lock. */
+  default boolean tryBeginCall() {
+    return true;
+  }
+
+  /** Registers that the caller's calls on probation have ended. */
+  default void endCalls() {}
 
   /** Releases the lock, if the caller holds it. */
   default void release() {}
