@@ -161,6 +161,19 @@ class ConversionSimTest {
   }
 
   @Test
+  void aBatchOfTheFirstReleaseIsRefusedBeforeItsPublisherHasProbedAgain() {
+    var world = DurableWorld.ordered(1, 3);
+    SimPublisher publisher = world.addPublisher();
+    publisher.store(1);
+    publisher.actAsFirstRelease();
+
+    publisher.publish(1);
+
+    assertThat(world.run(5_000).keeper(0).status().lastOffset()).isEqualTo(1);
+    assertThat(publisher.failures()).hasSize(1);
+  }
+
+  @Test
   void recentClientsOfTheFirstReleaseNeedForce() {
     var world = start(1, 1);
     SimPublisher old = world.addPublisher(SimProcess::actAsFirstRelease);

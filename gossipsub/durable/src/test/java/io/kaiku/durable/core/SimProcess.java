@@ -196,9 +196,14 @@ abstract class SimProcess<C, T, E> {
   void actAsFirstRelease() {
     tamper =
         message ->
-            message instanceof Describe request
-                ? new Describe(request.client(), request.sentMs(), request.version(), false)
-                : message;
+            switch (message) {
+              case Describe request ->
+                  new Describe(request.client(), request.sentMs(), request.version(), false);
+              case DurableMessage.Append request ->
+                  new DurableMessage.Append(
+                      request.epoch(), request.stable(), request.batches(), false);
+              default -> message;
+            };
   }
 
   void freeze() {

@@ -64,7 +64,9 @@ final class Admission {
   /** Handles a request for an ordered topic, which {@code via} has forwarded unless it is null. */
   void onAppend(String topic, PeerId from, @Nullable PeerId via, Append request) {
     var stream = new StreamId(topic, from, request.epoch());
-    Refusal refusal = context.topics.refusalOfAll(stream);
+    // A publisher of release 1.0 would report a stored batch as failed, because only the leader
+    // acknowledges it.
+    Refusal refusal = request.extended() ? context.topics.refusalOfAll(stream) : Refusal.DENIED;
     Sequencer sequencer = context.leading();
     TopicTables tables = context.tablesOf(topic);
     if (refusal != null) {

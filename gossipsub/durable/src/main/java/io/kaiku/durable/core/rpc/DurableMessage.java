@@ -91,8 +91,15 @@ public sealed interface DurableMessage {
    * Requests that batches of the sender be stored.
    *
    * @param stable the number up to which the stream has met the acknowledgement rule
+   * @param extended false if the sender runs release 1.0
    */
-  record Append(Bytes epoch, long stable, List<Bytes> batches) implements DurableMessage {}
+  record Append(Bytes epoch, long stable, List<Bytes> batches, boolean extended)
+      implements DurableMessage {
+    /** Creates a request of this release. */
+    public Append(Bytes epoch, long stable, List<Bytes> batches) {
+      this(epoch, stable, batches, true);
+    }
+  }
 
   /**
    * The response to {@link Append}.

@@ -87,7 +87,8 @@ public record Envelope(String topic, DurableMessage message) {
             case Page page when isLast ->
                 new Page(page.client(), page.request(), page.changes(), batches, page.truncated());
             case Page page -> new PagePart(page.client(), page.request(), batches);
-            case Append append -> new Append(append.epoch(), append.stable(), batches);
+            case Append append ->
+                new Append(append.epoch(), append.stable(), batches, append.extended());
             default -> throw new IllegalStateException("a part cannot be split again");
           };
       parts.add(new Envelope(topic, part));
@@ -163,7 +164,8 @@ public record Envelope(String topic, DurableMessage message) {
               new Append(
                   epoch(wire.getAppend().getEpoch()),
                   number(wire.getAppend().getStable()),
-                  batchesOf(encoded));
+                  batchesOf(encoded),
+                  wire.getExtended());
           case ACK ->
               new Ack(
                   epoch(wire.getAck().getEpoch()),

@@ -58,10 +58,11 @@ final class EnvelopeEncoder {
                   .setDescribe(Wire.Describe.newBuilder().setSentMs(request.sentMs()));
           case Description response -> encode(response, wire);
           case Append request ->
-              wire.setAppend(
-                  Wire.Append.newBuilder()
-                      .setEpoch(toByteString(request.epoch()))
-                      .setStable(request.stable()));
+              wire.setExtended(request.extended())
+                  .setAppend(
+                      Wire.Append.newBuilder()
+                          .setEpoch(toByteString(request.epoch()))
+                          .setStable(request.stable()));
           case Ack response ->
               withRefusal(wire, response.refusal())
                   .setVersion(response.version())
