@@ -236,7 +236,8 @@ class DurableCommandsTest {
     assertThat(listed.get(3)).startsWith("  by    12D3");
     assertThat(listed)
         .hasSize(13)
-        .containsSubsequence("  event 1", "  with  key k", "  event 2", "2 dead letters");
+        .containsSubsequence("  event 1", "  event 2", "2 dead letters")
+        .anyMatch(line -> line.startsWith("  with  key k, event ID "));
     assertThat(listed.getFirst())
         .endsWith(
             "billing, after 1 attempt: java.lang.IllegalStateException: declined\\u000a\\u001b[2J");
