@@ -52,7 +52,8 @@ class PacingSimTest {
     SimPublisher publisher = connectedPublisher();
     AtomicInteger acknowledgements = countResponses(DurableMessage.Ack.class);
 
-    assertThat(publishSteadily(publisher)).isLessThan(8);
+    // An event waits for half of the previous batch's round trip and sync, and then for its own.
+    assertThat(publishSteadily(publisher)).isLessThan(3 * (4 + world.keeper(0).syncMs) / 2);
     assertThat(acknowledgements.get()).isBetween(EVENTS / 8, EVENTS / 3);
   }
 
