@@ -286,6 +286,7 @@ class FailingEventsSimTest {
     IntStream.range(0, 5).forEach(i -> world.addMember());
     assertThat(world.publishFor(2_000).settle()).matches(Verdict::isExactlyOnce);
     earlier.stop();
+    world.run(1_000); // An idle member learns of the departure with its next heartbeat.
 
     assertThat(status().details().members())
         .extracting(SubscriptionDetails.Member::buckets)

@@ -77,6 +77,26 @@ class PacingSimTest {
     assertThat(publisher.open).isEmpty();
   }
 
+  private void publishFor(SimPublisher publisher, long millis) {
+    for (long ms = 0; ms < millis; ms += 100) {
+      publisher.publish(1);
+      world.run(100);
+    }
+  }
+
+  @Test
+  void anIdleMemberSendsAHeartbeatEachSecond() {
+    setRoundTripMs(4);
+    connectedPublisher();
+    world.addMember();
+    world.run(3_000);
+    AtomicInteger grants = countResponses(DurableMessage.Grant.class);
+
+    world.run(10_000);
+
+    assertThat(grants.get()).isBetween(9, 11);
+  }
+
   @Test
   void aMemberOfASlowKeeperSendsFewerHeartbeatsAndStillConsumes() {
     setRoundTripMs(4);
@@ -84,16 +104,15 @@ class PacingSimTest {
     world.addMember();
     world.run(2_000);
     AtomicInteger grants = countResponses(DurableMessage.Grant.class);
-    world.run(10_000);
+    publishFor(publisher, 10_000);
     assertThat(grants.get()).isGreaterThanOrEqualTo(39);
 
     setRoundTripMs(2_000);
     world.run(3_000);
     grants.set(0);
-    world.run(10_000);
+    publishFor(publisher, 10_000);
     assertThat(grants.get()).isBetween(9, 11);
 
-    publisher.publish(20);
     assertThat(world.settle().isExactlyOnce()).isTrue();
   }
 }

@@ -46,6 +46,10 @@ final class LetterRetries {
             !retries.contains(retry) && !unreported.contains(retry) && !isUncommitted.test(retry));
   }
 
+  boolean hasOffers() {
+    return !offered.isEmpty();
+  }
+
   /** Returns the retries of some buckets whose batches should be requested now. */
   List<Retry> takeWanted(long buckets, long nowMs) {
     List<Retry> wanted =

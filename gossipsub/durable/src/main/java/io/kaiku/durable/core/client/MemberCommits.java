@@ -37,9 +37,7 @@ final class MemberCommits {
 
   /** Returns what a heartbeat commits. */
   Progress send(Definition current, long request) {
-    collectPositions();
-    dispatcher.attempts.takeChanges().forEach(state -> states.put(state.bucket(), state));
-    dispatcher.retries.takeEnded().forEach(retry -> resolved.put(retry, retry.resolved()));
+    collect();
     return new Progress(
         current.name(),
         current.generation(),
@@ -63,6 +61,12 @@ final class MemberCommits {
     return positions.fits();
   }
 
+  /** Returns whether a majority has stored all changes. */
+  boolean isEmpty() {
+    collect();
+    return positions.isEmpty() && states.isEmpty() && resolved.isEmpty();
+  }
+
   boolean isPositionStored() {
     return positions.isEmpty();
   }
@@ -70,6 +74,12 @@ final class MemberCommits {
   /** Returns whether the end of a retry has yet to reach a majority. */
   boolean isUncommitted(FailureState.Retry retry) {
     return resolved.contains(retry);
+  }
+
+  private void collect() {
+    collectPositions();
+    dispatcher.attempts.takeChanges().forEach(state -> states.put(state.bucket(), state));
+    dispatcher.retries.takeEnded().forEach(retry -> resolved.put(retry, retry.resolved()));
   }
 
   private void collectPositions() {

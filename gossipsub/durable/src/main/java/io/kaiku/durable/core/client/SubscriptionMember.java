@@ -54,8 +54,9 @@ public final class SubscriptionMember
   private static final long MAX_RELEASE_DELAY_MS = 2_000;
 
   /**
-   * How long a periodic heartbeat waits for the responses to the previous one. At a fixed rate, the
-   * members of overloaded keepers would fill the queues until every grant arrived expired.
+   * How long a periodic heartbeat waits for something to report, or for the responses to the
+   * previous one. At a fixed rate, the members of overloaded keepers would fill the queues until
+   * every grant arrived expired.
    */
   private static final long MAX_HEARTBEAT_PAUSE_MS = 1_000;
 
@@ -100,6 +101,9 @@ public final class SubscriptionMember
 
   /** Counts the requests for the batches of retries, which go to the keepers in turn. */
   private int fetches;
+
+  /** Whether the last heartbeat has only renewed the leases. */
+  private boolean wasIdle;
 
   private boolean isStuck;
   private long finalRequest = Long.MAX_VALUE;
@@ -506,7 +510,7 @@ public final class SubscriptionMember
             && dispatcher.draining() == 0
             && finalRequest == Long.MAX_VALUE;
     boolean needsCommit = dispatcher.takeNeedsCommit();
-    if ((isTick && !awaitsGrants(nowMs)) || released || missing != 0 || isFinal || needsCommit) {
+    if ((isTick && isHeartbeatDue(nowMs)) || released || missing != 0 || isFinal || needsCommit) {
       heartbeat(current, nowMs, out);
     }
     awaitedRequest = needsCommit ? lastRequest : awaitedRequest;
@@ -514,11 +518,21 @@ public final class SubscriptionMember
     reader.request(nowMs, out);
   }
 
-  private boolean awaitsGrants(long nowMs) {
+  private boolean isHeartbeatDue(long nowMs) {
     Long lastMs = sentMs.get(lastRequest);
-    return lastMs != null
-        && votes.answered() < lastRequest
-        && nowMs - lastMs < MAX_HEARTBEAT_PAUSE_MS;
+    return lastMs == null
+        || nowMs - lastMs >= MAX_HEARTBEAT_PAUSE_MS
+        || (votes.answered() >= lastRequest && !(wasIdle && isIdle(nowMs)));
+  }
+
+  /** Returns whether a heartbeat would only renew the leases. */
+  private boolean isIdle(long nowMs) {
+    return isAvailable(nowMs)
+        && leases.claimed() == share
+        && leases.owned() == share
+        && dispatcher.queue.size() == 0
+        && !dispatcher.retries.hasOffers()
+        && commits.isEmpty();
   }
 
   /**
@@ -536,6 +550,7 @@ public final class SubscriptionMember
 
   private void heartbeat(
       Definition current, long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
+    wasIdle = isIdle(nowMs);
     sentMs.put(++lastRequest, nowMs);
     sentMs.values().removeIf(earlierMs -> nowMs - earlierMs > Leases.DURATION_MS);
     Progress full = commits.send(current, lastRequest);
