@@ -7,6 +7,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Claim;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -113,7 +114,8 @@ final class LeaseHolder {
       if (BucketOffsets.contains(claimed, bucket) && request >= leases[bucket].sinceRequest) {
         if (BucketOffsets.contains(result.granted(), bucket)) {
           leases[bucket].untilMs.merge(from, sentMs + VALID_MS, Math::max);
-          owned |= untilMs(bucket) > nowMs ? 1L << bucket : 0;
+          owned |=
+              BucketOffsets.contains(owned, bucket) || untilMs(bucket) > nowMs ? 1L << bucket : 0;
         }
         outbid |= result.outbid() & 1L << bucket;
       }
@@ -145,12 +147,14 @@ final class LeaseHolder {
     return lapsed;
   }
 
+  /** It uses no stream, because each grant calls it for every bucket. */
   private long untilMs(int bucket) {
-    long[] votes =
-        view.keepers().stream()
-            .mapToLong(keeper -> leases[bucket].untilMs.getOrDefault(keeper, Long.MIN_VALUE))
-            .sorted()
-            .toArray();
+    long[] votes = new long[view.keepers().size()];
+    int count = 0;
+    for (PeerId keeper : view.keepers()) {
+      votes[count++] = leases[bucket].untilMs.getOrDefault(keeper, Long.MIN_VALUE);
+    }
+    Arrays.sort(votes);
     return votes[(votes.length - 1) / 2];
   }
 }

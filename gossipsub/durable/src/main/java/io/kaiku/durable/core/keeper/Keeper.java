@@ -282,7 +282,14 @@ public final class Keeper
         sync();
         return;
       }
-      case In.Fired(Timer timer) -> tick();
+      case In.Fired(Timer timer) -> {
+        tick();
+        // With nothing to make durable, a timer for each of many topics costs more than its sync.
+        if (context.group != null && !syncScheduled && !hasChangedState) {
+          sync();
+          return;
+        }
+      }
       case In.Do(Start start) -> tick();
       case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message);
       case In.PeerUp(PeerId peer, PeerLink link) -> replicator.onConnected(peer);

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Want;
 import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.PageMeter;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SignedBatches;
@@ -27,6 +28,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Anti-entropy: polls the other keepers for their changes, and fetches the batches that this one
@@ -49,6 +51,11 @@ final class Replicator {
   private final RecordWriter records;
   private final Map<PeerId, Replica> replicas = new LinkedHashMap<>();
   private long lastRequest;
+
+  /** The other keepers, including retired ones, and the manifest that lists them. */
+  private List<PeerId> others = List.of();
+
+  private @Nullable Manifest listedBy;
 
   private static final class Replica {
     final PeerId id;
@@ -105,16 +112,22 @@ final class Replicator {
   }
 
   void tick() {
-    others()
-        .map(keeper -> replicas.computeIfAbsent(keeper, Replica::new))
-        .filter(replica -> context.nowMs >= replica.dueMs && needsPoll(replica))
-        .forEach(this::poll);
+    for (PeerId keeper : others()) {
+      Replica replica = replicaOf(keeper);
+      if (context.nowMs >= replica.dueMs && needsPoll(replica)) {
+        poll(replica);
+      }
+    }
+  }
+
+  private Replica replicaOf(PeerId keeper) {
+    return replicas.computeIfAbsent(keeper, Replica::new);
   }
 
   private boolean needsPoll(Replica replica) {
     return context.group == null
-        || (context.group.hears(replica.id)
-            && (replica.hasNews || replica.request != 0 || isAhead(replica)));
+        || ((replica.hasNews || replica.request != 0 || isAhead(replica))
+            && context.group.hears(replica.id));
   }
 
   private boolean isAhead(Replica replica) {
@@ -124,19 +137,24 @@ final class Replicator {
 
   /** Returns whether it has something to do in its next ticks. */
   boolean isBusy() {
-    return others()
-        .map(keeper -> replicas.computeIfAbsent(keeper, Replica::new))
-        .anyMatch(this::needsPoll);
+    return anyReplica(this::needsPoll);
   }
 
   /** Returns whether it has yet to copy the state or the events of a keeper that responds. */
   boolean isLagging() {
-    return others()
-        .map(keeper -> replicas.computeIfAbsent(keeper, Replica::new))
-        .anyMatch(
-            replica ->
-                needsPoll(replica)
-                    && (replica.completeAsOfMs == Long.MIN_VALUE || isAhead(replica)));
+    return anyReplica(
+        replica ->
+            needsPoll(replica) && (replica.completeAsOfMs == Long.MIN_VALUE || isAhead(replica)));
+  }
+
+  /** It uses no stream, because each pulse calls it for every topic that is in use. */
+  private boolean anyReplica(Predicate<Replica> condition) {
+    for (PeerId keeper : others()) {
+      if (condition.test(replicaOf(keeper))) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** Lets the next ticks poll some keepers. */
@@ -177,7 +195,7 @@ final class Replicator {
     GroupView group = context.group;
     return group == null
         ? isUpToDateSince(context.nowMs - TIMEOUT_MS)
-        : others().allMatch(group::hears) && isUpToDateSince(Long.MIN_VALUE);
+        : others().stream().allMatch(group::hears) && isUpToDateSince(Long.MIN_VALUE);
   }
 
   /** Returns whether all of them have completely answered a poll that was sent after a time. */
@@ -186,16 +204,22 @@ final class Replicator {
   }
 
   boolean isUpToDateSince(long timeMs, Predicate<PeerId> keepers) {
-    return others()
+    return others().stream()
         .filter(keepers)
         .map(replicas::get)
         .allMatch(replica -> replica != null && replica.completeAsOfMs > timeMs);
   }
 
-  private Stream<PeerId> others() {
-    return Stream.concat(
-            context.manifest.keepers().keySet().stream(), context.manifest.retired().stream())
-        .filter(keeper -> !keeper.equals(context.self));
+  @SuppressWarnings("ReferenceEquality") // A manifest is immutable, and costly to compare.
+  private List<PeerId> others() {
+    if (listedBy != context.manifest) {
+      listedBy = context.manifest;
+      others =
+          Stream.concat(listedBy.keepers().keySet().stream(), listedBy.retired().stream())
+              .filter(keeper -> !keeper.equals(context.self))
+              .toList();
+    }
+    return others;
   }
 
   /** Fetches all changes of a keeper again, because some could not be stored. */
