@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.crypto.PrivateKeyDer;
 import io.kaiku.kernel.crypto.RsaKeyParameters;
 import io.kaiku.kernel.text.Pem;
 import java.io.IOException;
@@ -12,13 +13,6 @@ import java.util.List;
 import javax.crypto.EncryptedPrivateKeyInfo;
 import javax.crypto.SecretKeyFactory;
 import javax.crypto.spec.PBEKeySpec;
-import org.bouncycastle.asn1.ASN1OctetString;
-import org.bouncycastle.asn1.ASN1Sequence;
-import org.bouncycastle.asn1.pkcs.PKCSObjectIdentifiers;
-import org.bouncycastle.asn1.pkcs.PrivateKeyInfo;
-import org.bouncycastle.asn1.sec.ECPrivateKey;
-import org.bouncycastle.asn1.x509.AlgorithmIdentifier;
-import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
 import org.bouncycastle.crypto.ec.CustomNamedCurves;
 import org.bouncycastle.crypto.params.AsymmetricKeyParameter;
 import org.bouncycastle.crypto.params.ECPrivateKeyParameters;
@@ -88,25 +82,8 @@ final class KeyImport {
     };
   }
 
-  /**
-   * Distinguishes PKCS #8, SEC 1 and PKCS #1 by their second element, which follows the version.
-   */
   private static AsymmetricKeyParameter parseDer(Bytes der) throws IOException {
-    ASN1Sequence sequence = ASN1Sequence.getInstance(der.toArray());
-    PrivateKeyInfo info =
-        switch (sequence.getObjectAt(1)) {
-          case ASN1Sequence pkcs8Algorithm -> PrivateKeyInfo.getInstance(sequence);
-          case ASN1OctetString sec1Scalar ->
-              new PrivateKeyInfo(
-                  new AlgorithmIdentifier(
-                      X9ObjectIdentifiers.id_ecPublicKey,
-                      ECPrivateKey.getInstance(sequence).getParametersObject()),
-                  sequence);
-          default ->
-              new PrivateKeyInfo(
-                  new AlgorithmIdentifier(PKCSObjectIdentifiers.rsaEncryption), sequence);
-        };
-    return PrivateKeyFactory.createKey(info);
+    return PrivateKeyFactory.createKey(PrivateKeyDer.parse(der));
   }
 
   private static AsymmetricKeyParameter parseOpenSsh(Bytes blob, char @Nullable [] password)

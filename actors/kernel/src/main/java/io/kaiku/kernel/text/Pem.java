@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import java.io.IOException;
 import java.io.StringReader;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import org.bouncycastle.util.encoders.DecoderException;
 import org.bouncycastle.util.io.pem.PemObject;
@@ -39,6 +40,17 @@ public record Pem(String label, boolean hasHeaders, Bytes content) {
     try (var reader = TextReader.of(file)) {
       return reader.remainingText().replaceAll("-----(BEGIN|END) [A-Z0-9 ]+-----", "\n$0\n");
     }
+  }
+
+  /** Returns the text of a block without headers. */
+  public static String format(String label, Bytes content) {
+    return "-----BEGIN "
+        + label
+        + "-----\n"
+        + Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(content.toArray())
+        + "\n-----END "
+        + label
+        + "-----\n";
   }
 
   /** Omits the content, which may be a private key. */

@@ -1,0 +1,38 @@
+package io.kaiku.kernel.access;
+
+/**
+ * The reason why a peer or a service lacks a permission.
+ *
+ * @param subject the name of the service, or the PeerId of a peer that has none
+ */
+public record Denial(Kind kind, String subject, Permission permission) {
+
+  /** The cause of a denial. */
+  public enum Kind {
+    /** An access list excludes the peer. */
+    UNLISTED,
+    /** The deciding peer has not received a policy. */
+    NO_POLICY,
+    /** The deciding peer has no valid credential of the peer, which may still be on its way. */
+    UNIDENTIFIED,
+    /** No line of the policy grants it. */
+    NOT_GRANTED
+  }
+
+  /** Returns whether the decision may change without a new policy. */
+  public boolean isTemporary() {
+    return kind == Kind.NO_POLICY || kind == Kind.UNIDENTIFIED;
+  }
+
+  /** Returns a sentence that names the missing right. */
+  public String text() {
+    String refusal = subject + " may not " + permission;
+    return switch (kind) {
+      case UNLISTED -> refusal + ", because it is not on the access list";
+      case NO_POLICY ->
+          refusal + ", because no policy has arrived yet; apply one with `kaiku policy apply`";
+      case UNIDENTIFIED -> refusal + ", because no valid certificate of that peer is known";
+      case NOT_GRANTED -> refusal + ": the policy lacks '" + subject + " may " + permission + "'";
+    };
+  }
+}

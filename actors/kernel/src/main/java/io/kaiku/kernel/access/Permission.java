@@ -1,0 +1,41 @@
+package io.kaiku.kernel.access;
+
+import io.kaiku.kernel.text.Printable;
+
+/**
+ * A right together with what it is needed for.
+ *
+ * @param target the name of a topic or a service, {@link #ALL}, or empty for at least one
+ * @param subscription for {@link Right#CONSUME}, the name of a subscription or a queue group, or
+ *     empty for at least one
+ */
+public record Permission(Right right, String target, String subscription) {
+  /** The target that only a grant for all names covers. */
+  public static final String ALL = "*";
+
+  /** Creates a permission that names no subscription. */
+  public Permission(Right right, String target) {
+    this(right, target, "");
+  }
+
+  /** Returns the permission to use a subscription or a queue group. */
+  public static Permission consume(String topic, String subscription) {
+    return new Permission(Right.CONSUME, topic, subscription);
+  }
+
+  /** Returns it as a line of a policy has it, such as {@code consume orders as billing}. */
+  @Override
+  public String toString() {
+    return right.keyword()
+        + " "
+        + (target.isEmpty() ? "any topic" : quote(target))
+        + (subscription.isEmpty() ? "" : " as " + quote(subscription));
+  }
+
+  private static String quote(String name) {
+    String text = Printable.replaceControls(name, '?');
+    return text.equals("as") || text.chars().anyMatch(PolicyLine::endsWord)
+        ? '"' + text + '"'
+        : text;
+  }
+}

@@ -1,0 +1,116 @@
+package io.kaiku.kernel.access;
+
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The rules of a policy that apply to one subject, indexed for quick decisions. Immutable. */
+final class Rights {
+  private final List<Grant> grants = new ArrayList<>();
+
+  /** The targets of all grants, so that the cost of a decision does not grow with their number. */
+  private final Map<Right, NameSet> targets = new EnumMap<>(Right.class);
+
+  /** One right of a rule, with the subscriptions that it allows for this subject. */
+  private record Grant(Rule rule, Right right, Predicate<String> subscriptions) {
+    boolean covers(Permission wanted) {
+      return right.includes(wanted.right())
+          && Rights.covers(rule.targets, wanted.target())
+          && (wanted.subscription().isEmpty() || subscriptions.test(wanted.subscription()));
+    }
+  }
+
+  private Rights() {
+    for (Right right : Right.values()) {
+      targets.put(right, new NameSet());
+    }
+  }
+
+  /** Returns the rights of peers without a service name, from the rules that apply to them. */
+  static Rights ofNameless(Policy policy, Predicate<Rule> applies) {
+    var rights = new Rights();
+    policy.rules.stream().filter(applies).forEach(rule -> rights.add(rule, name -> false, false));
+    return rights;
+  }
+
+  /** Returns the rights that a policy grants to a service by its own name. */
+  static Rights ofService(Policy policy, String service) {
+    var rights = new Rights();
+    if (!policy.revokes(service)) {
+      policy.rules.stream()
+          .filter(rule -> rule.services.contains(service))
+          .forEach(rule -> rights.add(rule, ServiceNames.shortForm(service)::equals, false));
+    }
+    return rights;
+  }
+
+  /** Returns the rights of a service, together with those of the services that it may act for. */
+  static Rights ofNode(Policy policy, String service) {
+    Rights rights = ofService(policy, service);
+    NameSet others = rights.targetsOf(Right.ACT_FOR);
+    for (Rule rule : others.isEmpty() ? List.<Rule>of() : policy.rules) {
+      Predicate<String> isShared =
+          name -> others.contains(name) && rule.services.contains(name) && !policy.revokes(name);
+      Set<String> shortNames = new LinkedHashSet<>();
+      Stream.concat(others.exact.stream(), rule.services.exact.stream())
+          .filter(isShared)
+          .forEach(name -> shortNames.add(ServiceNames.shortForm(name)));
+      if (!shortNames.isEmpty() || others.patternsOverlap(rule.services)) {
+        rights.add(rule, isShared.or(shortNames::contains), true);
+      }
+    }
+    return rights;
+  }
+
+  private void add(Rule rule, Predicate<String> ownSubscription, boolean isBorrowed) {
+    for (Right right : rule.rights) {
+      if (isBorrowed && (right == Right.KEEP || right == Right.ACT_FOR)) {
+        continue;
+      }
+      grants.add(
+          new Grant(
+              rule,
+              right,
+              rule.subscriptions.isEmpty() ? ownSubscription : rule.subscriptions::contains));
+      targets.forEach(
+          (included, names) -> {
+            if (right.includes(included)) {
+              names.addAll(rule.targets);
+            }
+          });
+    }
+  }
+
+  private NameSet targetsOf(Right right) {
+    return Objects.requireNonNull(targets.get(right));
+  }
+
+  boolean contains(Permission wanted) {
+    return covers(targetsOf(wanted.right()), wanted.target())
+        && (wanted.subscription().isEmpty() || ruleFor(wanted) != null);
+  }
+
+  /** Returns the first rule that grants a permission, or null. */
+  @Nullable Rule ruleFor(Permission wanted) {
+    for (Grant grant : grants) {
+      if (grant.covers(wanted)) {
+        return grant.rule;
+      }
+    }
+    return null;
+  }
+
+  private static boolean covers(NameSet names, String target) {
+    if (target.isEmpty()) {
+      return !names.isEmpty();
+    }
+    return target.equals(Permission.ALL) ? names.isUniversal() : names.contains(target);
+  }
+}

@@ -1,0 +1,90 @@
+package io.kaiku.kernel.access;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class AuthorizerTest {
+  private static final PeerId ORDERS = peer(1);
+  private static final PeerId MEMBER = peer(2);
+  private static final PeerId STRANGER = peer(3);
+  private static final Permission PUBLISH = new Permission(Right.PUBLISH, "orders");
+
+  private final List<String> observed = new ArrayList<>();
+
+  private static PeerId peer(int number) {
+    byte[] seed = new byte[32];
+    seed[0] = (byte) number;
+    return Identity.ed25519(Bytes.wrap(seed)).peerId();
+  }
+
+  private Authorizer authorizer(String policy) throws MalformedException {
+    return Authorizer.of(
+            policy == null ? null : PolicyTest.parse(policy),
+            (denial, isEnforced) -> observed.add(denial.kind() + " " + isEnforced))
+        .withPeers(Map.of(ORDERS, "orders"), Set.of(MEMBER));
+  }
+
+  @Test
+  void deniesEverythingUntilItHasAPolicy() throws MalformedException {
+    assertThat(authorizer(null).check(ORDERS, PUBLISH).kind()).isEqualTo(Denial.Kind.NO_POLICY);
+    assertThat(authorizer("").check(ORDERS, PUBLISH).kind()).isEqualTo(Denial.Kind.NOT_GRANTED);
+    assertThat(Authorizer.LISTS_ONLY.check(STRANGER, PUBLISH)).isNull();
+  }
+
+  @Test
+  void bothTheListAndThePolicyMustAllowAPeer() throws MalformedException {
+    Authorizer authorizer = authorizer("orders may publish orders");
+
+    assertThat(authorizer.check(ORDERS, PUBLISH, Set.of(ORDERS))).isNull();
+    assertThat(authorizer.check(ORDERS, PUBLISH, Set.of(MEMBER)).kind())
+        .isEqualTo(Denial.Kind.UNLISTED);
+    assertThat(authorizer.check(MEMBER, PUBLISH, Set.of(MEMBER)).kind())
+        .isEqualTo(Denial.Kind.NOT_GRANTED);
+  }
+
+  @Test
+  void aWildcardCoversOnlyServices() throws MalformedException {
+    Authorizer services = authorizer("* may publish *");
+    Authorizer members = authorizer("@members may publish *");
+
+    assertThat(List.of(ORDERS, MEMBER, STRANGER))
+        .filteredOn(peer -> services.grants(peer, PUBLISH))
+        .containsExactly(ORDERS);
+    assertThat(List.of(ORDERS, MEMBER, STRANGER))
+        .filteredOn(peer -> members.grants(peer, PUBLISH))
+        .containsExactly(MEMBER);
+  }
+
+  @Test
+  void auditModeReportsWhatItLetsPassButEnforcesListsAndRevocations() throws MalformedException {
+    Authorizer authorizer = authorizer("mode audit\nrevoke peer " + MEMBER + "\nrevoke service x");
+
+    assertThat(authorizer.check(ORDERS, PUBLISH)).isNull();
+    assertThat(observed).containsExactly("NOT_GRANTED false");
+    assertThat(authorizer.check(ORDERS, PUBLISH, Set.<PeerId>of())).isNotNull();
+    assertThat(authorizer.admits(MEMBER)).isFalse();
+    assertThat(authorizer.check(MEMBER, PUBLISH)).isNotNull();
+    assertThat(authorizer.isUndecided(STRANGER, PUBLISH)).isTrue();
+    assertThat(authorizer.checkService("x", PUBLISH)).isNotNull();
+  }
+
+  @Test
+  void anEventHasAnotherNameOnlyIfBothServicesHaveTheirRight() throws MalformedException {
+    Authorizer authorizer =
+        authorizer("gateway may act-for orders, billing\norders, other may publish orders");
+
+    assertThat(authorizer.attribute("gateway", "orders", PUBLISH)).isEqualTo("orders");
+    assertThat(authorizer.attribute("gateway", "billing", PUBLISH)).isEqualTo("gateway");
+    assertThat(authorizer.attribute("gateway", "other", PUBLISH)).isEqualTo("gateway");
+    assertThat(authorizer.attribute("other", "orders", PUBLISH)).isEqualTo("other");
+  }
+}
