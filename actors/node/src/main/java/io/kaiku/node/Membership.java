@@ -10,13 +10,11 @@ import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.text.TextReader;
-import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.node.storage.WatchedFile;
+import io.kaiku.node.trust.TrustFiles;
 import io.kaiku.swarm.limits.RefusedException;
 import io.kaiku.wire.pnet.NetworkKey;
 import java.io.IOException;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
@@ -24,31 +22,30 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The membership rules of a private network: the pre-shared keys in {@code
  * kaiku.node.network-key-file}, and the list of PeerIds in {@code kaiku.node.members-file}. A
- * remote peer must satisfy each rule whose file is configured.
+ * remote peer must satisfy each rule whose file is configured. With the certificates of {@code
+ * kaiku.trust}, the list instead names the peers that need no certificate.
  *
  * <p>A running peer rereads the files when their content changes. An invalid change is logged and
  * ignored, so that a typing error neither opens the network nor shuts it down. Thread-safe.
  */
 public final class Membership {
-  private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
-
   private static final String NETWORK_KEY = "network-key-file";
   private static final String MEMBERS = "members-file";
-  private static final int MAX_BYTES = 4 << 20;
 
   private final Optional<WatchedFile<List<NetworkKey>>> keys;
   private final Optional<WatchedFile<Set<PeerId>>> members;
+  private final Optional<TrustFiles> trust;
   private final ReentrantLock lock = new ReentrantLock();
 
   private Membership(
-      Optional<WatchedFile<List<NetworkKey>>> keys, Optional<WatchedFile<Set<PeerId>>> members) {
+      Optional<WatchedFile<List<NetworkKey>>> keys,
+      Optional<WatchedFile<Set<PeerId>>> members,
+      Optional<TrustFiles> trust) {
+    this.trust = trust;
     this.keys = keys;
     this.members = members;
   }
@@ -58,7 +55,7 @@ public final class Membership {
    *
    * @throws UnusableFileException if a file is unreadable or invalid
    */
-  static Membership read(Config node) {
+  static Membership read(Config node, Optional<TrustFiles> trust) {
     return new Membership(
         source(
             node,
@@ -69,11 +66,12 @@ public final class Membership {
             node,
             MEMBERS,
             Membership::parseMembers,
-            "write the PeerId of each member into it, one per line"));
+            "write the PeerId of each member into it, one per line"),
+        trust);
   }
 
   private static <V> Optional<WatchedFile<V>> source(
-      Config node, String key, Parser<V> reader, String remedy) {
+      Config node, String key, WatchedFile.Parser<V> reader, String remedy) {
     String file = node.getString(key);
     return file.isEmpty()
         ? Optional.empty()
@@ -85,15 +83,33 @@ public final class Membership {
    * key is used for dialing, and all are accepted on inbound connections.
    */
   public List<NetworkKey> keys() {
-    return keys.map(source -> source.value).orElse(List.of());
+    return keys.map(WatchedFile::value).orElse(List.of());
   }
 
   /**
-   * Returns whether neither a pre-shared key file nor a member list is configured, so that any peer
+   * Returns whether no pre-shared key, member list or certificate is configured, so that any peer
    * may join.
    */
   public boolean isOpen() {
-    return keys.isEmpty() && members.isEmpty();
+    return keys.isEmpty() && !identifiesPeers();
+  }
+
+  private boolean identifiesPeers() {
+    return members.isPresent() || trust.isPresent();
+  }
+
+  /** Returns whether peers are admitted by certificates, and get their rights from a policy. */
+  public boolean usesCertificates() {
+    return trust.isPresent();
+  }
+
+  Optional<TrustFiles> trust() {
+    return trust;
+  }
+
+  /** Returns the peers on the member list. */
+  Set<PeerId> listed() {
+    return members.map(WatchedFile::value).orElse(Set.of());
   }
 
   /**
@@ -104,26 +120,26 @@ public final class Membership {
    */
   public void check(Multiaddr address) throws RefusedException {
     boolean webRtc = address.has(Protocol.WEBRTC_DIRECT);
-    if (keys.isPresent() && members.isEmpty() && (webRtc || address.has(Protocol.QUIC_V1))) {
+    if (keys.isPresent() && !identifiesPeers() && (webRtc || address.has(Protocol.QUIC_V1))) {
       String detail =
           (webRtc ? "WebRTC" : "QUIC")
               + " cannot be protected by "
-              + keys.get().setting
+              + keys.get().setting()
               + ": also list all members in kaiku.node."
               + MEMBERS
               + ", or use TCP";
-      throw new RefusedException(keys.get().setting, new Reason(ErrorCode.GATED, detail));
+      throw new RefusedException(keys.get().setting(), new Reason(ErrorCode.GATED, detail));
     }
   }
 
   /**
    * Checks that a peer may connect or be dialed.
    *
-   * @throws RefusedException if there is a member list and the peer is not on it
+   * @throws RefusedException if only a member list can admit the peer, and it is not on it
    */
   public void check(PeerId peer) throws RefusedException {
-    if (members.isPresent() && !members.get().value.contains(peer)) {
-      String setting = members.get().setting;
+    if (trust.isEmpty() && members.isPresent() && !members.get().value().contains(peer)) {
+      String setting = members.get().setting();
       String detail = "the peer " + peer + " is not in the file of " + setting;
       throw new RefusedException(setting, new Reason(ErrorCode.GATED, detail));
     }
@@ -156,14 +172,15 @@ public final class Membership {
   void reload() {
     lock.lock();
     try {
-      sources().forEach(source -> source.apply(source.content()));
+      sources().forEach(WatchedFile::reload);
     } finally {
       lock.unlock();
     }
   }
 
   private Stream<WatchedFile<?>> sources() {
-    return Stream.concat(keys.stream(), members.stream());
+    return Stream.concat(
+        Stream.concat(keys.stream(), members.stream()), trust.stream().flatMap(TrustFiles::all));
   }
 
   private static Set<PeerId> parseMembers(Bytes content) throws MalformedException {
@@ -196,78 +213,6 @@ public final class Membership {
     } catch (MalformedException e) {
       throw new MalformedException(
           "line " + line.number() + ": '" + text + "' is not a PeerId: " + e.getMessage(), e);
-    }
-  }
-
-  /** Parses the content of the pre-shared key file or of the member list. */
-  private interface Parser<V> {
-    V parse(Bytes content) throws MalformedException;
-  }
-
-  /** A file and the value that was last parsed from it. */
-  private static final class WatchedFile<V> {
-    private final String setting;
-    private final Path file;
-    private final Parser<V> parser;
-    private final String remedy;
-    private final LogThrottle errorLog = new LogThrottle();
-    private volatile V value;
-    private Bytes applied;
-    private Bytes lastPolled;
-
-    WatchedFile(String setting, Path file, Parser<V> parser, String remedy) {
-      this.setting = setting;
-      this.file = file;
-      this.parser = parser;
-      this.remedy = remedy;
-      this.applied = content();
-      this.lastPolled = applied;
-      this.value = parse(applied);
-    }
-
-    void poll() {
-      try {
-        Bytes latest = content();
-        if (latest.equals(lastPolled) && !latest.equals(applied)) {
-          apply(latest);
-        }
-        lastPolled = latest;
-      } catch (UnusableFileException e) {
-        if (errorLog.record(1, System.nanoTime() / 1_000_000) > 0) {
-          LOG.error("{}. The previous content of the file stays in effect.", e.getMessage());
-        }
-      }
-    }
-
-    void apply(Bytes latest) {
-      value = parse(latest);
-      applied = latest;
-      LOG.info("reloaded {}", file);
-    }
-
-    Bytes content() {
-      try {
-        return TextReader.readBytes(Files.newInputStream(file), MAX_BYTES);
-      } catch (NoSuchFileException e) {
-        throw new UnusableFileException(setting, "there is no file " + file, remedy, e);
-      } catch (AccessDeniedException e) {
-        throw unusable("this user has no permission to read it", e);
-      } catch (IOException e) {
-        throw unusable(TextReader.describe(e), e);
-      }
-    }
-
-    private V parse(Bytes content) {
-      try {
-        return parser.parse(content);
-      } catch (MalformedException e) {
-        throw unusable(e.getMessage(), e);
-      }
-    }
-
-    private UnusableFileException unusable(@Nullable String problem, Exception cause) {
-      return new UnusableFileException(
-          setting, "the file " + file + " cannot be used: " + problem, remedy, cause);
     }
   }
 }

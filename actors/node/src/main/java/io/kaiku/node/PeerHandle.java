@@ -17,17 +17,23 @@ import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.node.storage.DataDirectory;
 import io.kaiku.node.storage.DataDirectoryFormat;
+import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.node.swarm.Peerbook;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.node.swarm.SwarmActor;
 import io.kaiku.node.swarm.SwarmState;
+import io.kaiku.node.trust.CertificateAuthenticator;
+import io.kaiku.node.trust.PeerTrust;
+import io.kaiku.node.trust.TrustMetrics;
+import io.kaiku.node.trust.TrustModule;
 import io.kaiku.swarm.dial.DialConfig;
 import io.kaiku.swarm.limits.Limits;
 import io.kaiku.swarm.peers.DialableAddresses;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -61,7 +67,9 @@ public final class PeerHandle {
 
   private final ActorRef<PeerSupervisor.Command> supervisor;
   private final Optional<Notes.Book> dataDirectory;
+  private final String peerTag;
   private final Tools tools;
+  private final Optional<TrustModule> trust;
   private final Map<ProtocolModule<?>, Slot<?>> modules = new LinkedHashMap<>();
   private final Map<String, Counters> counters = new ConcurrentHashMap<>();
   private final Map<String, CompletableFuture<Void>> attached = new ConcurrentHashMap<>();
@@ -69,10 +77,10 @@ public final class PeerHandle {
   private final CompletableFuture<Done> stopped = new CompletableFuture<>();
 
   PeerHandle(
-      PeerSettings settings, ActorSystem<?> system, ActorRef<PeerSupervisor.Command> supervisor) {
-    this.settings = settings;
+      PeerSettings given, ActorSystem<?> system, ActorRef<PeerSupervisor.Command> supervisor) {
     this.supervisor = supervisor;
-    this.dataDirectory = settings.config().dataFolder().map(PeerHandle::openDataDirectory);
+    this.peerTag = Metrics.peerTag(given.identity().peerId());
+    this.dataDirectory = given.config().dataFolder().map(PeerHandle::openDataDirectory);
     AnchoredClock clock = AnchoredClock.system();
     this.tools =
         new Tools(
@@ -82,16 +90,49 @@ public final class PeerHandle {
             (delayMs, task) -> schedule(system, delayMs, task),
             new RateLimitedLog(LoggerFactory.getLogger("io.kaiku.remote"), clock),
             datastoreOf("swarm"));
+    this.trust = startTrust(given);
+    this.settings = trust.map(given::withModule).orElse(given);
     this.swarmActor = new Slot<>(system.deadLetters());
     this.peerstoreActor = new Slot<>(system.deadLetters());
     Peerbook peerstore = new Peerbook(peerstoreActor::tell, tools.alarms());
     this.swarmState =
-        new SwarmState(SwarmWiring.settings(settings), tools, peerstore, swarmActor::tell);
+        new SwarmState(
+            SwarmWiring.settings(settings),
+            trust.map(module -> new CertificateAuthenticator(module.trust())).orElse(null),
+            tools,
+            peerstore,
+            swarmActor::tell);
+    tools.log().setNames(peer -> Authorizers.of(swarm()).serviceOf(peer));
     for (ProtocolModule<?> module : settings.modules()) {
       modules.put(module, new Slot<>(system.deadLetters()));
       module.transport(context(module)).ifPresent(swarmState::addTransport);
     }
-    this.metricRemovers = registerMetrics(swarmState, settings.config(), peerTag());
+    this.metricRemovers = new ArrayList<>(registerMetrics(swarmState, settings.config(), peerTag));
+    trust.ifPresent(
+        module -> metricRemovers.addAll(TrustMetrics.register(module.trust(), peerTag)));
+  }
+
+  private Optional<TrustModule> startTrust(PeerSettings given) {
+    PeerConfig config = given.config();
+    Membership membership = config.swarm().access().membership();
+    try {
+      return membership
+          .trust()
+          .map(
+              files ->
+                  new PeerTrust(
+                      files,
+                      given.identity(),
+                      config.network(),
+                      config.dataFolder(),
+                      membership.listed(),
+                      tools))
+          .map(TrustModule::new);
+    } catch (UnusableFileException e) {
+      counters.values().forEach(Counters::remove);
+      dataDirectory.ifPresent(Notes.Book::close);
+      throw e;
+    }
   }
 
   private static List<Runnable> registerMetrics(SwarmState swarm, PeerConfig config, String peer) {
@@ -139,6 +180,10 @@ public final class PeerHandle {
   /** Returns the data directory, if this peer has one. */
   public Optional<Path> dataFolder() {
     return settings.config().dataFolder();
+  }
+
+  Optional<TrustModule> trust() {
+    return trust;
   }
 
   /** Returns the peerstore. */
@@ -244,14 +289,16 @@ public final class PeerHandle {
   }
 
   /**
-   * Rereads the network key file and the member list now, and disconnects peers that are no longer
-   * members. The peer also does this by itself every five seconds. Blocks on file I/O.
+   * Rereads the network key file, the member list and the files of {@code kaiku.trust} now, and
+   * disconnects peers that are no longer members. The peer also does this by itself every five
+   * seconds. Blocks on file I/O.
    *
    * @throws UnusableFileException if a file is unreadable or invalid; its previous content stays in
    *     effect
    */
   public void reloadMembers() {
     membership().reload();
+    trust.ifPresent(module -> module.trust().refresh(membership().listed(), true));
     swarm().gate(unchanged -> {});
   }
 
@@ -261,7 +308,9 @@ public final class PeerHandle {
    * of throwing.
    */
   void pollMembers() {
-    if (membership().poll()) {
+    boolean hasList = membership().poll();
+    trust.ifPresent(module -> module.trust().refresh(membership().listed(), false));
+    if (hasList) {
       swarm().gate(unchanged -> {});
     }
   }
@@ -341,7 +390,7 @@ public final class PeerHandle {
 
   /** Returns the counters of a module, which are kept across restarts of its actor. */
   private Counters countersOf(String module) {
-    return counters.computeIfAbsent(module, name -> Metrics.events(peerTag(), name));
+    return counters.computeIfAbsent(module, name -> Metrics.events(peerTag, name));
   }
 
   private static Notes.Book openDataDirectory(Path directory) {
@@ -358,9 +407,5 @@ public final class PeerHandle {
 
   Notes datastoreOf(String module) {
     return dataDirectory.map(directory -> directory.of(module)).orElse(Notes.NONE);
-  }
-
-  private String peerTag() {
-    return Metrics.peerTag(settings.identity().peerId());
   }
 }

@@ -5,6 +5,7 @@ import com.typesafe.config.Config;
 import io.kaiku.kernel.addr.IpPrefix;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.config.ConfigValues;
+import io.kaiku.node.trust.TrustFiles;
 import io.kaiku.swarm.dial.DialConfig;
 import io.kaiku.swarm.limits.Gater;
 import io.kaiku.swarm.limits.LimitsConfig;
@@ -35,7 +36,7 @@ public record SwarmConfig(
    * The resource limits, and the rules on which peers may connect or be dialed.
    *
    * @param limits the hard limits on connections and substreams
-   * @param membership the pre-shared keys and the member list
+   * @param membership the pre-shared keys, the member list and the certificates
    * @param denyPeers the peers that are rejected
    * @param allowPeers if not empty, all other peers are rejected
    * @param denyNetworks the IP prefixes that are rejected
@@ -79,7 +80,8 @@ public record SwarmConfig(
         pruner(swarm.getConfig("connections"), limits),
         new Access(
             limits,
-            Membership.read(all.getConfig("kaiku.node")),
+            Membership.read(
+                all.getConfig("kaiku.node"), TrustFiles.read(all.getConfig("kaiku.trust"))),
             ConfigValues.list(swarm, KEY, "gater.deny-peers", PeerId::parse),
             ConfigValues.list(swarm, KEY, "gater.allow-peers", PeerId::parse),
             ConfigValues.list(swarm, KEY, "gater.deny-networks", IpPrefix::parse),

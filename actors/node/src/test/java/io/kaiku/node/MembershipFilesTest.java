@@ -15,6 +15,7 @@ import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -77,6 +78,7 @@ class MembershipFilesTest {
 
   private static Membership read(String keyFile, String membersFile) {
     return Membership.read(
-        ConfigFactory.parseMap(Map.of("network-key-file", keyFile, "members-file", membersFile)));
+        ConfigFactory.parseMap(Map.of("network-key-file", keyFile, "members-file", membersFile)),
+        Optional.empty());
   }
 }

@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -134,7 +135,8 @@ class MembershipTest {
 
   private static Membership read(String keyFile, String membersFile) {
     return Membership.read(
-        ConfigFactory.parseMap(Map.of("network-key-file", keyFile, "members-file", membersFile)));
+        ConfigFactory.parseMap(Map.of("network-key-file", keyFile, "members-file", membersFile)),
+        Optional.empty());
   }
 
   private String write(String name, String text) throws IOException {

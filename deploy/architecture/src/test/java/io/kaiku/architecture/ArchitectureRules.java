@@ -130,6 +130,7 @@ final class ArchitectureRules {
             "records",
             "streams",
             "node.config",
+            "node.trust",
             "reach",
             "harness",
             "kernel"));
@@ -237,6 +238,7 @@ final class ArchitectureRules {
         .resideInAnyPackage(
             "java..",
             "javax.crypto..",
+            "javax.security.auth.x500..",
             "org.jspecify.annotations..",
             "com.google.protobuf..",
             "org.bouncycastle..",

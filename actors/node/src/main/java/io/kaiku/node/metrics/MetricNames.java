@@ -38,6 +38,8 @@ import io.kaiku.kernel.error.ErrorCode;
  * <tr><td>{@code observed.*}</td><td>observed addresses that remote peers reported, by validation result</td></tr>
  * <tr><td>{@code stun.responses}, {@code stun.dropped.*}</td><td>the STUN service responded to a packet, or dropped it, by reason</td></tr>
  * <tr><td>{@code peer.not_identified}</td><td>a peer did not complete identify in time, so its protocols were probed</td></tr>
+ * <tr><td>{@code access.denied}, {@code access.audited}</td><td>the policy denied something, or would have outside audit mode</td></tr>
+ * <tr><td>{@code policy.refused}, {@code credential.refused}</td><td>a neighbour passed on a policy or a credential that this peer does not accept</td></tr>
  * <tr><td>{@code child.replaced}</td><td>an actor stopped unexpectedly and was replaced</td></tr>
  * </table>
  */
@@ -308,6 +310,21 @@ public final class MetricNames {
 
   /** Gauge that is 1 while a subscription is stalled; tags {@code peer, topic, subscription}. */
   public static final String SUBSCRIPTION_STALLED = "kaiku.subscription.stalled";
+
+  /**
+   * Gauge of the time until the peer's certificate or its CA expires; tags {@code peer} and {@code
+   * certificate}, which is {@code service} or {@code ca}.
+   */
+  public static final String CERTIFICATE_REMAINING = "kaiku.certificate.remaining";
+
+  /** Gauge of the whole validity period of those certificates, with the same tags. */
+  public static final String CERTIFICATE_LIFETIME = "kaiku.certificate.lifetime";
+
+  /**
+   * Gauge of the version of the policy in effect, which is its time of signing in milliseconds, or
+   * 0 without one; tag {@code peer}.
+   */
+  public static final String POLICY_VERSION = "kaiku.policy.version";
 
   private static final long FIRST_SPEC_CODE = 0x1000;
   private static final long LAST_SPEC_CODE = 0x1008;

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -67,6 +68,7 @@ public final class RateLimitedLog {
    */
   private final Map<EventClass, Totals> classes = new LinkedHashMap<>();
 
+  private volatile Function<PeerId, @Nullable String> names = peer -> null;
   private long intervalStartMs;
   private int linesInInterval;
 
@@ -75,6 +77,11 @@ public final class RateLimitedLog {
     this.logger = logger;
     this.clock = clock;
     this.intervalStartMs = clock.nowMs();
+  }
+
+  /** Sets the source of the service names that follow PeerIds. It returns null for none. */
+  public void setNames(Function<PeerId, @Nullable String> source) {
+    names = source;
   }
 
   /**
@@ -156,11 +163,19 @@ public final class RateLimitedLog {
     String source = key.source instanceof InetAddress ip ? ip.getHostAddress() : "" + key.source;
     String text = sanitize(detail.get());
     String more = suppressed == 0 ? "" : " (and " + suppressed + " more like this)";
-    logger
-        .atLevel(key.level)
-        .addKeyValue("event", key.event)
-        .addKeyValue(key.sourceKind, key.source)
-        .log("{}{}{}", text.contains(source) ? "" : source + ": ", text, more);
+    String line = text.contains(source) ? text : source + ": " + text;
+    var entry =
+        logger
+            .atLevel(key.level)
+            .addKeyValue("event", key.event)
+            .addKeyValue(key.sourceKind, key.source);
+    String service = key.source instanceof PeerId peer ? names.apply(peer) : null;
+    if (service != null) {
+      int end = line.indexOf(source) + source.length();
+      line = line.substring(0, end) + " (" + service + ")" + line.substring(end);
+      entry = entry.addKeyValue("service", service);
+    }
+    entry.log("{}{}", line, more);
   }
 
   private void writeSuppressed(EventClass eventClass, long count) {

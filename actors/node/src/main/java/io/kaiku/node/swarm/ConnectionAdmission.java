@@ -1,5 +1,6 @@
 package io.kaiku.node.swarm;
 
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
@@ -11,6 +12,7 @@ import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamHandler;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
+import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.swarm.limits.Gater;
@@ -22,16 +24,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Admits or rejects connections and substreams by the gater, the member list, the network name and
- * the resource limits. It runs on the event loops of the transports and needs no actor.
- * Thread-safe.
+ * Admits or rejects connections and substreams by the gater, the member list, the network name, the
+ * certificates and the resource limits. It runs on the event loops of the transports and needs no
+ * actor. Thread-safe.
  */
 public final class ConnectionAdmission implements Inbound {
 
@@ -45,6 +50,11 @@ public final class ConnectionAdmission implements Inbound {
           ErrorCode.GATED,
           "the remote end is this peer itself, or another process with the same key; give each"
               + " process its own key");
+
+  /** How long a refused peer may take to read the reason, before its connection is closed. */
+  private static final long REFUSAL_LINGER_MS = 1_000;
+
+  private static final String TRUST_RULE = "kaiku.trust";
 
   /** The permit of an inbound connection, which holds its resource scope. */
   private record ScopePermit(Limits.ConnectionScope scope) implements Permit {
@@ -72,11 +82,19 @@ public final class ConnectionAdmission implements Inbound {
    */
   private final AccessPolicy membership;
 
+  /** Null if the peer has no certificate. */
+  private final @Nullable Authenticator authenticator;
+
   private AccessPolicy policy;
   private volatile boolean closed;
 
   ConnectionAdmission(
-      LocalPeer self, AccessPolicy policy, ConnectionManager connections, Tools tools) {
+      LocalPeer self,
+      AccessPolicy policy,
+      @Nullable Authenticator authenticator,
+      ConnectionManager connections,
+      Tools tools) {
+    this.authenticator = authenticator;
     this.self = self;
     this.connections = connections;
     this.membership = policy;
@@ -158,11 +176,49 @@ public final class ConnectionAdmission implements Inbound {
     }
     for (Connection connection : open) {
       try {
-        checkAllowed(connection.remoteAddress(), Optional.of(connection.remotePeer()));
+        checkAdmitted(connection);
       } catch (RefusedException e) {
         connections.close(connection, e.reason());
       }
     }
+  }
+
+  Authorizer authorizer() {
+    return authenticator == null ? Authorizer.LISTS_ONLY : authenticator.authorizer();
+  }
+
+  Registration onAuthorizerChange(Runnable listener) {
+    return authenticator == null ? () -> {} : authenticator.onChange(listener);
+  }
+
+  /** Closes the connections of the peers that are no longer authenticated. */
+  void closeUnauthenticated() {
+    List<Connection> open;
+    synchronized (gater) { // the comment in register() explains the lock
+      open = connections.all();
+    }
+    for (Connection connection : open) {
+      if (!authorizer().admits(connection.remotePeer())) {
+        RefusedException cause = unauthenticated();
+        report(connection, cause);
+        connections.close(connection, cause.reason());
+      }
+    }
+  }
+
+  private void checkAdmitted(Connection connection) throws RefusedException {
+    checkAllowed(connection.remoteAddress(), Optional.of(connection.remotePeer()));
+    if (!authorizer().admits(connection.remotePeer())) {
+      throw unauthenticated();
+    }
+  }
+
+  private static RefusedException unauthenticated() {
+    return untrusted("it has been revoked, or its certificate has expired or lost its CA");
+  }
+
+  private static RefusedException untrusted(String cause) {
+    return new RefusedException(TRUST_RULE, new Reason(ErrorCode.GATED, cause));
   }
 
   /** Checks an address, and the peer if it is known, against the gater and the member list. */
@@ -202,26 +258,19 @@ public final class ConnectionAdmission implements Inbound {
       throw new IllegalArgumentException(
           "the transport passed a connection permit of another swarm");
     }
-    try {
-      register(connection, scope);
-    } catch (RefusedException e) {
-      reject(connection, e);
-    }
+    var unused = admit(connection, scope);
   }
 
   /**
    * Admits a connection that we have dialed, or closes it.
    *
-   * @throws CompletionException with {@link SwarmException.NotAllowed} if it is rejected
+   * @return fails with {@link SwarmException.NotAllowed} if it is rejected
    */
-  Connection admitOutbound(Connection connection) {
+  CompletionStage<Connection> admitOutbound(Connection connection) {
     try {
-      register(connection, limits.openOutbound());
-      return connection;
+      return admit(connection, limits.openOutbound());
     } catch (RefusedException e) {
-      reject(connection, e);
-      throw new CompletionException(
-          new SwarmException.NotAllowed(connection.remotePeer(), e.reason()));
+      return reject(connection, e);
     }
   }
 
@@ -243,29 +292,81 @@ public final class ConnectionAdmission implements Inbound {
     return substream;
   }
 
-  /** Checks an upgraded connection, and adds it to the connection manager until it closes. */
-  private void register(Connection connection, Limits.ConnectionScope scope)
-      throws RefusedException {
+  /**
+   * Checks an upgraded connection. Until its peer is authenticated, it counts as half-open. A peer
+   * that is connected and authenticated already needs no handshake, which an AutoNAT dial-back
+   * could not run.
+   */
+  private CompletionStage<Connection> admit(Connection connection, Limits.ConnectionScope scope) {
     var unused = connection.closed().thenAccept(end -> scope.close());
     PeerId peer = connection.remotePeer();
-    if (closed) {
-      throw new RefusedException("stopping", STOPPING);
+    try {
+      if (closed) {
+        throw new RefusedException("stopping", STOPPING);
+      }
+      if (peer.equals(self.id())) {
+        throw new RefusedException("kaiku.node.self", OWN_IDENTITY);
+      }
+      checkNetwork(connection.facts().remoteNetwork());
+      if (authenticator != null
+          && (authorizer().serviceOf(peer) == null || connections.preferred(peer).isEmpty())) {
+        checkAllowed(connection.remoteAddress(), Optional.of(peer));
+        return authenticate(authenticator, connection, scope);
+      }
+      register(connection, scope);
+      connection.accept(substreamHandler(peer, scope));
+      return CompletableFuture.completedFuture(connection);
+    } catch (RefusedException e) {
+      return reject(connection, e);
     }
-    if (peer.equals(self.id())) {
-      throw new RefusedException("kaiku.node.self", OWN_IDENTITY);
-    }
-    checkNetwork(connection.facts().remoteNetwork());
+  }
+
+  private CompletionStage<Connection> authenticate(
+      Authenticator by, Connection connection, Limits.ConnectionScope scope) {
+    var gate = new SubstreamGate(by, substreamHandler(connection.remotePeer(), scope));
+    connection.accept(gate);
+    return by.authenticate(connection)
+        .thenComposeAsync(
+            refusal -> {
+              if (refusal.isPresent()) {
+                return rejectAfterResponse(connection, gate, untrusted(refusal.get()));
+              }
+              try {
+                register(connection, scope);
+              } catch (RefusedException e) {
+                return reject(connection, e);
+              }
+              gate.open();
+              return CompletableFuture.completedFuture(connection);
+            },
+            connection.loop());
+  }
+
+  /** The response tells a peer why it is refused, which a close code cannot. */
+  private CompletionStage<Connection> rejectAfterResponse(
+      Connection connection, SubstreamGate gate, RefusedException cause) {
+    report(connection, cause);
+    var unusedTimer = tools.alarms().in(REFUSAL_LINGER_MS, () -> gate.responded.complete(false));
+    var unused =
+        gate.responded.thenRun(
+            () -> connection.close(cause.reason().code(), cause.reason().detail()));
+    return notAllowed(connection, cause);
+  }
+
+  /** Adds a connection to the connection manager until it closes. */
+  private void register(Connection connection, Limits.ConnectionScope scope)
+      throws RefusedException {
+    PeerId peer = connection.remotePeer();
     // The access rules may have changed during the handshake, so check them again. The lock ensures
     // that either this check sees the new rules, or updateGater sees this connection.
     synchronized (gater) {
-      checkAllowed(connection.remoteAddress(), Optional.of(peer));
+      checkAdmitted(connection);
       scope.setPeer(peer, nowMs());
       tools.counters().count("connection.opened." + connection.direction());
       scopes.put(connection.id(), scope);
       connections.add(connection, nowMs());
     }
     connection.closed().thenAccept(end -> onClosed(connection, end));
-    connection.accept(substreamHandler(peer, scope));
   }
 
   /**
@@ -298,7 +399,19 @@ public final class ConnectionAdmission implements Inbound {
     }
   }
 
-  private void reject(Connection connection, RefusedException cause) {
+  private CompletionStage<Connection> reject(Connection connection, RefusedException cause) {
+    report(connection, cause);
+    connection.close(cause.reason().code(), cause.reason().detail());
+    return notAllowed(connection, cause);
+  }
+
+  private static CompletionStage<Connection> notAllowed(
+      Connection connection, RefusedException cause) {
+    return CompletableFuture.failedFuture(
+        new SwarmException.NotAllowed(connection.remotePeer(), cause.reason()));
+  }
+
+  private void report(Connection connection, RefusedException cause) {
     PeerId peer = connection.remotePeer();
     String remote = peer + " at " + connection.remoteAddress();
     tools.counters().count("connection.refused." + cause.rule());
@@ -308,7 +421,6 @@ public final class ConnectionAdmission implements Inbound {
     } else {
       tools.log().warn("connection.refused", peer, () -> refusal(remote, cause));
     }
-    connection.close(cause.reason().code(), cause.reason().detail());
   }
 
   private static String refusal(String remote, RefusedException cause) {
@@ -351,7 +463,9 @@ public final class ConnectionAdmission implements Inbound {
     return new SubstreamHandler() {
       @Override
       public boolean supports(String protocol) {
-        boolean supported = self.inbound().supports(protocol);
+        boolean supported =
+            self.inbound().supports(protocol)
+                || (authenticator != null && authenticator.serves(protocol));
         if (!supported) {
           tools.counters().count("substream.unknown_protocol");
         }
@@ -363,6 +477,10 @@ public final class ConnectionAdmission implements Inbound {
         try {
           charge(substream, scope);
         } catch (RefusedException alreadyReset) {
+          return;
+        }
+        if (authenticator != null && authenticator.serves(substream.protocol())) {
+          authenticator.respond(substream);
           return;
         }
         connections.addNegotiatedProtocol(peer, substream.protocol());

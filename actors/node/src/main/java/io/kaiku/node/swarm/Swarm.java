@@ -202,7 +202,7 @@ public final class Swarm {
     }
     return new AdmittedDial(
         attempt
-            .map(pending -> pending.connection().thenApply(admission::admitOutbound))
+            .map(pending -> pending.connection().thenCompose(admission::admitOutbound))
             .orElseGet(
                 () ->
                     CompletableFuture.failedFuture(
@@ -331,6 +331,10 @@ public final class Swarm {
     } catch (RefusedException e) {
       return false;
     }
+  }
+
+  ConnectionAdmission admission() {
+    return admission;
   }
 
   /** Returns the acceptor to which the transport of a module passes its inbound connections. */

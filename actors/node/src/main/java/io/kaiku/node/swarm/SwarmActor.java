@@ -418,7 +418,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     var unused =
         pending
             .connection()
-            .thenApply(swarm.admission()::admitOutbound)
+            .thenCompose(swarm.admission()::admitOutbound)
             .whenComplete(
                 (connection, cause) -> execute(() -> onAttemptEnded(attempt, connection, cause)));
   }

@@ -31,6 +31,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
 import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -75,10 +76,15 @@ public final class SwarmState {
   /**
    * Creates a swarm that is not listening yet.
    *
+   * @param authenticator null if the peer has no certificate
    * @param actor sends a command to the current swarm actor
    */
   public SwarmState(
-      SwarmSettings settings, Tools tools, Peerbook peerstore, Consumer<SwarmActor.Command> actor) {
+      SwarmSettings settings,
+      @Nullable Authenticator authenticator,
+      Tools tools,
+      Peerbook peerstore,
+      Consumer<SwarmActor.Command> actor) {
     this.settings = settings;
     this.tools = tools;
     this.peerstore = peerstore;
@@ -90,7 +96,9 @@ public final class SwarmState {
       module.protocols().forEach(id -> self.withhold(id, module.isWithheldAtFirst()));
     }
     this.connections = new ConnectionManager(settings.pruning(), settings.dialPolicy());
-    this.admission = new ConnectionAdmission(self, settings.access(), connections, tools);
+    this.admission =
+        new ConnectionAdmission(self, settings.access(), authenticator, connections, tools);
+    var unused = admission.onAuthorizerChange(admission::closeUnauthenticated);
     tools.notes().forEach(beliefs::recall);
   }
 

@@ -39,7 +39,7 @@ class GateReloadTest {
         new StubConnection(Keys.of(1), Direction.OUTBOUND, false, "/ip4/192.0.2.1/tcp/4001");
     denyNetwork();
 
-    assertThatThrownBy(() -> swarm.admission.admitOutbound(connection))
+    assertThatThrownBy(() -> swarm.admission.admitOutbound(connection).toCompletableFuture().join())
         .hasCauseInstanceOf(SwarmException.NotAllowed.class);
     assertThat(swarm.connections.peers()).isEmpty();
   }

@@ -46,7 +46,8 @@ public final class TestSwarm {
     Peerbook peerbook =
         new Peerbook(
             work -> work.apply(peerstore, tools.tools().clock().nowMs()), tools.tools().alarms());
-    state = new SwarmState(SwarmWiring.settings(peer), tools.tools(), peerbook, command -> {});
+    state =
+        new SwarmState(SwarmWiring.settings(peer), null, tools.tools(), peerbook, command -> {});
     connections = state.connections();
     admission = state.admission();
   }

@@ -1,0 +1,121 @@
+package io.kaiku.node.storage;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.kernel.text.TextReader;
+import io.kaiku.node.metrics.LogThrottle;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A file and the value that was last parsed from it. Any thread may read the value, but only one at
+ * a time may poll or reload.
+ */
+public final class WatchedFile<V> {
+  /** The logger under which release 1.0 has reported reloads. */
+  private static final Logger LOG = LoggerFactory.getLogger("io.kaiku.node.Membership");
+
+  private static final int MAX_BYTES = 4 << 20;
+
+  private final String setting;
+  private final Path file;
+  private final Parser<V> parser;
+  private final String remedy;
+  private final LogThrottle errorLog = new LogThrottle();
+  private volatile V value;
+  private Bytes applied;
+  private Bytes lastPolled;
+
+  /** Parses the content of a file. */
+  public interface Parser<V> {
+    /** Returns the value, or throws the reason why the content is invalid. */
+    V parse(Bytes content) throws MalformedException;
+  }
+
+  /**
+   * Reads a file.
+   *
+   * @throws UnusableFileException if it is unreadable or invalid
+   */
+  public WatchedFile(String setting, Path file, Parser<V> parser, String remedy) {
+    this.setting = setting;
+    this.file = file;
+    this.parser = parser;
+    this.remedy = remedy;
+    this.applied = content();
+    this.lastPolled = applied;
+    this.value = parse(applied);
+  }
+
+  /** Returns the key of the setting that names the file. */
+  public String setting() {
+    return setting;
+  }
+
+  public V value() {
+    return value;
+  }
+
+  /** Applies a change once two consecutive polls have read the same content. Errors are logged. */
+  public void poll() {
+    try {
+      Bytes latest = content();
+      if (latest.equals(lastPolled) && !latest.equals(applied)) {
+        apply(latest);
+      }
+      lastPolled = latest;
+    } catch (UnusableFileException e) {
+      if (errorLog.record(1, System.nanoTime() / 1_000_000) > 0) {
+        LOG.error("{}. The previous content of the file stays in effect.", e.getMessage());
+      }
+    }
+  }
+
+  /**
+   * Applies the current content at once.
+   *
+   * @throws UnusableFileException if it is unreadable or invalid; the value then stays
+   */
+  public void reload() {
+    apply(content());
+  }
+
+  private void apply(Bytes latest) {
+    value = parse(latest);
+    applied = latest;
+    LOG.info("reloaded {}", file);
+  }
+
+  private Bytes content() {
+    try {
+      return TextReader.readBytes(Files.newInputStream(file), MAX_BYTES);
+    } catch (NoSuchFileException e) {
+      throw new UnusableFileException(setting, "there is no file " + file, remedy, e);
+    } catch (AccessDeniedException e) {
+      throw unusable("this user has no permission to read it", e);
+    } catch (IOException e) {
+      throw unusable(TextReader.describe(e), e);
+    }
+  }
+
+  private V parse(Bytes content) {
+    try {
+      return parser.parse(content);
+    } catch (MalformedException e) {
+      throw unusable(e.getMessage(), e);
+    }
+  }
+
+  /** Returns the exception for a problem with the file. */
+  public UnusableFileException unusable(@Nullable String problem, Exception cause) {
+    return new UnusableFileException(
+        setting, "the file " + file + " cannot be used: " + problem, remedy, cause);
+  }
+}

@@ -1,0 +1,70 @@
+package io.kaiku.node.swarm;
+
+import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.net.Substream;
+import io.kaiku.kernel.net.SubstreamHandler;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Holds back the inbound substreams of a connection until its peer is authenticated. They are not
+ * refused, because the remote peer may have admitted this one a moment earlier. Thread-safe.
+ */
+final class SubstreamGate implements SubstreamHandler {
+  private static final int MAX_HELD = 64;
+
+  /** Completes when the remote peer has read this peer's response to its handshake. */
+  final CompletableFuture<Boolean> responded = new CompletableFuture<>();
+
+  private final Authenticator authenticator;
+  private final SubstreamHandler admitted;
+  private final List<Substream> held = new ArrayList<>();
+  private boolean isOpen;
+  private boolean hasHandshake;
+
+  SubstreamGate(Authenticator authenticator, SubstreamHandler admitted) {
+    this.authenticator = authenticator;
+    this.admitted = admitted;
+  }
+
+  @Override
+  public boolean supports(String protocol) {
+    return admitted.supports(protocol);
+  }
+
+  @Override
+  public void opened(Substream substream) {
+    Runnable action;
+    synchronized (this) {
+      if (isOpen) {
+        action = () -> admitted.opened(substream);
+      } else if (authenticator.serves(substream.protocol()) && !hasHandshake) {
+        hasHandshake = true;
+        action = () -> respond(substream);
+      } else if (held.size() < MAX_HELD) {
+        held.add(substream);
+        return;
+      } else {
+        action = () -> substream.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
+      }
+    }
+    action.run();
+  }
+
+  private void respond(Substream substream) {
+    var unused = substream.closed().thenRun(() -> responded.complete(true));
+    authenticator.respond(substream);
+  }
+
+  /** Passes on the held substreams and all later ones. It must run on the connection's loop. */
+  void open() {
+    List<Substream> waiting;
+    synchronized (this) {
+      isOpen = true;
+      waiting = List.copyOf(held);
+      held.clear();
+    }
+    waiting.forEach(admitted::opened);
+  }
+}

@@ -1,0 +1,147 @@
+package io.kaiku.node.trust;
+
+import com.typesafe.config.Config;
+import io.kaiku.kernel.access.ServiceNames;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.node.storage.WatchedFile;
+import io.kaiku.node.trust.core.Authorities;
+import io.kaiku.node.trust.core.Certificates;
+import io.kaiku.node.trust.core.Certified;
+import io.kaiku.node.trust.core.SignedPolicy;
+import io.kaiku.node.trust.core.TrustRules;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.PrivateKey;
+import java.security.cert.X509Certificate;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/** The settings below {@code kaiku.trust}, and the current content of the files that they name. */
+public final class TrustFiles {
+  /** The names that Kaiku's CA and cert-manager use. */
+  public static final Layout STANDARD = new Layout("tls.crt", "tls.key", "ca.crt");
+
+  /** The names of the SPIFFE helper, and those of {@code spire-agent api fetch}, follow. */
+  private static final List<Layout> LAYOUTS =
+      List.of(
+          STANDARD,
+          new Layout("svid.pem", "svid_key.pem", "svid_bundle.pem"),
+          new Layout("svid.0.pem", "svid.0.key", "bundle.0.pem"));
+
+  private static final String KEY = "kaiku.trust.";
+  private static final String DIRECTORY = "directory";
+  private static final String CERTIFICATE = "certificate-file";
+  private static final String PRIVATE_KEY = "key-file";
+  private static final String AUTHORITIES = "ca-file";
+  private static final String POLICY = "policy-file";
+  private static final String REMEDY = "get the files from your CA, or from `kaiku ca issue`";
+
+  private final WatchedFile<List<X509Certificate>> chain;
+  private final WatchedFile<PrivateKey> key;
+  private final WatchedFile<List<X509Certificate>> authorities;
+  private final Optional<WatchedFile<SignedPolicy>> policy;
+  private final List<String> administrators;
+
+  /** The names of the files in a directory. */
+  public record Layout(String certificate, String key, String authorities) {}
+
+  private TrustFiles(Config trust) {
+    chain = watch(trust, CERTIFICATE, Layout::certificate, Certificates::parsePem);
+    key = watch(trust, PRIVATE_KEY, Layout::key, ServiceCertificate::parseKey);
+    authorities = watch(trust, AUTHORITIES, Layout::authorities, Certificates::parsePem);
+    policy =
+        Optional.of(trust.getString(POLICY))
+            .filter(file -> !file.isEmpty())
+            .map(
+                file ->
+                    new WatchedFile<>(
+                        KEY + POLICY,
+                        Path.of(file),
+                        SignedPolicy::parsePem,
+                        "write it with `kaiku policy sign`"));
+    administrators = List.copyOf(trust.getStringList("administrators"));
+    if (administrators.isEmpty() || !administrators.stream().allMatch(ServiceNames::isValid)) {
+      throw new IllegalArgumentException(
+          KEY + "administrators must list at least one service; " + ServiceNames.SYNTAX);
+    }
+  }
+
+  /**
+   * Reads the files that the section {@code kaiku.trust} names, if it names any.
+   *
+   * @throws UnusableFileException if a file is missing or invalid
+   */
+  public static Optional<TrustFiles> read(Config trust) {
+    return Stream.of(DIRECTORY, CERTIFICATE, PRIVATE_KEY, AUTHORITIES, POLICY)
+            .allMatch(setting -> trust.getString(setting).isEmpty())
+        ? Optional.empty()
+        : Optional.of(new TrustFiles(trust));
+  }
+
+  /** Returns the layout of the files in a directory. */
+  public static Layout layoutOf(Path directory) {
+    return LAYOUTS.stream()
+        .filter(layout -> Files.exists(directory.resolve(layout.certificate)))
+        .findFirst()
+        .orElse(STANDARD);
+  }
+
+  private static <V> WatchedFile<V> watch(
+      Config trust, String setting, Function<Layout, String> name, WatchedFile.Parser<V> parser) {
+    if (!trust.getString(setting).isEmpty()) {
+      return new WatchedFile<>(KEY + setting, Path.of(trust.getString(setting)), parser, REMEDY);
+    }
+    if (trust.getString(DIRECTORY).isEmpty()) {
+      throw new UnusableFileException(
+          KEY + setting,
+          "it is missing, although other settings of kaiku.trust are set",
+          "set it, or " + KEY + DIRECTORY,
+          null);
+    }
+    Path directory = Path.of(trust.getString(DIRECTORY));
+    return new WatchedFile<>(
+        KEY + DIRECTORY, directory.resolve(name.apply(layoutOf(directory))), parser, REMEDY);
+  }
+
+  /** Returns the files, for the caller to poll. */
+  public Stream<WatchedFile<?>> all() {
+    return Stream.concat(Stream.of(chain, key, authorities), policy.stream());
+  }
+
+  /** Returns the current rules for a network. */
+  public TrustRules rules(String network) {
+    return new TrustRules(new Authorities(authorities.value()), network, administrators);
+  }
+
+  /** Returns whether the files still have a certificate and its key. */
+  boolean have(ServiceCertificate certificate) {
+    return chain.value().equals(certificate.chain()) && key.value().equals(certificate.key());
+  }
+
+  /**
+   * Returns the current certificate with its key.
+   *
+   * @throws UnusableFileException if they do not match, or other peers would refuse them now
+   */
+  public ServiceCertificate certificate(long nowMs) {
+    try {
+      List<X509Certificate> current = chain.value();
+      Certified.checkLimits(current);
+      var unused = new Authorities(authorities.value()).validate(current, nowMs);
+      return ServiceCertificate.of(current, key.value());
+    } catch (MalformedException e) {
+      throw unusable(e);
+    }
+  }
+
+  UnusableFileException unusable(MalformedException problem) {
+    return chain.unusable(problem.getMessage(), problem);
+  }
+
+  Optional<WatchedFile<SignedPolicy>> policy() {
+    return policy;
+  }
+}

@@ -1,0 +1,116 @@
+package io.kaiku.node.trust.core;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.proto.ProtoBytes;
+import io.kaiku.node.proto.CertifiedMessage;
+import java.security.GeneralSecurityException;
+import java.security.PublicKey;
+import java.security.Signature;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * A payload with a signature by the key of a certificate, and that certificate's chain. The signed
+ * bytes begin with a domain, so a signature serves neither another purpose nor a TLS handshake.
+ */
+public record Certified(Bytes payload, List<X509Certificate> chain, Bytes signature) {
+
+  /** The holder of a certificate's private key. */
+  public interface Signer {
+    /** Returns the certificate, followed by those of its intermediate CAs. */
+    List<X509Certificate> chain();
+
+    /** Signs with {@link Certificates#algorithmOf} the key. */
+    Bytes sign(Bytes data);
+  }
+
+  /** Signs a payload, and returns the encoded result. */
+  static Bytes seal(Signer signer, String domain, Bytes payload) {
+    var message =
+        CertifiedMessage.newBuilder()
+            .setPayload(ProtoBytes.toByteString(payload))
+            .setSignature(ProtoBytes.toByteString(signer.sign(signedBytes(domain, payload))));
+    signer
+        .chain()
+        .forEach(link -> message.addChain(ProtoBytes.toByteString(Certificates.encode(link))));
+    return ProtoBytes.encode(message.build());
+  }
+
+  /** Decodes one without verifying anything. */
+  static Certified decode(Bytes encoded) throws MalformedException {
+    CertifiedMessage message =
+        TrustLimits.CERTIFIED_MESSAGE.parse(encoded, CertifiedMessage.parser());
+    List<X509Certificate> chain = new ArrayList<>();
+    for (var der : message.getChainList()) {
+      chain.add(Certificates.decode(ProtoBytes.fromByteString(der)));
+    }
+    checkLimits(chain);
+    return new Certified(
+        ProtoBytes.fromByteString(message.getPayload()),
+        List.copyOf(chain),
+        ProtoBytes.fromByteString(message.getSignature()));
+  }
+
+  /** Checks that a chain can be sent. */
+  public static void checkLimits(List<X509Certificate> chain) throws MalformedException {
+    int bytes = chain.stream().mapToInt(link -> Certificates.encode(link).size()).sum();
+    if (chain.isEmpty()
+        || chain.size() > Certificates.MAX_CHAIN
+        || bytes > Certificates.MAX_CHAIN_BYTES) {
+      throw new MalformedException(
+          "a chain must have 1 to "
+              + Certificates.MAX_CHAIN
+              + " certificates of at most "
+              + Certificates.MAX_CHAIN_BYTES
+              + " bytes in total, but has "
+              + chain.size()
+              + " of "
+              + bytes
+              + " bytes");
+    }
+  }
+
+  /** Returns whether a key has signed some bytes. */
+  public static boolean verifies(PublicKey key, Bytes data, Bytes signature)
+      throws MalformedException {
+    try {
+      Signature verifier = Signature.getInstance(Certificates.algorithmOf(key));
+      verifier.initVerify(key);
+      verifier.update(data.asByteBuffer());
+      return verifier.verify(signature.toArray());
+    } catch (GeneralSecurityException malformed) {
+      return false;
+    }
+  }
+
+  /** Checks the signature, but not the chain. */
+  void verify(String domain) throws MalformedException {
+    if (!verifies(chain.getFirst().getPublicKey(), signedBytes(domain, payload), signature)) {
+      throw new MalformedException("the signature was not made with the key of the certificate");
+    }
+  }
+
+  private static Bytes signedBytes(String domain, Bytes payload) {
+    return Varint.delimited(Bytes.utf8(domain)).concat(payload);
+  }
+
+  /** Checks that a signature is meant for the verifier's network. */
+  static void requireNetwork(String what, String signed, String local) throws MalformedException {
+    if (!signed.equals(local)) {
+      throw new MalformedException(
+          what
+              + " is for "
+              + describe(signed)
+              + ", not for "
+              + describe(local)
+              + "; give all peers the same name (kaiku.node.network, --network)");
+    }
+  }
+
+  private static String describe(String network) {
+    return network.isEmpty() ? "a network without a name" : "the network " + network;
+  }
+}
