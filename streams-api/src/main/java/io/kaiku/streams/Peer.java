@@ -14,6 +14,7 @@ import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.shaping.MeteredSubstream;
+import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.internal.AddressParser;
@@ -32,6 +33,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -599,6 +601,14 @@ public final class Peer implements AutoCloseable {
             .thenApply(Identification::of),
         cause ->
             new KaikuException.Unanswered("kaiku.identify.timeout", "identify to " + peer, cause));
+  }
+
+  /**
+   * Returns the service name that a peer's certificate proves, or an empty string if it has none or
+   * this peer uses no {@linkplain PeerBuilder#serviceCertificates certificates}.
+   */
+  public String service(PeerId peer) {
+    return Objects.requireNonNullElse(Authorizers.of(handle.swarm()).serviceOf(peer), "");
   }
 
   /**

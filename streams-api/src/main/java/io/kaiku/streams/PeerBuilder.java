@@ -264,6 +264,17 @@ public final class PeerBuilder {
   }
 
   /**
+   * Gives the peer the identity of a service. It then admits only peers with a certificate of a
+   * trusted CA or on the {@linkplain #membersFile member list}, and allows only what the network's
+   * policy grants. The files are reloaded when they change; {@code kaiku.trust} has the details.
+   *
+   * @param directory has {@code tls.crt}, {@code tls.key} and {@code ca.crt}, or the files of SPIRE
+   */
+  public PeerBuilder serviceCertificates(Path directory) {
+    return set("kaiku.trust.directory", directory.toString());
+  }
+
+  /**
    * Sets the PEM files of the certificate and private key for {@code /tls/ws} listeners. The files
    * are reloaded when they change. Peers that share an ActorSystem all use those of the first peer.
    */

@@ -7,6 +7,8 @@ import com.typesafe.config.ConfigFactory;
 import io.kaiku.discovery.mdns.actor.MdnsModule;
 import io.kaiku.discovery.mdns.actor.MdnsSettings;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.node.trust.CertificateAuthority;
+import io.kaiku.node.trust.ServiceCertificate;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.peer.PeerProtocols;
@@ -48,6 +50,7 @@ class ActorTreeTest {
     List<String> documented = documentedPaths();
     Set<String> actual = new TreeSet<>(pathsOfABusyPeer(data));
     actual.addAll(pathsOfADevice());
+    actual.addAll(pathsOfAService(Files.createDirectory(data.resolve("certificates"))));
     // mDNS is not started, because it would send multicast packets to the local network.
     var mdns = MdnsSettings.parse(ConfigFactory.load().getConfig("kaiku.mdns"));
     actual.add(new MdnsModule(mdns).actorPath());
@@ -143,6 +146,18 @@ class ActorTreeTest {
                 .uplink(relay.addresses().getFirst().toString())
                 .startBlocking()) {
       return pathsBelow(supervisorOf(device), "");
+    }
+  }
+
+  private static List<String> pathsOfAService(Path files) throws IOException {
+    long nowMs = System.currentTimeMillis();
+    var ca = CertificateAuthority.create(nowMs, nowMs + 3_600_000);
+    ServiceCertificate issued = ca.issue("billing", List.of(), nowMs, Long.MAX_VALUE);
+    Files.writeString(files.resolve("ca.crt"), ServiceCertificate.toPem(ca.root().chain()));
+    Files.writeString(files.resolve("tls.crt"), ServiceCertificate.toPem(issued.chain()));
+    Files.writeString(files.resolve("tls.key"), issued.keyPem());
+    try (Peer service = Peer.builder().listen().serviceCertificates(files).startBlocking()) {
+      return pathsBelow(supervisorOf(service), "");
     }
   }
 

@@ -1,5 +1,7 @@
 package io.kaiku.services;
 
+import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -10,6 +12,7 @@ import io.kaiku.services.call.CallLimits;
 import io.kaiku.services.call.CallRequest;
 import io.kaiku.services.call.Deadline;
 import io.kaiku.services.call.ServerCall;
+import io.kaiku.services.call.ServiceProtocols;
 import io.kaiku.services.core.GroupMember;
 import io.kaiku.services.core.GroupMember.Command;
 import io.kaiku.services.core.GroupMember.Tick;
@@ -25,6 +28,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -45,16 +49,20 @@ final class GroupCalls implements Carrier<GroupStatus> {
   private final Services services;
   private final String protocol;
   private final Predicate<PeerId> members;
+  private final Function<PeerId, @Nullable Denial> callers;
   private final GroupLog log;
   private final CallLimits limits;
   private final Map<Long, CompletableFuture<@Nullable GroupStatus>> responses =
       new ConcurrentHashMap<>();
   private final AtomicLong requests = new AtomicLong();
 
-  GroupCalls(Services services, String protocol, Predicate<PeerId> members, GroupLog log) {
+  GroupCalls(
+      Services services, String topic, String group, Predicate<PeerId> listed, GroupLog log) {
     this.services = services;
-    this.protocol = protocol;
-    this.members = members;
+    this.protocol = ServiceProtocols.group(topic, group);
+    Permission membership = Permission.consume(topic, group);
+    this.members = peer -> services.authorizer().selects(peer, membership, listed);
+    this.callers = peer -> services.authorizer().check(peer, membership, listed);
     this.log = log;
     this.limits = services.settings().limits().withMaxMessageBytes(GroupStatus.MAX_BYTES);
   }
@@ -66,7 +74,7 @@ final class GroupCalls implements Carrier<GroupStatus> {
    */
   Services.Served serve(
       Predicate<In<Command, GroupStatus, Tick>> machine, Supplier<CompletionStage<Void>> onDrain) {
-    return services.serve(protocol, 0, members, call -> respond(call, machine), limits, onDrain);
+    return services.serve(protocol, 0, callers, call -> respond(call, machine), limits, onDrain);
   }
 
   /**

@@ -11,7 +11,6 @@ import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.StateMachineAdapter;
-import io.kaiku.services.call.ServiceProtocols;
 import io.kaiku.services.core.GroupEvent;
 import io.kaiku.services.core.GroupEvent.Signal;
 import io.kaiku.services.core.GroupJob;
@@ -98,7 +97,7 @@ public final class QueueGroup<E> {
     this.log =
         new GroupLog(
             peer.tools().log(), services.environment().counters(), topic, group, options.filter());
-    this.calls = new GroupCalls(services, ServiceProtocols.group(topic, group), members, log);
+    this.calls = new GroupCalls(services, topic, group, members, log);
     this.run = newRun();
   }
 

@@ -1,11 +1,14 @@
 package io.kaiku.services;
 
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.carrier.ByteBudget;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.resume.PeerResumption;
+import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.services.actor.DirectoryModule;
 import io.kaiku.services.actor.GroupModule;
 import io.kaiku.services.call.CallEnvironment;
@@ -26,7 +29,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -142,6 +144,11 @@ public final class Services {
     return settings;
   }
 
+  /** Returns the current policy and service names. */
+  public Authorizer authorizer() {
+    return Authorizers.of(peer.swarm());
+  }
+
   public PeerNames names() {
     return names;
   }
@@ -197,7 +204,10 @@ public final class Services {
    * @throws IllegalArgumentException if too many are
    */
   public Served serve(
-      String protocol, int version, Predicate<PeerId> callers, ServerCall.Handler handler) {
+      String protocol,
+      int version,
+      Function<PeerId, @Nullable Denial> callers,
+      ServerCall.Handler handler) {
     return serve(protocol, version, callers, handler, settings.limits(), null);
   }
 
@@ -209,7 +219,7 @@ public final class Services {
   synchronized Served serve(
       String protocol,
       int version,
-      Predicate<PeerId> callers,
+      Function<PeerId, @Nullable Denial> callers,
       ServerCall.Handler handler,
       CallLimits limits,
       @Nullable Supplier<CompletionStage<Void>> onDrain) {

@@ -1,6 +1,8 @@
 package io.kaiku.keepergroup;
 
 import io.kaiku.durable.actor.GroupLogProvider;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
@@ -12,6 +14,7 @@ import io.kaiku.node.carrier.FrameReader;
 import io.kaiku.node.carrier.FrameWriter;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
+import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.Swarm;
 import java.io.IOException;
 import java.util.List;
@@ -25,6 +28,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** Carries the requests to each peer on one substream, on which the responses return in order. */
 final class SubstreamTransport implements RaftTransport {
@@ -82,12 +86,22 @@ final class SubstreamTransport implements RaftTransport {
     if (threads.isShutdown()) {
       return CompletableFuture.failedFuture(new IOException("the log is closed"));
     }
+    Denial denial = denialOf(to);
+    if (denial != null) {
+      return CompletableFuture.failedFuture(new IOException(denial.text()));
+    }
     return outbound
         .computeIfAbsent(
             to,
             peer ->
                 new RequestLink(peer, swarm, tools.alarms(), link -> outbound.remove(peer, link)))
         .call(request);
+  }
+
+  /** A member that is not admitted yet is dialed, and checked with the next request. */
+  private @Nullable Denial denialOf(PeerId member) {
+    Authorizer authorizer = Authorizers.of(swarm);
+    return authorizer.admits(member) ? authorizer.check(member, GroupLogProvider.MEMBERSHIP) : null;
   }
 
   @Override
@@ -121,6 +135,11 @@ final class SubstreamTransport implements RaftTransport {
 
     @Override
     public void onFrame(Bytes request) {
+      if (denialOf(substream.connection().remotePeer()) != null) {
+        abort(ErrorCode.GATED);
+        reader.release(request.size());
+        return;
+      }
       try {
         threads.execute(() -> respond(request));
       } catch (RejectedExecutionException e) {

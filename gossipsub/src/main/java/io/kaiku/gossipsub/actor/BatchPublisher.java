@@ -9,6 +9,7 @@ import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.Tools;
@@ -37,6 +38,11 @@ public final class BatchPublisher {
 
   /** The sealed batches that have no result yet, by the sequence number of their first event. */
   private final Map<Long, OpenBatch> inFlight = new ConcurrentHashMap<>();
+
+  /** Spares a run of events on one topic the decision of the policy. Any value is correct. */
+  private @Nullable Permit lastPermit;
+
+  private record Permit(Authorizer authorizer, String topic) {}
 
   /**
    * An event that shares its result with no other.
@@ -91,7 +97,7 @@ public final class BatchPublisher {
       String topic, Batch.Entry given, Bytes optional, long maxBlockMs, boolean trace) {
     TopicConfig config = pubSub.publishConfig(topic);
     Batch.Entry event = withOptional(config, given, optional);
-    String violation = violationOf(config, event);
+    String violation = violationOf(topic, config, event);
     if (violation != null) {
       return CompletableFuture.failedFuture(new PublishException.Rejected(topic, violation));
     }
@@ -149,7 +155,7 @@ public final class BatchPublisher {
    */
   public SingleEvent publishAlone(String topic, Batch.Entry event, boolean trace) {
     TopicConfig config = pubSub.publishConfig(topic);
-    if (!config.publishesBatches() || violationOf(config, event) != null) {
+    if (!config.publishesBatches() || violationOf(topic, config, event) != null) {
       return new SingleEvent(
           null, publish(topic, event, Bytes.EMPTY, PublishWindow.NEVER_BLOCK, trace));
     }
@@ -199,8 +205,8 @@ public final class BatchPublisher {
   }
 
   /** Returns why a topic does not allow an event, with the remedy, or null if it does. */
-  private @Nullable String violationOf(TopicConfig config, Batch.Entry event) {
-    String refusal = config.refusalOf(self, event.size());
+  private @Nullable String violationOf(String topic, TopicConfig config, Batch.Entry event) {
+    String refusal = refusalOf(topic, config, event.size());
     if (refusal == null && !config.publishesBatches() && !event.attributes().isEmpty()) {
       if (pubSub.outlet().isPresent()) {
         return "an uplink carries no keys, subjects or headers: put them into the payload";
@@ -208,6 +214,20 @@ public final class BatchPublisher {
       return "the topic is not ordered, so its events cannot have a key, a subject or headers:"
           + " publish without them, or use the default signature policy, message id and"
           + " ordered = on";
+    }
+    return refusal;
+  }
+
+  /** Returns why this peer may not publish an event of a size, or null. */
+  @SuppressWarnings("ReferenceEquality") // Equal instances only cost another decision.
+  private @Nullable String refusalOf(String topic, TopicConfig config, int bytes) {
+    Authorizer authorizer = pubSub.authorizer();
+    Permit last = lastPermit;
+    boolean isPermitted = last != null && last.authorizer == authorizer && last.topic == topic;
+    String refusal =
+        config.refusalOf(isPermitted ? Authorizer.LISTS_ONLY : authorizer, topic, self, bytes);
+    if (refusal == null && !isPermitted && authorizer.needsPolicy()) {
+      lastPermit = new Permit(authorizer, topic);
     }
     return refusal;
   }

@@ -189,7 +189,7 @@ final class DeliveryPipeline {
     metrics.onDelivered(topic, 1, local, isPublic);
     pubSub.recordMissed(topic, missed);
     PubSub.Tracer tracer = pubSub.tracer;
-    if (tracer != null && isPublic && delivered.message().isTraced()) {
+    if (tracer != null && delivered.message().isTraced() && pubSub.mayTrace(topic)) {
       tracer.onDelivered(delivered);
     }
   }

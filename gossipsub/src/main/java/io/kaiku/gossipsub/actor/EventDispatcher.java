@@ -51,7 +51,10 @@ final class EventDispatcher {
       validation.add(events);
     }
     PubSub.Tracer tracer = pubSub.tracer;
-    if (tracer != null && entry.isPublic() && message.isTraced() && !events.repeated()) {
+    if (tracer != null
+        && message.isTraced()
+        && !events.repeated()
+        && pubSub.mayTrace(message.topic())) {
       tracer.onDelivered(
           new Delivered(message.id(MessageIdFunction.ORIGIN), message, events.from()));
     }

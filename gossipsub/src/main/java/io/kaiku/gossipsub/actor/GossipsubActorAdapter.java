@@ -16,6 +16,7 @@ import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -86,6 +87,9 @@ final class GossipsubActorAdapter
   /** The size limit for RPCs, which grows with the largest topic. */
   private int maxRpcBytes;
 
+  /** The snapshot that the router has. */
+  private Authorizer authorizer = Authorizer.LISTS_ONLY;
+
   private long marksSavedMs;
   private boolean started;
   private boolean expectingPeers;
@@ -137,6 +141,10 @@ final class GossipsubActorAdapter
       boolean heartbeat = in instanceof In.Fired(var timer) && timer == GossipsubTimer.HEARTBEAT;
       long startNanos = heartbeat ? System.nanoTime() : 0;
       synchronized (router) {
+        // A neighbour's input must not overtake the credential by which it was admitted.
+        if (isAuthorizerStale() && !(in instanceof In.Do(GossipsubCommand.Authorize newest))) {
+          router.handle(new In.Do<>(refreshAuthorizer()), nowMs, out);
+        }
         router.handle(in, nowMs, out);
       }
       if (heartbeat) {
@@ -360,6 +368,9 @@ final class GossipsubActorAdapter
     // Poll the publishes before the topic changes, so that every change that preceded a publish
     // reaches the router before that publish.
     Publish publish = pubSub.publishQueue.poll();
+    if (isAuthorizerStale()) {
+      driver.command(refreshAuthorizer());
+    }
     applyExpectedPeers();
     List<String> changed = pubSub.topics.pollChanged();
     if (!changed.isEmpty()) {
@@ -371,6 +382,16 @@ final class GossipsubActorAdapter
     if (pubSub.draining && !topics.hasLeftAll()) {
       driver.command(new GossipsubCommand.AwaitFlush());
     }
+  }
+
+  @SuppressWarnings("ReferenceEquality") // A change makes a new instance.
+  private boolean isAuthorizerStale() {
+    return authorizer != pubSub.authorizer();
+  }
+
+  private GossipsubCommand refreshAuthorizer() {
+    authorizer = pubSub.authorizer();
+    return new GossipsubCommand.Authorize(authorizer);
   }
 
   private void applyExpectedPeers() {

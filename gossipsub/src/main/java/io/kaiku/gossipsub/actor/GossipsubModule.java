@@ -11,6 +11,8 @@ import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.Tools;
+import io.kaiku.node.swarm.Authorizers;
+import io.kaiku.node.swarm.Swarm;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
@@ -58,12 +60,12 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
 
   /** Returns the publish-subscribe API to another module of the same peer. */
   public PubSub pubSub(ProtocolContext context) {
-    return pubSub(context.tools(), context.self().identity());
+    return pubSub(context.tools(), context.self().identity(), context.swarm());
   }
 
   /** Returns the publish-subscribe API of the peer that was started with this module. */
   public PubSub pubSub(PeerHandle peer) {
-    PubSub result = pubSub(peer.tools(), peer.self().identity());
+    PubSub result = pubSub(peer.tools(), peer.self().identity(), peer.swarm());
     // A router that is being restarted when the peer stops never receives Shutdown.
     var unused = peer.stopped().whenComplete((done, failure) -> result.terminate());
     return result;
@@ -91,10 +93,11 @@ public final class GossipsubModule implements ProtocolModule<GossipsubModule.Req
     return Optional.of(new Shutdown(flushed));
   }
 
-  private synchronized PubSub pubSub(Tools tools, Identity identity) {
+  private synchronized PubSub pubSub(Tools tools, Identity identity, Swarm swarm) {
     if (pubSub == null) {
       Executor callbacks = task -> Thread.ofVirtual().name("kaiku-gossipsub").start(task);
-      pubSub = new PubSub(settings, identity, tools, callbacks);
+      pubSub = new PubSub(settings, identity, () -> Authorizers.of(swarm), tools, callbacks);
+      var unused = Authorizers.onChange(swarm, pubSub::wakeRouter);
       if (!hasRouter) {
         pubSub.replaceRouter();
       }

@@ -120,7 +120,8 @@ public final class Outlet {
       long token = publish.firstToken();
       for (GossipMessage message : publish.messages()) {
         String refusal =
-            Rebroadcaster.refusalOf(pubSub.publishConfig(message.topic()), pubSub.self, message);
+            Rebroadcaster.refusalOf(
+                pubSub.authorizer(), pubSub.publishConfig(message.topic()), pubSub.self, message);
         if (refusal == null) {
           taken.put(token, message);
           outgoing.add(new Outgoing(token, message.encoded()));

@@ -9,6 +9,7 @@ import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
 import io.kaiku.gossipsub.core.GossipsubEvent.Validate;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.Score;
+import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.gossipsub.core.rpc.Extension;
@@ -16,6 +17,8 @@ import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
@@ -55,7 +58,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class PubSub {
   /** The topic of the overlay monitor. It is not listed, and does not count towards limits. */
-  public static final String OVERLAY_TOPIC = "kaiku.overlay";
+  public static final String OVERLAY_TOPIC = TopicAccess.OVERLAY_TOPIC;
 
   private static final Logger LOG = LoggerFactory.getLogger(PubSub.class);
 
@@ -84,6 +87,7 @@ public final class PubSub {
 
   private final GossipsubSettings settings;
 
+  private final Supplier<Authorizer> authorizer;
   private final MessageAuthor author;
   private final LogThrottle unlistedLog = new LogThrottle();
   private final LogThrottle partsLog = new LogThrottle();
@@ -166,7 +170,7 @@ public final class PubSub {
     CompletionStage<ValidationResult> validate(Validate message);
   }
 
-  /** Selects and observes traced messages, except in topics with a subscriber allow-list. */
+  /** Selects and observes traced messages, except under a policy or a subscriber allow-list. */
   public interface Tracer {
     /**
      * Returns whether to mark the next local message as traced. Called on the publishing thread.
@@ -182,13 +186,25 @@ public final class PubSub {
     void onDelivered(Delivered message);
   }
 
-  PubSub(GossipsubSettings settings, Identity identity, Tools tools, Executor executor) {
+  PubSub(
+      GossipsubSettings settings,
+      Identity identity,
+      Supplier<Authorizer> authorizer,
+      Tools tools,
+      Executor executor) {
+    this.authorizer = authorizer;
     this.settings = settings;
     this.tools = tools;
     this.self = identity.peerId();
 
     this.executor = executor;
     this.author = MessageAuthor.of(identity, TimeUnit.MILLISECONDS.toNanos(tools.clock().nowMs()));
+    // The name outlasts a lapse of the credential, because keepers refuse a batch without it.
+    var service = new AtomicReference<@Nullable String>();
+    author.setService(
+        () ->
+            service.updateAndGet(
+                known -> known != null ? known : authorizer.get().serviceOf(identity.peerId())));
     this.topics = new TopicTable(settings, this::wakeRouter);
     this.watchers = new TopicWatchers(executor);
     this.publishQueue =
@@ -212,6 +228,11 @@ public final class PubSub {
 
   public GossipsubSettings settings() {
     return settings;
+  }
+
+  /** Returns the current policy and service names. A device leaves the decisions to its relay. */
+  public Authorizer authorizer() {
+    return outlet == null ? authorizer.get() : Authorizer.LISTS_ONLY;
   }
 
   /** Returns the configuration of topics that have none of their own. */
@@ -238,6 +259,7 @@ public final class PubSub {
               + " kaiku.gossipsub.limits");
     }
     GossipsubSettings.requireSafePolicy(config, settings.privateNetwork());
+    requireSigned(config, authorizer().needsPolicy());
     if (config.policy() == SignaturePolicy.HOP_BY_HOP) {
       LOG.info(
           "events of {} are not signed: any member can publish in the name of any other", topic);
@@ -246,6 +268,19 @@ public final class PubSub {
       hasCustomIds = true;
     }
     topics.configure(checkName(topic), config);
+  }
+
+  /**
+   * Checks that a policy could decide on the authors of a topic.
+   *
+   * @throws IllegalArgumentException if there is a policy and the topic is not signed
+   */
+  public static void requireSigned(TopicConfig config, boolean needsPolicy) {
+    if (needsPolicy && config.policy() != SignaturePolicy.STRICT_SIGN) {
+      throw new IllegalArgumentException(
+          "with kaiku.trust, only a signature shows which service has published an event: use the"
+              + " signature-policy strict-sign");
+    }
   }
 
   /** Releases the configuration of a topic; the defaults apply to its next use. */
@@ -280,7 +315,10 @@ public final class PubSub {
           "this peer publishes through an uplink and joins no mesh, so it cannot subscribe:"
               + " subscribe on a peer without an uplink");
     }
-    if (!publishConfig(topic).access().maySubscribe(self)
+    // The authorizer reports a missing right.
+    Denial denial = publishConfig(topic).access().checkSubscriber(authorizer(), topic, self);
+    if (denial != null
+        && denial.kind() == Denial.Kind.UNLISTED
         && unlistedLog.record(1, tools.clock().nowMs()) > 0) {
       LOG.warn(
           "this peer joins the topic {} but is not among its subscribers, so peers with the same"
@@ -621,9 +659,14 @@ public final class PubSub {
     return outlet == null ? config : config.withOrdered(false);
   }
 
+  /** A trace shows the key and the subject of an event to every peer. */
+  boolean mayTrace(String topic) {
+    return topics.get(topic).isPublic() && !authorizer().needsPolicy();
+  }
+
   boolean shouldTrace(String topic, boolean requested) {
     Tracer current = tracer;
-    return current != null && topics.get(topic).isPublic() && current.shouldTrace(topic, requested);
+    return current != null && mayTrace(topic) && current.shouldTrace(topic, requested);
   }
 
   /** Sends a command to the router. If none is running, calls {@code onDequeued} and fails. */
@@ -642,7 +685,7 @@ public final class PubSub {
     return !hasCustomIds;
   }
 
-  private void wakeRouter() {
+  void wakeRouter() {
     wakeRouter(null);
   }
 

@@ -8,6 +8,7 @@ import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -70,7 +71,7 @@ public final class Rebroadcaster {
       return reject("", "the name of the topic is empty or too long");
     }
     TopicConfig config = pubSub.publishConfig(topic);
-    String refusal = refusalOf(config, author, message);
+    String refusal = refusalOf(pubSub.authorizer(), config, author, message);
     if (refusal != null) {
       return reject(topic, refusal);
     }
@@ -139,7 +140,8 @@ public final class Rebroadcaster {
    * Returns why a message may not pass the uplink of a peer, or null if it may. The signature is
    * not verified.
    */
-  static @Nullable String refusalOf(TopicConfig config, PeerId sender, GossipMessage message) {
+  static @Nullable String refusalOf(
+      Authorizer authorizer, TopicConfig config, PeerId sender, GossipMessage message) {
     if (config.policy() != SignaturePolicy.STRICT_SIGN || !config.policy().allows(message)) {
       return "an uplink carries only signed messages: use the signature policy strict-sign for this"
           + " topic";
@@ -149,7 +151,7 @@ public final class Rebroadcaster {
           + " id for this topic";
     }
     return sender.bytes().equals(message.from())
-        ? config.refusalOf(sender, message.data().size())
+        ? config.refusalOf(authorizer, message.topic(), sender, message.data().size())
         : "an uplink carries only the messages of its own peer";
   }
 

@@ -205,7 +205,7 @@ final class RouterMetrics
     switch (event.reason()) {
       case DUPLICATE -> duplicates.count(topic);
       case IGNORED -> received.count(topic);
-      case POLICY, NO_PUBLISHER, TOO_LARGE, NO_ID, REPLAYED -> {
+      case POLICY, NO_PUBLISHER, NOT_GRANTED, UNKNOWN_AUTHOR, TOO_LARGE, NO_ID, REPLAYED -> {
         received.count(topic);
         rejected.count(topic);
       }
@@ -256,6 +256,11 @@ final class RouterMetrics
               event,
               "their author is not among its publishers: give the topic the same list at all"
                   + " peers");
+      case UNKNOWN_AUTHOR ->
+          warnOfLoss(
+              event,
+              "this peer has no policy, or knows no valid certificate of their author: it has"
+                  + " expired, is revoked, or is from a CA that this peer lacks");
       case TOO_LARGE ->
           warnOfLoss(
               event, "they exceed its max-data-bytes: give the topic the same limit at all peers");

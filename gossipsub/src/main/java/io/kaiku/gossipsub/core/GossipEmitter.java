@@ -59,7 +59,7 @@ final class GossipEmitter {
     List<GossipMessage> found = new ArrayList<>();
     for (Bytes id : wanted.subList(0, allowed)) {
       for (Entry entry = context.cache.get(id); entry != null; entry = entry.nextWithSameId) {
-        if (context.topics.configOf(entry.topic).access().maySubscribe(from.id)
+        if (context.maySubscribe(entry.topic, from.id)
             && (from.streams || !entry.isBatch)
             && entry.increment(from.id) <= limits.maxRetransmissions()) {
           GossipMessage message = entry.load();

@@ -12,6 +12,7 @@ import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.Priority;
 import io.kaiku.gossipsub.core.rpc.StreamControl;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -241,6 +242,12 @@ public final class Gossipsub
       case GossipsubCommand.SendPartial(var to, var part) -> partials.send(to, part);
       case GossipsubCommand.Configure(var topic, var config) ->
           subscriptions.configure(topic, config);
+      case GossipsubCommand.Authorize(Authorizer authorizer) -> {
+        Authorizer earlier = context.authorizer;
+        context.authorizer = authorizer;
+        subscriptions.onAuthorizerChanged(earlier);
+        messages.onAuthorizerChanged();
+      }
       case GossipsubCommand.Release(var topic) -> context.topics.release(topic);
       case GossipsubCommand.Subscribe(var topics) -> subscriptions.subscribe(topics);
       case GossipsubCommand.Unsubscribe(var topics) -> subscriptions.unsubscribe(topics);

@@ -3,6 +3,7 @@ package io.kaiku.gossipsub.core;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.Extension;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
@@ -17,6 +18,9 @@ public sealed interface GossipsubCommand {
    * the cached and pending messages of the topic until the topic expires or is used again.
    */
   record Release(String topic) implements GossipsubCommand {}
+
+  /** Replaces the policy and the service names by which authors and subscribers are checked. */
+  record Authorize(Authorizer authorizer) implements GossipsubCommand {}
 
   /** Joins topics, and announces them together. Their messages are delivered and forwarded. */
   record Subscribe(List<String> topics) implements GossipsubCommand {}

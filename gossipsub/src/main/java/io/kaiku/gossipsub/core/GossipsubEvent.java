@@ -116,6 +116,10 @@ public sealed interface GossipsubEvent {
     NO_PUBLISHER,
     /** A subscription is from a peer that is not on the topic's subscriber allow-list. */
     NO_SUBSCRIBER,
+    /** The policy does not let the author publish on the topic. */
+    NOT_GRANTED,
+    /** No credential of the author, or no policy, has arrived in time. */
+    UNKNOWN_AUTHOR,
     /** The payload exceeds the limit of the topic. */
     TOO_LARGE,
     /** The sequence number is at or below the author's high-water mark. */

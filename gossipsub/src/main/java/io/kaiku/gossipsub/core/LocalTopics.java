@@ -1,6 +1,7 @@
 package io.kaiku.gossipsub.core;
 
 import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
+import io.kaiku.kernel.access.Authorizer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -12,6 +13,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The topics that this peer uses: those that it has joined, or has recently published to. */
@@ -20,6 +22,7 @@ final class LocalTopics {
   private final NeighbourTable peers;
   private final RemoteTopics remoteTopics;
   private final SeenMessages seen;
+  private final Supplier<Authorizer> authorizer;
   private final Map<String, TopicConfig> configured = new LinkedHashMap<>();
   private final Map<String, LocalTopic> topics = new LinkedHashMap<>();
   private final Set<LocalTopic> changed = new LinkedHashSet<>();
@@ -31,6 +34,9 @@ final class LocalTopics {
 
     /** The connected subscribers, by {@link Neighbour#index}. */
     final BitSet peers;
+
+    /** The subscribers that only the policy excludes, which a later one may admit. */
+    final BitSet denied = new BitSet(0);
 
     final List<Mesh.Member> mesh = new ArrayList<>(0);
     final List<Neighbour> fanout = new ArrayList<>(0);
@@ -87,7 +93,12 @@ final class LocalTopics {
   }
 
   LocalTopics(
-      GossipsubConfig config, NeighbourTable peers, RemoteTopics remoteTopics, SeenMessages seen) {
+      GossipsubConfig config,
+      NeighbourTable peers,
+      RemoteTopics remoteTopics,
+      SeenMessages seen,
+      Supplier<Authorizer> authorizer) {
+    this.authorizer = authorizer;
     this.seen = seen;
     this.config = config;
     this.peers = peers;
@@ -136,11 +147,23 @@ final class LocalTopics {
               seen.of(name),
               remoteTopics.takeSubscribers(name, peers.all(configOf(name).access()::maySubscribe)));
       topics.put(name, topic);
+      if (authorizer.get().needsPolicy()) {
+        excludeDenied(topic);
+      }
     } else if (topic.released) {
       configure(name, config.topicDefaults());
     }
     topic.lastUsedMs = nowMs;
     return topic;
+  }
+
+  private void excludeDenied(LocalTopic topic) {
+    for (Neighbour peer : peers.select(topic.peers, subscriber -> true)) {
+      if (topic.config.access().checkSubscriber(authorizer.get(), topic.name, peer.id) != null) {
+        topic.peers.clear(peer.index);
+        topic.denied.set(peer.index);
+      }
+    }
   }
 
   @Nullable LocalTopic get(String name) {
@@ -172,7 +195,7 @@ final class LocalTopics {
           configured.remove(topic.name);
         }
         for (Neighbour peer : peers.all()) {
-          if (topic.peers.get(peer.index)) {
+          if (topic.peers.get(peer.index) || topic.denied.get(peer.index)) {
             remoteTopics.add(peer, topic.name);
           }
         }

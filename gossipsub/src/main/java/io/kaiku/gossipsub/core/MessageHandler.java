@@ -43,6 +43,7 @@ final class MessageHandler {
   private final OrderedDelivery ordering;
   private final PeerGater gater;
   private final ValidationReorderBuffer reorderBuffer;
+  private final UnknownAuthorQueue unknownAuthors = new UnknownAuthorQueue();
   private boolean stopping;
 
   /** What happens to a cached batch when its validation has a result. */
@@ -76,6 +77,10 @@ final class MessageHandler {
       return;
     }
     DropReason reason = context.checkMessage(topic.config, message);
+    if (reason == DropReason.UNKNOWN_AUTHOR
+        && unknownAuthors.add(from.id, message, served, context.nowMs)) {
+      return;
+    }
     if (reason == null) {
       reason = admit(from, topic, message, served);
     }
@@ -85,6 +90,23 @@ final class MessageHandler {
     if (reason != null) {
       context.reportDrop(from.id, reason, 1, topic.name);
     }
+  }
+
+  /** Handles the held messages on which the policy can now decide. */
+  void onAuthorizerChanged() {
+    for (UnknownAuthorQueue.Held held :
+        unknownAuthors.take(entry -> !context.isUndecided(entry.message()))) {
+      Neighbour from = context.peers.get(held.from());
+      if (from != null) {
+        handleMessage(from, held.message(), held.served());
+      } else {
+        dropHeld(held);
+      }
+    }
+  }
+
+  private void dropHeld(UnknownAuthorQueue.Held held) {
+    context.reportDrop(held.from(), DropReason.UNKNOWN_AUTHOR, 1, held.message().topic());
   }
 
   private void dropAfterShutdown(Neighbour from, GossipMessage message) {
@@ -256,6 +278,7 @@ final class MessageHandler {
   /** Times out overdue validations. */
   void heartbeat() {
     gater.heartbeat();
+    unknownAuthors.takeOverdue(context.nowMs).forEach(this::dropHeld);
     reorderBuffer.expire(context.nowMs);
     context
         .validationQueue

@@ -154,14 +154,12 @@ final class OrderingAdapter implements RouterView {
   @Override
   public boolean isMember(String topic, PeerId peer) {
     Neighbour neighbour = context.peers.get(peer);
-    return neighbour != null
-        && isUsable(neighbour)
-        && context.topics.configOf(topic).access().isMember(peer);
+    return neighbour != null && isUsable(neighbour) && context.isMember(topic, peer);
   }
 
   @Override
   public boolean maySubscribe(String topic, PeerId peer) {
-    return context.topics.configOf(topic).access().maySubscribe(peer);
+    return context.maySubscribe(topic, peer);
   }
 
   @Override

@@ -49,7 +49,7 @@ final class PartialMessages {
 
   void handlePartial(Neighbour from, Extension.Partial part) {
     LocalTopic topic = context.topics.joined(part.topic());
-    if (topic == null || !topic.config.partial() || !topic.config.access().isMember(from.id)) {
+    if (topic == null || !topic.config.partial() || !context.isMember(topic.name, from.id)) {
       context.reportDrop(from.id, DropReason.NOT_JOINED, 1, "");
     } else {
       context.out.emit(new GossipsubEvent.PartialReceived(from.id, part));

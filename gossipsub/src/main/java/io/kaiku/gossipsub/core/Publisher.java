@@ -379,7 +379,7 @@ final class Publisher {
   private @Nullable String violationOf(TopicConfig config, GossipMessage message) {
     int bytes =
         message.isBatch() ? message.validBatch().largestEventBytes() : message.data().size();
-    String refusal = config.refusalOf(context.self, bytes);
+    String refusal = config.refusalOf(context.authorizer, message.topic(), context.self, bytes);
     if (refusal != null) {
       return refusal;
     }

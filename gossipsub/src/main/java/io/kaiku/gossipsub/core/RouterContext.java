@@ -8,10 +8,17 @@ import io.kaiku.gossipsub.core.ordering.CachedBatch;
 import io.kaiku.gossipsub.core.ordering.OrderingConfig;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +43,9 @@ final class RouterContext {
   final ValidationQueue validationQueue;
   final RpcBatcher out = new RpcBatcher();
 
+  /** The policy and the service names, as of the last {@link GossipsubCommand.Authorize}. */
+  Authorizer authorizer = Authorizer.LISTS_ONLY;
+
   /** The time of the current step. */
   long nowMs;
 
@@ -59,7 +69,7 @@ final class RouterContext {
     this.remoteTopics =
         new RemoteTopics(limits.peer().maxTopics(), limits.maxRemoteTopicsBytes(), salt);
     this.retained = inherited != null ? inherited : new RetainedState(self, config, salt);
-    this.topics = new LocalTopics(config, peers, remoteTopics, retained.seen());
+    this.topics = new LocalTopics(config, peers, remoteTopics, retained.seen(), () -> authorizer);
     this.cache = new MessageCache(config.gossip().historyLength(), limits.maxCacheBytes());
     this.validationQueue = new ValidationQueue(limits.maxPending(), limits.maxPendingBytes());
   }
@@ -72,8 +82,11 @@ final class RouterContext {
     if (self.bytes().equals(message.from())) {
       return DropReason.OUR_OWN;
     }
-    if (!topic.access().mayPublish(message.from())) {
-      return DropReason.NO_PUBLISHER;
+    if (topic.access().publishers() != null || authorizer.needsPolicy()) {
+      DropReason denial = checkAuthor(topic, message);
+      if (denial != null) {
+        return denial;
+      }
     }
     // The events of a batch are checked one by one when it is delivered.
     int maxBytes =
@@ -81,6 +94,56 @@ final class RouterContext {
             ? Math.max(topic.maxDataBytes(), Batch.MAX_BYTES) + Batch.OVERHEAD_BYTES
             : topic.maxDataBytes();
     return message.data().size() > maxBytes ? DropReason.TOO_LARGE : null;
+  }
+
+  private @Nullable DropReason checkAuthor(TopicConfig topic, GossipMessage message) {
+    PeerId author = authorOf(message);
+    if (author == null) {
+      return DropReason.NO_PUBLISHER;
+    }
+    if (isUndecided(author, message.topic())) {
+      return DropReason.UNKNOWN_AUTHOR;
+    }
+    Denial denial = topic.access().checkPublisher(authorizer, message.topic(), author);
+    if (denial == null) {
+      return null;
+    }
+    return denial.kind() == Denial.Kind.UNLISTED ? DropReason.NO_PUBLISHER : DropReason.NOT_GRANTED;
+  }
+
+  /** Returns whether the credential of a message's author, or the policy, is still missing. */
+  boolean isUndecided(GossipMessage message) {
+    PeerId author = authorOf(message);
+    return author != null && isUndecided(author, message.topic());
+  }
+
+  private boolean isUndecided(PeerId author, String topic) {
+    return TopicAccess.governing(authorizer, topic)
+        .isUndecided(author, new Permission(Right.PUBLISH, topic));
+  }
+
+  private static @Nullable PeerId authorOf(GossipMessage message) {
+    try {
+      return PeerId.fromBytes(Objects.requireNonNullElse(message.from(), Bytes.EMPTY));
+    } catch (MalformedException e) {
+      return null;
+    }
+  }
+
+  /** Returns whether a peer may be sent the messages of a topic. It reports no denial. */
+  boolean maySubscribe(String topic, PeerId peer) {
+    return topics.configOf(topic).access().maySubscribe(peer)
+        && isAllowed(peer, Right.SUBSCRIBE, topic);
+  }
+
+  /** Returns whether a peer may subscribe or publish. It reports no denial. */
+  boolean isMember(String topic, PeerId peer) {
+    return topics.configOf(topic).access().isMember(peer)
+        && (isAllowed(peer, Right.SUBSCRIBE, topic) || isAllowed(peer, Right.PUBLISH, topic));
+  }
+
+  private boolean isAllowed(PeerId peer, Right right, String topic) {
+    return TopicAccess.governing(authorizer, topic).allows(peer, new Permission(right, topic));
   }
 
   /**
@@ -123,7 +186,7 @@ final class RouterContext {
     LocalTopic local = topics.get(topic);
     return local != null
         ? local.peers
-        : remoteTopics.subscribers(topic, peers.all(topics.configOf(topic).access()::maySubscribe));
+        : remoteTopics.subscribers(topic, peers.all(peer -> maySubscribe(topic, peer)));
   }
 
   /** Returns up to {@code count} matching subscribers of a topic, in random order. */

@@ -6,6 +6,8 @@ import io.kaiku.gossipsub.core.NeighbourTable.Neighbour;
 import io.kaiku.gossipsub.core.ordering.OrderedDelivery;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.List;
@@ -166,11 +168,10 @@ final class SubscriptionHandler {
       LocalTopic topic = context.topics.get(name);
       if (topic != null) {
         if (++from.subscriptionChanges <= maxChanges) {
-          boolean subscribes =
-              subscription.subscribe() && topic.config.access().maySubscribe(from.id);
-          changed(topic, from, subscribes);
-          if (subscription.subscribe() && !subscribes) {
-            context.reportDrop(from.id, DropReason.NO_SUBSCRIBER, 1, name);
+          if (subscription.subscribe()) {
+            admit(topic, from);
+          } else {
+            changed(topic, from, false);
           }
         } else {
           churn++;
@@ -190,7 +191,7 @@ final class SubscriptionHandler {
       LocalTopic topic = context.topics.joined(name);
       if (topic != null
           && from.meetsThreshold(context.thresholds.graylist())
-          && topic.config.access().maySubscribe(from.id)) {
+          && context.maySubscribe(name, from.id)) {
         if (++from.subscriptionChanges <= maxChanges) {
           mesh.handleGraft(from, topic);
         } else {
@@ -203,7 +204,34 @@ final class SubscriptionHandler {
     context.reportDrop(from.id, DropReason.TOPIC_LIMIT, overLimit, "");
   }
 
+  /** Records a subscription, and applies it unless a list or the policy forbids it. */
+  private void admit(LocalTopic topic, Neighbour from) {
+    Denial denial = topic.config.access().checkSubscriber(context.authorizer, topic.name, from.id);
+    changed(topic, from, denial == null);
+    if (denial != null && denial.kind() == Denial.Kind.UNLISTED) {
+      context.reportDrop(from.id, DropReason.NO_SUBSCRIBER, 1, topic.name);
+    } else if (denial != null) {
+      topic.denied.set(from.index);
+    }
+  }
+
+  /** Decides again on the subscriptions of the neighbours for which the policy has changed. */
+  void onAuthorizerChanged(Authorizer earlier) {
+    for (Neighbour peer : context.peers.all(id -> !earlier.agreesWith(context.authorizer, id))) {
+      for (LocalTopic topic : context.topics.all()) {
+        boolean isAdmitted = topic.peers.get(peer.index);
+        if (topic.denied.get(peer.index)
+            || (isAdmitted
+                && topic.config.access().checkSubscriber(context.authorizer, topic.name, peer.id)
+                    != null)) {
+          admit(topic, peer);
+        }
+      }
+    }
+  }
+
   private void changed(LocalTopic topic, Neighbour from, boolean subscribes) {
+    topic.denied.clear(from.index);
     topic.peers.set(from.index, subscribes);
     context.topics.markChanged(topic);
     if (!subscribes) {
@@ -272,6 +300,7 @@ final class SubscriptionHandler {
   void removePeer(Neighbour peer) {
     context.remoteTopics.removePeer(peer);
     for (LocalTopic topic : context.topics.all()) {
+      topic.denied.clear(peer.index);
       if (topic.peers.get(peer.index)) {
         topic.peers.clear(peer.index);
         mesh.removePeer(topic, peer);

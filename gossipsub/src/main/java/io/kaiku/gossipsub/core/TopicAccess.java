@@ -1,7 +1,9 @@
 package io.kaiku.gossipsub.core;
 
-import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collections;
 import java.util.LinkedHashSet;
@@ -18,6 +20,9 @@ import org.jspecify.annotations.Nullable;
 public record TopicAccess(@Nullable Set<PeerId> publishers, @Nullable Set<PeerId> subscribers) {
   /** The access rules that allow every publisher and every subscriber. */
   public static final TopicAccess OPEN = new TopicAccess(null, null);
+
+  /** The topic of the overlay monitor. */
+  public static final String OVERLAY_TOPIC = "kaiku.overlay";
 
   /** Creates the rules with copies of the allow-lists, and rejects an empty allow-list. */
   public TopicAccess {
@@ -42,18 +47,26 @@ public record TopicAccess(@Nullable Set<PeerId> publishers, @Nullable Set<PeerId
         subscribers != null ? subscribers : fallback.subscribers);
   }
 
-  boolean mayPublish(@Nullable Bytes author) {
-    if (publishers == null) {
-      return true;
-    }
-    try {
-      return author != null && publishers.contains(PeerId.fromBytes(author));
-    } catch (MalformedException e) {
-      return false;
-    }
+  /** Returns why these lists or the policy forbid a peer to publish, or null. */
+  public @Nullable Denial checkPublisher(Authorizer authorizer, String topic, PeerId peer) {
+    return governing(authorizer, topic)
+        .check(peer, new Permission(Right.PUBLISH, topic), publishers);
   }
 
-  /** Returns whether a peer may be sent the messages of the topic. */
+  /** Returns why they forbid sending a peer the messages of the topic, or null. */
+  public @Nullable Denial checkSubscriber(Authorizer authorizer, String topic, PeerId peer) {
+    return governing(authorizer, topic)
+        .check(peer, new Permission(Right.SUBSCRIBE, topic), subscribers);
+  }
+
+  /** Returns the authorizer for a topic. Every admitted peer takes part in overlay monitoring. */
+  public static Authorizer governing(Authorizer authorizer, String topic) {
+    return authorizer.needsPolicy() && topic.equals(OVERLAY_TOPIC)
+        ? Authorizer.LISTS_ONLY
+        : authorizer;
+  }
+
+  /** Returns whether the list lets a peer be sent the messages of the topic. */
   public boolean maySubscribe(PeerId peer) {
     return subscribers == null || subscribers.contains(peer);
   }

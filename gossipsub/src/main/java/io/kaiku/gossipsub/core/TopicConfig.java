@@ -3,9 +3,10 @@ package io.kaiku.gossipsub.core;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -246,7 +247,8 @@ public record TopicConfig(
   /**
    * Returns why a peer may not publish an event of this size, with the remedy, or null if it may.
    */
-  public @Nullable String refusalOf(PeerId publisher, int eventBytes) {
+  public @Nullable String refusalOf(
+      Authorizer authorizer, String topic, PeerId publisher, int eventBytes) {
     if (eventBytes > maxDataBytes) {
       return "the payload has "
           + eventBytes
@@ -254,10 +256,13 @@ public record TopicConfig(
           + maxDataBytes
           + ": split it or raise max-data-bytes";
     }
-    Set<PeerId> publishers = access.publishers();
-    return publishers == null || publishers.contains(publisher)
-        ? null
-        : "this peer is not among the publishers of the topic: add " + publisher + " at all peers";
+    Denial denial = access.checkPublisher(authorizer, topic, publisher);
+    if (denial == null) {
+      return null;
+    }
+    return denial.kind() == Denial.Kind.UNLISTED
+        ? "this peer is not among the publishers of the topic: add " + publisher + " at all peers"
+        : denial.text();
   }
 
   /** Returns the id of a message, or null if the id function fails or returns an invalid id. */

@@ -14,6 +14,7 @@ import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.node.protocol.Tools;
@@ -37,7 +38,9 @@ class DeliveryPipelineTest {
   private final List<String> results = new ArrayList<>();
   private final MessageAuthor author = MessageAuthor.of(AUTHOR, 1);
   private final Tools tools = new ManualPeerServices().tools();
-  private final PubSub pubSub = new PubSub(GossipsubSettings.load(), AUTHOR, tools, Runnable::run);
+  private final PubSub pubSub =
+      new PubSub(
+          GossipsubSettings.load(), AUTHOR, () -> Authorizer.LISTS_ONLY, tools, Runnable::run);
   private final RouterMetrics metrics =
       new RouterMetrics(AUTHOR.peerId(), tools, pubSub.counters(), pubSub.duplicates);
   private final DeliveryPipeline pipeline =

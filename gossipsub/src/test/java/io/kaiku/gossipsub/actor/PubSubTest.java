@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.gossipsub.core.GossipsubCommand.SendOutcome;
 import io.kaiku.gossipsub.core.GossipsubEvent.PublishLost;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import org.junit.jupiter.api.Test;
@@ -17,6 +18,7 @@ class PubSubTest {
       new PubSub(
           GossipsubSettings.load(),
           Identity.ed25519(Bytes.wrap(new byte[32])),
+          () -> Authorizer.LISTS_ONLY,
           services.tools(),
           Runnable::run);
 

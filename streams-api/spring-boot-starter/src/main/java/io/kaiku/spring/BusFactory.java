@@ -33,6 +33,7 @@ final class BusFactory {
     check("data-directory", properties.getDataDirectory(), "node.data-folder");
     check("network-key-file", properties.getNetworkKeyFile(), "node.network-key-file");
     check("members-file", properties.getMembersFile(), "node.members-file");
+    check("service-certificates", properties.getServiceCertificates(), "trust.directory");
     check("proxy", properties.getProxy(), "proxy.url");
     check("durable.directory", properties.getDurable().getDirectory(), "durable.directory");
     checkList("durable.keep", properties.getDurable().getKeep(), "durable.keep");
@@ -51,10 +52,11 @@ final class BusFactory {
     if (!properties.getSettings().isEmpty()
         || StringUtils.hasText(properties.getMembersFile())
         || StringUtils.hasText(properties.getNetworkKeyFile())
+        || StringUtils.hasText(properties.getServiceCertificates())
         || StringUtils.hasText(properties.getProxy())) {
       LOG.warn(
-          "the settings, members, network key and proxy below kaiku.bus do not apply to the"
-              + " application's own EventBus bean; use an EventBusCustomizer instead");
+          "the settings, members, certificates, network key and proxy below kaiku.bus do not apply"
+              + " to the application's own EventBus bean; use an EventBusCustomizer instead");
     }
   }
 

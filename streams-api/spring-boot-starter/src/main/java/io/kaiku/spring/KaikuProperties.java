@@ -45,6 +45,9 @@ public class KaikuProperties {
   /** File with the peer IDs that may connect. */
   private @Nullable String membersFile;
 
+  /** Directory with the certificate of this service: tls.crt, tls.key and ca.crt. */
+  private @Nullable String serviceCertificates;
+
   /** SOCKS5 proxy through which all connections are made, such as socks5://127.0.0.1:9050. */
   private @Nullable String proxy;
 
@@ -114,6 +117,14 @@ public class KaikuProperties {
     this.networkKeyFile = networkKeyFile;
   }
 
+  public @Nullable String getServiceCertificates() {
+    return serviceCertificates;
+  }
+
+  public void setServiceCertificates(@Nullable String serviceCertificates) {
+    this.serviceCertificates = serviceCertificates;
+  }
+
   public @Nullable String getMembersFile() {
     return membersFile;
   }
@@ -158,6 +169,7 @@ public class KaikuProperties {
     given(dataDirectory).map(Path::of).ifPresent(builder::dataFolder);
     given(networkKeyFile).map(Path::of).ifPresent(builder::networkKeyFile);
     given(membersFile).map(Path::of).ifPresent(builder::membersFile);
+    given(serviceCertificates).map(Path::of).ifPresent(builder::serviceCertificates);
     given(proxy).ifPresent(builder::proxy);
     durable.applyTo(builder);
     return builder;

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.streams.codec.Codec;
@@ -124,10 +125,12 @@ public final class DeadLetter {
    *
    * <p>It also has the header {@code kaiku-republished}, with which an ordered topic does not skip
    * the copy as a duplicate. If an event of such a topic has no room for that header, it loses its
-   * ID instead.
+   * ID instead. It lacks {@code kaiku-acting-for}, because the copy's publisher would vouch for a
+   * name that nobody may have verified.
    */
   public Meta meta() {
-    Meta meta = Meta.of(EventAttributes.decode(event.attributes()));
+    Meta meta =
+        Meta.of(EventAttributes.decode(event.attributes())).without(Authorizer.ACTING_FOR_HEADER);
     if (meta.eventId().isEmpty()) {
       meta =
           addIfRoom(

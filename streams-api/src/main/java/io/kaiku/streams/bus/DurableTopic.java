@@ -11,6 +11,8 @@ import io.kaiku.gossipsub.actor.BatchPublisher;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
@@ -226,9 +228,15 @@ public final class DurableTopic<T> extends EventLog<T> {
   /** Encodes an event, and checks that this peer can publish it. */
   Batch.Entry entryOf(T event, Meta meta) {
     TopicConfig rules = runtime.pubSub().publishConfig(name());
-    if (rules.refusalOf(peer.id(), 0) != null) {
+    Denial denial = rules.access().checkPublisher(runtime.pubSub().authorizer(), name(), peer.id());
+    // The event can wait for the first policy, as it waits for its keepers.
+    if (denial != null && !denial.isTemporary()) {
       throw new DurableException.NotStored(
-          name(), "this peer is not among the publishers of the topic", true);
+          name(),
+          denial.kind() == Denial.Kind.UNLISTED
+              ? "this peer is not among the publishers of the topic"
+              : denial.text(),
+          true);
     }
     Batch.Entry given = live.encode(event, meta);
     String refusal =
@@ -238,7 +246,7 @@ public final class DurableTopic<T> extends EventLog<T> {
                 + " bytes, but a durable topic allows "
                 + Manifest.MAX_EVENT_BYTES
                 + ": split it"
-            : rules.refusalOf(peer.id(), given.size());
+            : rules.refusalOf(Authorizer.LISTS_ONLY, name(), peer.id(), given.size());
     if (refusal != null) {
       throw new KaikuException.PublishRefused(name(), refusal);
     }

@@ -48,6 +48,15 @@ public final class EventBusBuilder {
   }
 
   /**
+   * Names this service by its certificate, and limits all services to what the network's policy
+   * grants them; see {@link PeerBuilder#serviceCertificates}.
+   */
+  public EventBusBuilder serviceCertificates(Path directory) {
+    peer.serviceCertificates(directory);
+    return this;
+  }
+
+  /**
    * Sets the label of this service's data centre, which subscribers see as {@link
    * Event#dataCentre}. The bus uses it to reduce the traffic between data centres.
    */

@@ -1,11 +1,16 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.node.swarm.Authorizers;
+import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.codec.Codec;
@@ -14,6 +19,7 @@ import io.kaiku.streams.internal.ContentTypeDecoder;
 import io.kaiku.streams.internal.ContentTypes;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.Blocking;
 import java.time.Instant;
 import java.util.List;
@@ -35,6 +41,7 @@ final class EventDecoder<T> {
   private final String topic;
   private final Codec<T> codec;
   private final Peer peer;
+  private final Swarm swarm;
   private final Counters counters;
   private final String contentType;
   private final boolean needsContentType;
@@ -59,6 +66,7 @@ final class EventDecoder<T> {
     this.topic = topic;
     this.codec = codec;
     this.peer = peer;
+    this.swarm = PeerAccess.runtimeOf(peer).handle().swarm();
     this.counters = counters;
     this.contentType = Objects.requireNonNullElse(codec.contentType(), ContentTypes.BYTES);
     this.needsContentType = codec instanceof ContentTypeDecoder;
@@ -137,6 +145,29 @@ final class EventDecoder<T> {
     long missed = missedSinceLastEvent;
     missedSinceLastEvent = 0;
     return new Event<>(topic, from.id, from.dataCentre, from.receivedAt, value, missed);
+  }
+
+  /** Returns the {@link Message#service} of a live event. */
+  String serviceOf(@Nullable PeerId author, EventAttributes attributes) {
+    Authorizer authorizer = Authorizers.of(swarm);
+    return author == null || !authorizer.needsPolicy()
+        ? ""
+        : attribute(authorizer, authorizer.serviceOf(author), attributes);
+  }
+
+  /** Returns that of a stored event. Only keepers with certificates verify the name in a batch. */
+  String serviceOfStored(String claimed, EventAttributes attributes) {
+    Authorizer authorizer = Authorizers.of(swarm);
+    return authorizer.needsPolicy() && !claimed.isEmpty()
+        ? attribute(authorizer, claimed, attributes)
+        : "";
+  }
+
+  private String attribute(
+      Authorizer authorizer, @Nullable String publisher, EventAttributes attributes) {
+    String actingFor = attributes.headers().get(Authorizer.ACTING_FOR_HEADER);
+    return Objects.requireNonNullElse(
+        authorizer.attribute(publisher, actingFor, new Permission(Right.PUBLISH, topic)), "");
   }
 
   /** Only warns, because a class that was renamed or registered last does no harm. */

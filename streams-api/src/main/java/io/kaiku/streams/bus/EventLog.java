@@ -185,10 +185,15 @@ public class EventLog<T> {
   DurableException unavailable(String operation, String reason, boolean isDenied) {
     return new DurableException(
         operation + " of topic " + name + " failed: " + reason,
-        isDenied
-            ? "add the peer " + peer.id() + " to the topic's readers or managers"
-            : "check the topic's name, keepers and subscriptions",
+        isDenied ? remedyOfDenial() : "check the topic's name, keepers and subscriptions",
         isDenied);
+  }
+
+  private String remedyOfDenial() {
+    String service = peer.service(peer.id());
+    return service.isEmpty()
+        ? "add the peer " + peer.id() + " to the topic's readers or managers"
+        : "grant it to " + service + ", and check any access lists of the topic";
   }
 
   StoredEventDecoder<T> newDecoder() {

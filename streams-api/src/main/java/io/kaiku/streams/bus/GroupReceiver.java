@@ -3,6 +3,8 @@ package io.kaiku.streams.bus;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
@@ -89,6 +91,11 @@ final class GroupReceiver implements ElementReceiver, QueueGroup.Application<Ele
           "members",
           "this peer, " + self + ", is not among the members of the group " + name,
           "add it to the list, and give it a key file so that it keeps its ID");
+    }
+    Denial denial = services.authorizer().check(self, Permission.consume(topic.name(), name));
+    if (denial != null && !denial.isTemporary()) {
+      throw new KaikuException.Misconfigured(
+          "policy", denial.text(), "apply a policy with that line");
     }
     this.pubSub = PeerAccess.durableOf(topic.peer()).pubSub();
     var filter = GroupFilter.of(application.consumer().options().subjects(), application.role());

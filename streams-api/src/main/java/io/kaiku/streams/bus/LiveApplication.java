@@ -149,7 +149,7 @@ final class LiveApplication<T> {
           var turn = job.attempts() == 0 ? null : new ReceivedMessage.Turn(job.attempts() + 1, 0);
           messages.add(
               ReceivedMessage.of(
-                  event, EventAttributes.decode(element.attributes()), element, turn));
+                  current, event, EventAttributes.decode(element.attributes()), element, turn));
         } else if (jobs.size() == 1) {
           runCallback(
               task, () -> consumer.reportUnreadable((Delivery.Unreadable<T>) decoded, element));

@@ -109,7 +109,7 @@ final class LiveConsumer<T> {
     if (element instanceof Element.Gap || options.matches(attributes.subject())) {
       switch (decoder.decode(element)) {
         case Event<T> event -> {
-          return ReceivedMessage.of(event, attributes, element, null);
+          return ReceivedMessage.of(decoder, event, attributes, element, null);
         }
         case Delivery.Missed<T>(long count) -> reportMissed(count);
         case Delivery.Unreadable<T> unreadable -> reportUnreadable(unreadable, element);

@@ -27,6 +27,15 @@ public interface Message<T> {
   /** Returns the peer ID of the publisher, as {@link Event#from} does. */
   String from();
 
+  /**
+   * Returns the publisher's service name, which its certificate proves, or an empty string if it
+   * has none. If the publisher acts for another service and the policy permits that, it is that
+   * service's. For a stored event, the keepers have verified the publisher's own name.
+   */
+  default String service() {
+    return "";
+  }
+
   /** Returns the data centre that the publisher has announced, or an empty string. */
   String dataCentre();
 

@@ -128,6 +128,13 @@ public final class Meta {
         Headers.merge(others, id.isEmpty() ? Map.of() : Map.of(TopicSpec.ID_HEADER, id)), false);
   }
 
+  Meta without(String header) {
+    Map<String, String> others = new LinkedHashMap<>(headers());
+    return others.remove(header) == null
+        ? this
+        : withHeaders(Headers.merge(others, Map.of()), hasCopiedId);
+  }
+
   private Meta withHeaders(Map<String, String> all, boolean isIdCopied) {
     return new Meta(new EventAttributes(key(), subject(), all), traced, isIdCopied);
   }

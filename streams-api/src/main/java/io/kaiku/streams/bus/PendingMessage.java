@@ -61,6 +61,11 @@ record PendingMessage<T, J extends Job<J>>(
   }
 
   @Override
+  public String service() {
+    return message.service();
+  }
+
+  @Override
   public String from() {
     return message.from();
   }

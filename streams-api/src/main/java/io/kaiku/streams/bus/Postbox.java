@@ -220,6 +220,7 @@ public final class Postbox<T> {
         opened,
         Bytes.EMPTY,
         sealed.offset(),
+        sealed.service(),
         sealed.turn());
   }
 

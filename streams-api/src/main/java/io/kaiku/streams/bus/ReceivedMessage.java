@@ -23,6 +23,7 @@ record ReceivedMessage<T>(
     @Nullable OrderedEvent position,
     Bytes plainId,
     long offset,
+    String service,
     @Nullable Turn turn)
     implements Message<T> {
 
@@ -31,10 +32,18 @@ record ReceivedMessage<T>(
 
   /** Returns the message for a decoded element of a live subscription. */
   static <T> Message<T> of(
-      Event<T> event, EventAttributes attributes, Element source, @Nullable Turn turn) {
-    return source instanceof Element.Plain plain
-        ? new ReceivedMessage<>(event, attributes, null, plain.id(), 0, turn)
-        : new ReceivedMessage<>(event, attributes, (OrderedEvent) source, Bytes.EMPTY, 0, turn);
+      EventDecoder<T> decoder,
+      Event<T> event,
+      EventAttributes attributes,
+      Element source,
+      @Nullable Turn turn) {
+    if (source instanceof Element.Plain plain) {
+      String service = decoder.serviceOf(plain.author(), attributes);
+      return new ReceivedMessage<>(event, attributes, null, plain.id(), 0, service, turn);
+    }
+    var position = (OrderedEvent) source;
+    String service = decoder.serviceOf(position.origin().stream().author(), attributes);
+    return new ReceivedMessage<>(event, attributes, position, Bytes.EMPTY, 0, service, turn);
   }
 
   @Override

@@ -67,7 +67,8 @@ final class StoredEventDecoder<T> {
       letter.setOwnPlace(event.ref());
     }
     long offset = firstOffset == 0 ? 0 : firstOffset + event.index();
-    return new ReceivedMessage<>(decoded, attributes, position, Bytes.EMPTY, offset, turn);
+    String service = decoder.serviceOfStored(from.service(), attributes);
+    return new ReceivedMessage<>(decoded, attributes, position, Bytes.EMPTY, offset, service, turn);
   }
 
   private Delivery<T> rejected(StreamId stream, Bytes payload) {

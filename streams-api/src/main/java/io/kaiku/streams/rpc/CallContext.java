@@ -28,6 +28,14 @@ public interface CallContext {
   /** Returns the peer ID of the caller, which the connection has authenticated. */
   String from();
 
+  /**
+   * Returns the caller's service name, which its certificate proves, or an empty string if it has
+   * none. If the caller acts for another service and the policy permits that, it is that service's.
+   */
+  default String service() {
+    return "";
+  }
+
   /** Returns the data centre that the caller has announced, or an empty string. */
   String dataCentre();
 

@@ -199,7 +199,7 @@ public final class RequestTopic<Q, R> {
     private @Nullable Q value;
 
     ReceivedRequest(ServerCall call) {
-      super(call, handle.peer);
+      super(call, handle);
     }
 
     /**

@@ -5,7 +5,6 @@ import io.kaiku.services.call.Deadline;
 import io.kaiku.services.call.ServerCall;
 import io.kaiku.services.core.Status;
 import io.kaiku.streams.CallException;
-import io.kaiku.streams.Peer;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import java.lang.reflect.InvocationTargetException;
 import java.time.Duration;
@@ -22,7 +21,7 @@ class ServedCall implements CallContext {
 
   final ServerCall call;
 
-  private final Peer peer;
+  private final ServiceHandle service;
 
   /** The work of a handler. */
   @FunctionalInterface
@@ -30,9 +29,9 @@ class ServedCall implements CallContext {
     void run() throws Throwable;
   }
 
-  ServedCall(ServerCall call, Peer peer) {
+  ServedCall(ServerCall call, ServiceHandle service) {
     this.call = call;
-    this.peer = peer;
+    this.service = service;
   }
 
   static @Nullable ServedCall current() {
@@ -87,7 +86,12 @@ class ServedCall implements CallContext {
 
   @Override
   public String dataCentre() {
-    return peer.dataCentre(call.caller());
+    return service.peer.dataCentre(call.caller());
+  }
+
+  @Override
+  public String service() {
+    return service.serviceOf(call);
   }
 
   @Override

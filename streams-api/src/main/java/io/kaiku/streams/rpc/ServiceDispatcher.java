@@ -32,7 +32,7 @@ final class ServiceDispatcher implements ServerCall.Handler {
 
   @Override
   public void handle(ServerCall call) throws CallFailure {
-    new ServedCall(call, handle.peer).run(() -> dispatch(call), handle::onHandlerFailed);
+    new ServedCall(call, handle).run(() -> dispatch(call), handle::onHandlerFailed);
   }
 
   private void dispatch(ServerCall call) throws Exception {

@@ -1,5 +1,9 @@
 package io.kaiku.streams.rpc;
 
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.LogThrottle;
@@ -49,6 +53,8 @@ final class ServiceHandle {
   private final String protocol;
   private final Predicate<PeerId> servers;
   private final Predicate<PeerId> callers;
+  private final Permission serving;
+  private final Permission calling;
   private final LogThrottle failureLog = new LogThrottle();
 
   /** A blocking call. */
@@ -61,6 +67,8 @@ final class ServiceHandle {
     this.peer = peer;
     this.name = name;
     this.protocol = protocol;
+    this.serving = new Permission(Right.SERVE, name);
+    this.calling = new Permission(Right.CALL, name);
     this.services = PeerAccess.servicesOf(peer);
     PeerAccess.assumedNamesOf(peer).check("services", "access", name);
     Map<String, List<String>> configured =
@@ -111,7 +119,12 @@ final class ServiceHandle {
     if (services.isStopping()) {
       throw new KaikuException.Stopped("serving " + name);
     }
-    if (!servers.test(peer.id())) {
+    Denial denial = services.authorizer().check(peer.id(), serving, servers);
+    if (denial != null && denial.kind() == Denial.Kind.NOT_GRANTED) {
+      throw new KaikuException.Misconfigured(
+          "policy", denial.text(), "apply a policy with that line");
+    }
+    if (denial != null && denial.kind() == Denial.Kind.UNLISTED) {
       throw new KaikuException.Misconfigured(
           "servers",
           "this peer, " + peer.id() + ", is not among the servers of " + name,
@@ -119,7 +132,7 @@ final class ServiceHandle {
     }
     try {
       Services.Served served =
-          checked("serve", () -> services.serve(protocol, version, callers, handler));
+          checked("serve", () -> services.serve(protocol, version, this::checkCaller, handler));
       return () -> {
         var unused = served.close();
       };
@@ -165,7 +178,7 @@ final class ServiceHandle {
             : checked("target", () -> services.locate(options.target));
     // A name without peers must not mean any peer.
     Predicate<PeerId> permitted =
-        options.target.isEmpty() || !targets.isEmpty() ? servers : anyPeer -> false;
+        options.target.isEmpty() || !targets.isEmpty() ? this::isServer : anyPeer -> false;
     return new CallRequest(
         method,
         minVersion,
@@ -179,6 +192,25 @@ final class ServiceHandle {
         options.resumable,
         permitted,
         targets);
+  }
+
+  private @Nullable Denial checkCaller(PeerId caller) {
+    return services.authorizer().check(caller, calling, callers);
+  }
+
+  private boolean isServer(PeerId provider) {
+    return services.authorizer().selects(provider, serving, servers);
+  }
+
+  /** Returns the service to which a call is attributed, or an empty string. */
+  String serviceOf(ServerCall call) {
+    Authorizer authorizer = services.authorizer();
+    return Objects.requireNonNullElse(
+        authorizer.attribute(
+            authorizer.serviceOf(call.caller()),
+            call.headers().get(Authorizer.ACTING_FOR_HEADER),
+            calling),
+        "");
   }
 
   ServiceClient client() {

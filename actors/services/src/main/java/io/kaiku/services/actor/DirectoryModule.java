@@ -1,5 +1,6 @@
 package io.kaiku.services.actor;
 
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.carrier.PeerQuota;
@@ -8,7 +9,9 @@ import io.kaiku.node.carrier.UnaryProtocol;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.MachineModule;
 import io.kaiku.node.protocol.ProtocolContext;
+import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
+import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.LocalPeer;
 import io.kaiku.services.core.DirectoryMessage;
 import io.kaiku.services.core.Offer;
@@ -117,7 +120,27 @@ public final class DirectoryModule
   public CompletionStage<Boolean> lookUp(PeerHandle peer, String protocol) {
     CompletableFuture<Boolean> done = await(lookups, protocol);
     peer.protocol(this).tell(new ServiceDirectory.Lookup(protocol));
-    return done;
+    return done.thenCompose(answered -> awaitCredentials(peer, protocol, answered));
+  }
+
+  /** A peer that has just joined may learn of a provider before it has its credential. */
+  private CompletionStage<Boolean> awaitCredentials(
+      PeerHandle peer, String protocol, boolean result) {
+    var known = new CompletableFuture<Boolean>();
+    Runnable check =
+        () -> {
+          Authorizer authorizer = Authorizers.of(peer.swarm());
+          if (!authorizer.needsPolicy()
+              || index().providersOf(protocol).stream()
+                  .allMatch(offer -> authorizer.admits(offer.peer()))) {
+            known.complete(result);
+          }
+        };
+    Registration watch = Authorizers.onChange(peer.swarm(), check);
+    check.run();
+    return known
+        .completeOnTimeout(result, TIMEOUT_MS, TimeUnit.MILLISECONDS)
+        .whenComplete((answered, failure) -> watch.close());
   }
 
   /** Reports that a provider could not be dialed. Its offer then expires unless it is renewed. */

@@ -1,5 +1,6 @@
 package io.kaiku.services.call;
 
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Substream;
@@ -21,7 +22,6 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,7 +50,7 @@ public final class Endpoint {
   private static final ThreadFactory THREADS = Thread.ofVirtual().name("kaiku-call").factory();
 
   private final int version;
-  private final Predicate<PeerId> callers;
+  private final Function<PeerId, @Nullable Denial> callers;
   private final ServerCall.Handler handler;
   private final CallLimits limits;
   private final ByteBudget budget;
@@ -130,8 +130,9 @@ public final class Endpoint {
 
     /** Runs the handler of a call whose turn has come, or throws the refusal. */
     void handleMultiplexed(ServerCall call) throws CallFailure {
-      if (!callers.test(peer)) {
-        throw new CallFailure(denied(peer));
+      Status denial = denialOf(peer);
+      if (denial != null) {
+        throw new CallFailure(denial);
       }
       synchronized (Endpoint.this) {
         if (closing) {
@@ -167,11 +168,12 @@ public final class Endpoint {
    * Creates the endpoint of a service.
    *
    * @param version its minor version
-   * @param callers tested for each call; it must not block
+   * @param callers returns why a peer may not call, or null; it runs for each call, and must not
+   *     block
    */
   public Endpoint(
       int version,
-      Predicate<PeerId> callers,
+      Function<PeerId, @Nullable Denial> callers,
       ServerCall.Handler handler,
       CallLimits limits,
       ByteBudget budget,
@@ -278,8 +280,9 @@ public final class Endpoint {
   }
 
   private @Nullable Status refusalOf(PeerId peer, Caller caller, boolean full) {
-    if (!callers.test(peer)) {
-      return denied(peer);
+    Status denial = denialOf(peer);
+    if (denial != null) {
+      return denial;
     }
     return caller.channels >= 2 * limits.maxCallsPerPeer() || full ? busy() : null;
   }
@@ -300,9 +303,17 @@ public final class Endpoint {
         "the server runs as many calls as kaiku.services.max-calls-per-peer and max-calls allow");
   }
 
-  private Status denied(PeerId peer) {
+  private @Nullable Status denialOf(PeerId peer) {
+    Denial denial = callers.apply(peer);
+    if (denial == null) {
+      return null;
+    }
     counters.count("call.refused.denied");
-    return Status.refusal(Status.PERMISSION_DENIED, peer + " is not among the service's callers");
+    return Status.refusal(
+        Status.PERMISSION_DENIED,
+        denial.kind() == Denial.Kind.UNLISTED
+            ? peer + " is not among the service's callers"
+            : denial.text());
   }
 
   private void refuse(CallChannel channel, Status refusal) {
@@ -424,8 +435,9 @@ public final class Endpoint {
         var unused = caller.rejectMalformed(channel);
         return false;
       }
-      if (!callers.test(peer)) {
-        refuseIfIdle(denied(peer));
+      Status denial = denialOf(peer);
+      if (denial != null) {
+        refuseIfIdle(denial);
       }
       if (!state.compareAndSet(State.IDLE, State.BUSY)) {
         return false;

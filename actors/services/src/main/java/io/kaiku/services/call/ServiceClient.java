@@ -9,6 +9,7 @@ import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.SwarmException;
+import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.services.core.Offer;
 import io.kaiku.services.core.ReplicaSelector;
@@ -243,7 +244,8 @@ public final class ServiceClient {
     if (!request.targets().isEmpty()
         || (!offers.isEmpty()
             && offers.stream().noneMatch(offer -> request.servers().test(offer.peer())))) {
-      return "no peer among the service's permitted servers offers it";
+      return "no peer among the service's permitted servers offers it"
+          + (Authorizers.of(swarm).needsPolicy() ? "; a server needs the right serve" : "");
     }
     if (!offers.isEmpty()) {
       return "no replica has the minor version " + request.minVersion() + " or a later one";

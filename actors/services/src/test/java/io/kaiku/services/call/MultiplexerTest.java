@@ -3,6 +3,9 @@ package io.kaiku.services.call;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
@@ -46,7 +49,10 @@ class MultiplexerTest {
   private final Endpoint endpoint =
       new Endpoint(
           0,
-          peer -> permitted,
+          peer ->
+              permitted
+                  ? null
+                  : new Denial(Denial.Kind.UNLISTED, "caller", new Permission(Right.CALL, "echo")),
           this::handle,
           LIMITS,
           budget,

@@ -110,7 +110,7 @@ final class Attempt {
 
   private static void assertDenial(Exception failure) {
     assertThat(failure.getMessage())
-        .containsAnyOf("access list", "publishers", "PERMISSION_DENIED");
+        .containsAnyOf("access list", "publishers", "PERMISSION_DENIED", "policy");
   }
 
   private BooleanSupplier publish(Action send) throws Exception {
@@ -263,7 +263,9 @@ final class Attempt {
     try (Leaf leaf =
         visitor
             .leaf()
-            .onRejected((topic, payload, reason) -> assertThat(reason).contains("publishers"))
+            .onRejected(
+                (topic, payload, reason) ->
+                    assertThat(reason).containsAnyOf("publishers", "policy"))
             .open()) {
       leaf.publish(target, name);
       leaf.sync();
@@ -283,7 +285,7 @@ final class Attempt {
     if (response.contains('"' + name + '"')) {
       arrived.add(name);
     } else {
-      assertThat(response).contains("access list");
+      assertThat(response).containsAnyOf("access list", "policy");
     }
   }
 

@@ -27,7 +27,12 @@ enum ListSource {
   /** The active profile shortens the lists of the default one. */
   PROFILE,
   /** Variables shorten the lists in YAML. */
-  ENVIRONMENT;
+  ENVIRONMENT,
+  /**
+   * A policy grants the outsider all but one right for each route. The visitors are listed members
+   * without certificates, so they cannot know it.
+   */
+  POLICY;
 
   /**
    * Starts the owner of a site.
@@ -41,6 +46,7 @@ enum ListSource {
     return switch (this) {
       case CODE -> plain(site, options, "");
       case HOCON -> plain(site, options, entries("kaiku.", keys, site.listed));
+      case POLICY -> plain(site, options, SitePolicy.settingsOf(site, all));
       case YAML -> spring(site, options, lists, Map.of());
       case PROFILE ->
           spring(

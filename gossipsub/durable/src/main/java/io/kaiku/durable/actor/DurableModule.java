@@ -28,6 +28,7 @@ import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
+import io.kaiku.node.swarm.Authorizers;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -474,6 +475,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   @Override
   public Behavior<Command> behavior(ProtocolContext context) {
+    lists.setAuthorizer(() -> Authorizers.of(context.swarm()));
     return Incarnation.<Command, Command, Envelope, Void, Void>behavior(
         Command.class, context, incarnation -> new RoutingActor(this, incarnation));
   }

@@ -1,6 +1,8 @@
 package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.group.GroupLog;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.protocol.ProtocolContext;
 import java.io.IOException;
@@ -17,6 +19,9 @@ import java.util.function.Consumer;
 public interface GroupLogProvider {
   /** The protocol between the members of a group. */
   String PROTOCOL = "/kaiku/raft/1.0.0";
+
+  /** What a policy must grant a member of a group. Clients also check the right for each topic. */
+  Permission MEMBERSHIP = new Permission(Right.KEEP, "");
 
   /** Returns the provider, or empty if the artifact is not on the class path. */
   static Optional<GroupLogProvider> find() {

@@ -7,6 +7,10 @@ import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.ProtocolContext;
@@ -18,6 +22,7 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
@@ -88,7 +93,7 @@ final class KeeperFinder {
     List<PeerId> listed = listed(settings.of(topic), context);
     return listed.isEmpty()
         ? union(selfIf(kept.contains(DeadLetterRecord.originOf(topic))), announced)
-        : listed;
+        : listed.stream().filter(keeper -> !isBarred(topic, keeper)).toList();
   }
 
   private List<PeerId> listed(ManifestSettings manifest, ProtocolContext context) {
@@ -170,8 +175,22 @@ final class KeeperFinder {
     return announcements.providersOf(DurableModule.CATALOGUE_SERVICE);
   }
 
-  /** With keepers in the settings, a client learns of other keepers only from those. */
   private boolean accepts(String topic, PeerId keeper) {
+    return isListed(topic, keeper) && lists.authorizer().allows(keeper, keeping(topic));
+  }
+
+  private static Permission keeping(String topic) {
+    return new Permission(Right.KEEP, DeadLetterRecord.originOf(topic));
+  }
+
+  /** A keeper that is merely unknown cannot connect, so it does not hold up the others. */
+  private boolean isBarred(String topic, PeerId keeper) {
+    Authorizer authorizer = lists.authorizer();
+    return authorizer.admits(keeper) && !authorizer.allows(keeper, keeping(topic));
+  }
+
+  /** With keepers in the settings, a client learns of other keepers only from those. */
+  private boolean isListed(String topic, PeerId keeper) {
     return !lists.isRestricted(topic)
         || !settings.of(topic).keepers().isEmpty()
         || keeper.equals(self)
@@ -193,10 +212,17 @@ final class KeeperFinder {
       this.topic = topic;
     }
 
+    @Override
+    public @Nullable String denialOf(PeerId keeper) {
+      Denial denial =
+          isBarred(topic, keeper) ? lists.authorizer().check(keeper, keeping(topic)) : null;
+      return denial == null ? null : denial.text();
+    }
+
     /** An accepted keeper vouches for the others in its manifest. */
     @Override
     public @Nullable String objectionTo(Collection<PeerId> keepers) {
-      return keepers.stream().anyMatch(keeper -> accepts(topic, keeper))
+      return keepers.stream().anyMatch(keeper -> isListed(topic, keeper))
           ? null
           : "the topic is restricted, and none of its access lists names the announced keepers "
               + keepers
@@ -226,13 +252,20 @@ final class KeeperFinder {
     @Override
     public @Nullable String explainIgnored() {
       Map<PeerId, List<Multiaddr>> named = announcersOf(topic);
+      Collection<PeerId> announced =
+          named.isEmpty() ? catalogueAnnouncers().keySet() : named.keySet();
       List<PeerId> ignored =
-          (named.isEmpty() ? catalogueAnnouncers() : named)
-              .keySet().stream()
-                  .filter(peer -> !accepts(topic, peer))
-                  .limit(MAX_ANNOUNCED)
-                  .toList();
-      return ignored.isEmpty() ? null : objectionTo(ignored);
+          union(List.copyOf(announced), List.copyOf(settings.of(topic).keepers().keySet())).stream()
+              .filter(
+                  peer -> announced.contains(peer) ? !accepts(topic, peer) : isBarred(topic, peer))
+              .limit(MAX_ANNOUNCED)
+              .toList();
+      if (ignored.isEmpty()) {
+        return null;
+      }
+      return Objects.requireNonNullElse(
+          objectionTo(ignored),
+          "no valid certificate is known of the announced keepers " + ignored);
     }
 
     @Override

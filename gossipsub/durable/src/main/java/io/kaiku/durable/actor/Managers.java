@@ -3,6 +3,9 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
@@ -45,13 +48,40 @@ final class Managers {
 
   boolean includes(
       PeerId peer, CatalogueRequest request, @Nullable Roster roster, ProtocolContext context) {
-    return settings.catalogue.enabled()
-        && (peer.equals(context.localPeer())
-            || settings.defaults.keepers().containsKey(peer)
-            || (roster != null && roster.names(peer))
-            || settings.catalogue.managers().contains(peer)
+    if (!settings.catalogue.enabled() || peer.equals(context.localPeer())) {
+      return settings.catalogue.enabled();
+    }
+    Authorizer authorizer = lists.authorizer();
+    boolean isKeeper =
+        settings.defaults.keepers().containsKey(peer) || (roster != null && roster.names(peer));
+    if (isKeeper && authorizer.allows(peer, GroupLogProvider.MEMBERSHIP)) {
+      return true;
+    }
+    boolean isListed =
+        settings.catalogue.managers().contains(peer)
             || (includesAll() && !(isAutomatic() && bypassesLists(peer, request)))
-            || (isAutomatic() && isOnThisHost(peer, context.swarm())));
+            || (isAutomatic() && isOnThisHost(peer, context.swarm()));
+    var wanted =
+        new Permission(Right.MANAGE, namesTopic(request) ? request.name() : Permission.ALL);
+    return isOpenToAll(request)
+        ? (isListed && authorizer.allows(peer, wanted))
+        : authorizer.check(peer, wanted, same -> isListed) == null;
+  }
+
+  /** Such a request shows a manager more, but is no attempt to manage. */
+  private boolean isOpenToAll(CatalogueRequest request) {
+    return switch (request.kind()) {
+      case FIND, LIST -> true;
+      case DECLARE -> mirror.manifestOf(request.name()).isPresent();
+      default -> false;
+    };
+  }
+
+  private static boolean namesTopic(CatalogueRequest request) {
+    return switch (request.kind()) {
+      case FIND, DECLARE, CHANGE, DELETE, CONVERT -> true;
+      default -> false;
+    };
   }
 
   /**
@@ -60,10 +90,7 @@ final class Managers {
    */
   private boolean bypassesLists(PeerId peer, CatalogueRequest request) {
     Stream<String> topics =
-        switch (request.kind()) {
-          case FIND, DECLARE, CHANGE, DELETE, CONVERT -> Stream.of(request.name());
-          default -> mirror.names().stream();
-        };
+        namesTopic(request) ? Stream.of(request.name()) : mirror.names().stream();
     return topics
         .flatMap(topic -> mirror.manifestOf(topic).stream())
         .map(Manifest::access)

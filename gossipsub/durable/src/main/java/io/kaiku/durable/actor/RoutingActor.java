@@ -22,6 +22,7 @@ import io.kaiku.node.concurrent.ActorThreads;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.StateMachineAdapter;
+import io.kaiku.node.swarm.Authorizers;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HashSet;
@@ -185,11 +186,18 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
     KeeperActor keeper = module.keeper;
     if (client != null) {
       client.receive(from, envelope.message(), release);
-    } else if (keeper != null) {
+    } else if (keeper != null && !isFromBarredMember(from, envelope.message())) {
       keeper.offer(new In.Received<>(from, envelope), release);
     } else {
       release.run();
     }
+  }
+
+  /** A member of a group that has lost the right to keep must not speak for other peers. */
+  private boolean isFromBarredMember(PeerId from, DurableMessage message) {
+    return (message instanceof DurableMessage.Forwarded
+            || message instanceof DurableMessage.Announce)
+        && Authorizers.of(context.swarm()).check(from, GroupLogProvider.MEMBERSHIP) != null;
   }
 
   private @Nullable Client<?, ?, ?> clientOf(Envelope envelope) {

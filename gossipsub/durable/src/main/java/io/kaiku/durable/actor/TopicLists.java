@@ -7,6 +7,7 @@ import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.TopicAccess;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collection;
 import java.util.List;
@@ -16,6 +17,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -39,8 +41,10 @@ public final class TopicLists {
   /** What the keepers of each restricted topic have reported. */
   private final Map<String, Map<PeerId, Enforcement>> reports = new ConcurrentHashMap<>();
 
+  private volatile Supplier<Authorizer> authorizer = () -> Authorizer.LISTS_ONLY;
+
   /** The lists in code of a topic that this peer keeps. They outlast the topic's rules. */
-  private static final class Kept implements DeclaredAccess {
+  private final class Kept implements DeclaredAccess {
     final AtomicBoolean warned = new AtomicBoolean();
     volatile Manifest.@Nullable Access lists;
     volatile Manifest.Access earlier = Manifest.Access.OPEN;
@@ -65,6 +69,11 @@ public final class TopicLists {
     }
 
     @Override
+    public Authorizer authorizer() {
+      return TopicLists.this.authorizer();
+    }
+
+    @Override
     public void onRestored(Manifest.Access restored) {
       earlier = restored;
     }
@@ -76,6 +85,16 @@ public final class TopicLists {
       kept.put(topic, new Kept(SettingsAccess.NONE));
       kept.put(DeadLetterRecord.topicFor(topic), new Kept(SettingsAccess.NONE));
     }
+  }
+
+  /** Connects the peer's policy, before the keeper or a client handles any input. */
+  void setAuthorizer(Supplier<Authorizer> source) {
+    authorizer = source;
+  }
+
+  /** Returns the current policy and service names. */
+  public Authorizer authorizer() {
+    return authorizer.get();
   }
 
   /** Sets the lists of a topic in {@code kaiku.streams.topics}, before the peer starts. */

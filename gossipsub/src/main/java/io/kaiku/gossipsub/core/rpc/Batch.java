@@ -47,12 +47,14 @@ public final class Batch {
   private static final int SINCE_START = 5;
   private static final int PREVIOUS_LINK = 6;
   private static final int EVENTS = 7;
+  private static final int SERVICE = 8;
 
   private final GossipMessage message;
   private final StreamId stream;
   private final Header header;
   private final long seqno;
   private final Bytes events;
+  private final Bytes service;
 
   /** The start of each event in {@link #events}, followed by the end of the last. */
   private final int[] offsets;
@@ -97,8 +99,15 @@ public final class Batch {
     }
   }
 
-  private Batch(GossipMessage message, StreamId stream, Header header, long seqno, Bytes events)
+  private Batch(
+      GossipMessage message,
+      StreamId stream,
+      Header header,
+      long seqno,
+      Bytes events,
+      Bytes service)
       throws MalformedException {
+    this.service = service;
     this.message = message;
     this.stream = stream;
     this.header = header;
@@ -134,7 +143,8 @@ public final class Batch {
   }
 
   /** Returns the fields of the payload of a batch message. */
-  static Consumer<FieldWriter> fields(Header header, List<Entry> entries) {
+  static Consumer<FieldWriter> fields(
+      Header header, @Nullable String service, List<Entry> entries) {
     int eventsBytes = encodedSize(entries);
     return writer -> {
       writer.bytes(EPOCH, header.epoch);
@@ -143,6 +153,7 @@ public final class Batch {
       writer.varint(SINCE_PREVIOUS, header.timeMs - header.previousTimeMs);
       writer.varint(SINCE_START, header.timeMs - header.startTimeMs);
       writer.bytes(PREVIOUS_LINK, header.previousLink);
+      writer.bytes(SERVICE, service == null ? null : Bytes.utf8(service));
       writer.sized(
           EVENTS,
           eventsBytes,
@@ -181,8 +192,8 @@ public final class Batch {
     if (from == null || seqno == null || seqno.size() != Long.BYTES) {
       throw new MalformedException("a batch has no author or no sequence number");
     }
-    @Nullable Bytes[] values = new @Nullable Bytes[EVENTS + 1];
-    long[] numbers = new long[EVENTS + 1];
+    @Nullable Bytes[] values = new @Nullable Bytes[SERVICE + 1];
+    long[] numbers = new long[SERVICE + 1];
     try {
       FieldReader.readAll(message.data(), values, numbers);
     } catch (IOException e) {
@@ -212,7 +223,13 @@ public final class Batch {
             timeMs - numbers[SINCE_PREVIOUS],
             timeMs - numbers[SINCE_START],
             Objects.requireNonNullElse(values[PREVIOUS_LINK], Bytes.EMPTY));
-    return new Batch(message, stream, header, seqno.beLong(0), events);
+    return new Batch(
+        message,
+        stream,
+        header,
+        seqno.beLong(0),
+        events,
+        Objects.requireNonNullElse(values[SERVICE], Bytes.EMPTY));
   }
 
   /**
@@ -244,6 +261,14 @@ public final class Batch {
 
   public Header header() {
     return header;
+  }
+
+  /**
+   * Returns the service name that the author claims, or an empty string. A keeper verifies it
+   * before it stores the batch, so that readers need no credential of a process that has long gone.
+   */
+  public String service() {
+    return service.utf8();
   }
 
   /** Returns the number of the first event. */

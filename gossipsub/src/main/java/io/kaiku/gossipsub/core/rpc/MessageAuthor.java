@@ -4,7 +4,9 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.Identity;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates the messages of one peer: adds its PeerId and an increasing sequence number, and signs
@@ -27,6 +29,7 @@ public final class MessageAuthor {
   private final Bytes from;
   private final Bytes key;
   private final UnaryOperator<Bytes> signer;
+  private volatile Supplier<@Nullable String> service = () -> null;
   private long lastSeqno;
 
   /**
@@ -48,6 +51,11 @@ public final class MessageAuthor {
   public static MessageAuthor of(Identity identity, long firstSeqnoNanos) {
     return new MessageAuthor(
         identity.peerId().bytes(), identity.publicKey().encoded(), identity::sign, firstSeqnoNanos);
+  }
+
+  /** Sets the source of the {@link Batch#service} of later batches. It returns null for none. */
+  public void setService(Supplier<@Nullable String> source) {
+    service = source;
   }
 
   /**
@@ -77,7 +85,7 @@ public final class MessageAuthor {
         from,
         nextSeqno(traced, entries.size()),
         topic,
-        Batch.fields(header, entries),
+        Batch.fields(header, service.get(), entries),
         includedKey,
         signed ? signer : null);
   }

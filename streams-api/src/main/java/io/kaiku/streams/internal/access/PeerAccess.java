@@ -1,7 +1,9 @@
 package io.kaiku.streams.internal.access;
 
 import io.kaiku.kernel.net.Substream;
+import io.kaiku.node.HandleAccess;
 import io.kaiku.node.resume.PeerResumption;
+import io.kaiku.node.trust.TrustModule;
 import io.kaiku.services.Services;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
@@ -13,6 +15,7 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;
 import java.lang.invoke.VarHandle;
 import java.lang.reflect.UndeclaredThrowableException;
+import java.util.Optional;
 
 /**
  * Gives the bus, calls and Kaiku's optional modules what {@link Peer} does not make public. It uses
@@ -73,6 +76,11 @@ public final class PeerAccess {
   /** Returns the resumable substreams of a peer. */
   public static PeerResumption resumptionOf(Peer peer) {
     return runtimeOf(peer).resumption();
+  }
+
+  /** Returns the certificate and the policy of a peer, if it is a service. */
+  public static Optional<TrustModule> trustOf(Peer peer) {
+    return HandleAccess.trustOf(runtimeOf(peer).handle());
   }
 
   /** Returns whether a peer publishes through an uplink. */

@@ -14,6 +14,7 @@ import io.kaiku.discovery.standby.core.StandbyConfig;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.GossipsubSettings;
+import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.identify.actor.IdentifyModule;
 import io.kaiku.identify.actor.IdentifySettings;
 import io.kaiku.identify.actor.PingModule;
@@ -123,8 +124,11 @@ public record PeerProtocols(
             Objects.requireNonNullElse(dataCentre, kaiku.getString("peers.data-centre")),
             !node.swarm().access().membership().isOpen());
     // An invalid topic profile must fail the start, not the first use of its topic.
+    boolean needsPolicy = node.swarm().access().membership().usesCertificates();
+    PubSub.requireSigned(gossipsub.router().topicDefaults(), needsPolicy);
     for (StreamsConfig.Profile profile : streams.topics().values()) {
-      var unused = profile.applyTo(gossipsub.router().topicDefaults(), gossipsub);
+      PubSub.requireSigned(
+          profile.applyTo(gossipsub.router().topicDefaults(), gossipsub), needsPolicy);
     }
     IdentifyModule identify =
         new IdentifyModule(IdentifySettings.parse(kaiku.getConfig("identify")));

@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kademlia.actor.KademliaModule;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
@@ -19,6 +20,7 @@ import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.resume.PeerResumption;
 import io.kaiku.node.resume.ResumeSettings;
+import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.overlay.OverlayService;
 import io.kaiku.overlay.actor.ReportRouterModule;
 import io.kaiku.services.Services;
@@ -50,6 +52,7 @@ import org.apache.pekko.actor.ExtendedActorSystem;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.dispatch.MonitorableThreadFactory;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * The running parts of a peer. It connects them at the start and stops them in order. Thread-safe.
@@ -60,6 +63,9 @@ public final class PeerRuntime {
 
   /** The time allowed for the accounting hook to take its final reports. */
   private static final long FINAL_REPORTS_MS = 5_000;
+
+  private static final long POLICY_WAIT_MS = 15_000;
+  private static final long NEWER_POLICY_WAIT_MS = 5_000;
 
   private final SharedRuntime shared;
   private final PeerHandle handle;
@@ -139,7 +145,12 @@ public final class PeerRuntime {
                     options.protocols.all(),
                     options.dialPolicy))
         .thenCompose(settings -> PeerSupervisor.start(shared.system(), settings))
-        .thenApply(handle -> facade.apply(new PeerRuntime(shared, handle, options)))
+        .thenApply(handle -> new PeerRuntime(shared, handle, options))
+        .thenCompose(
+            runtime -> {
+              T started = facade.apply(runtime);
+              return runtime.awaitPolicy().thenApply(done -> started);
+            })
         .exceptionallyCompose(
             failure ->
                 release(durable, shared)
@@ -245,6 +256,34 @@ public final class PeerRuntime {
                     joined.run();
                   }
                 });
+  }
+
+  /**
+   * Waits for the first seed, whose handshake brings the current policy, so that the application's
+   * first operations are not denied by a missing or an older one. The stage never fails.
+   */
+  private CompletionStage<?> awaitPolicy() {
+    Authorizer authorizer = Authorizers.of(handle.swarm());
+    if (!authorizer.needsPolicy()) {
+      return CompletableFuture.completedFuture(true);
+    }
+    return seeds
+        .first()
+        .handle((seed, failure) -> true)
+        .toCompletableFuture()
+        .completeOnTimeout(
+            false,
+            authorizer.policy() == null ? POLICY_WAIT_MS : NEWER_POLICY_WAIT_MS,
+            TimeUnit.MILLISECONDS)
+        .thenRun(
+            () -> {
+              if (Authorizers.of(handle.swarm()).policy() == null) {
+                LoggerFactory.getLogger("io.kaiku.access")
+                    .warn(
+                        "this peer denies everything until it has a policy; apply the first one"
+                            + " with `kaiku policy apply`");
+              }
+            });
   }
 
   public ActorSystem<?> system() {

@@ -73,6 +73,11 @@ public record ClientConfig(
       return null;
     }
 
+    /** Returns why the policy does not let a peer keep the topic, or null if it does. */
+    default @Nullable String denialOf(PeerId keeper) {
+      return null;
+    }
+
     /** Returns why a keeper must not receive this peer's events, or null if it may. */
     default @Nullable String objectionTo(PeerId keeper, Enforcement enforcement) {
       return null;

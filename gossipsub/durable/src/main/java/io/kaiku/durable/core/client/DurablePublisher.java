@@ -268,7 +268,8 @@ public final class DurablePublisher
   private boolean isDenied(long nowMs) {
     List<PeerId> denying =
         view.keepers().stream()
-            .filter(keeper -> view.refusalOf(keeper, nowMs) == Refusal.DENIED)
+            .filter(
+                keeper -> view.refusalOf(keeper, nowMs) instanceof Refusal why && why.isDenial())
             .toList();
     Manifest manifest = view.manifest();
     return !denying.isEmpty() && (manifest == null || !manifest.canBeMetWithout(denying));

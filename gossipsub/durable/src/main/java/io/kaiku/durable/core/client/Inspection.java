@@ -123,8 +123,9 @@ public final class Inspection
       return new Failed(view.explain(nowMs), false);
     }
     KeeperView.Route route = view.route(nowMs);
-    return reports.isEmpty() && refusals.containsValue(Refusal.DENIED)
-        ? new Failed("the keepers refuse, because " + Refusal.DENIED.text(), true)
+    Refusal denial = refusals.values().stream().filter(Refusal::isDenial).findFirst().orElse(null);
+    return reports.isEmpty() && denial != null
+        ? new Failed("the keepers refuse, because " + denial.text(), true)
         : new Reports(manifest, reports, refusals, route == null ? null : route.leader().peer());
   }
 }

@@ -120,7 +120,9 @@ public final class Intervention
   }
 
   private void onResponse(Request given, PeerId from, DurableMessage.Response message, long nowMs) {
-    if (message instanceof Refused refused && view.keepers().contains(from)) {
+    if (message instanceof Refused refused
+        && refused.refusal() != Refusal.POLICY_PENDING
+        && view.keepers().contains(from)) {
       refusals.put(from, refused.refusal());
     } else if (message instanceof Intervened response
         && response.request() == states.size()
@@ -177,7 +179,7 @@ public final class Intervention
     }
     if (!refusals.isEmpty() && view.blocksMajority(refusals.keySet())) {
       Refusal refusal = refusals.values().iterator().next();
-      return new Failed("the keepers refuse, because " + refusal.text(), refusal == Refusal.DENIED);
+      return new Failed("the keepers refuse, because " + refusal.text(), refusal.isDenial());
     }
     if (nowMs < deadlineMs - view.impatienceMs(nowMs)) {
       return null;

@@ -232,6 +232,10 @@ final class KeeperView {
     if (response.client() != client || !isTrusted(from)) {
       return;
     }
+    if (config.trust().denialOf(from) != null) { // It counts as unreachable.
+      contacts.remove(from);
+      return;
+    }
     long roundTripMs = nowMs - response.sentMs();
     Contact earlier = contacts.get(from);
     contacts.put(
@@ -375,6 +379,7 @@ final class KeeperView {
           && refusal != Refusal.DISK_FULL
           && refusal != Refusal.STORE_FAILED
           && refusal != Refusal.NOT_KEPT
+          && refusal != Refusal.POLICY_PENDING
           && refusal != Refusal.RETIRED) {
         return List.copyOf(keepers());
       }
@@ -385,6 +390,7 @@ final class KeeperView {
     // An ordered topic may have been created since a keeper's last response.
     return keepers().stream()
         .filter(keeper -> refusalOf(keeper, nowMs) != null)
+        .filter(keeper -> refusalOf(keeper, nowMs) != Refusal.POLICY_PENDING)
         .filter(keeper -> !isOrdered() || refusalOf(keeper, nowMs) != Refusal.NOT_KEPT)
         .toList();
   }
@@ -487,7 +493,8 @@ final class KeeperView {
 
   private String stateOf(PeerId keeper, long nowMs) {
     if (!isReachable(keeper, nowMs)) {
-      return " is unreachable";
+      String denial = config.trust().denialOf(keeper);
+      return denial == null ? " is unreachable" : " is not used, because " + denial;
     }
     Refusal refusal = contactOf(keeper).refusal;
     if (refusal == Refusal.NOT_KEPT && config.trust().isCatalogueOnly(keeper)) {

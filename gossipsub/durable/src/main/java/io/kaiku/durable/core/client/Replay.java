@@ -57,6 +57,7 @@ public final class Replay
 
   private final Set<PeerId> reportedEnd = new HashSet<>();
   private final Set<PeerId> denying = new HashSet<>();
+  private Refusal denial = Refusal.DENIED;
   private final List<Event> events = new ArrayList<>();
   private long demand;
   private long progressMs;
@@ -143,9 +144,11 @@ public final class Replay
           onLocated(from, response, nowMs);
       case In.Received(PeerId from, Refused response)
           when response.client() == view.client
-              && response.refusal() == Refusal.DENIED
-              && view.keepers().contains(from) ->
-          denying.add(from);
+              && response.refusal().isDenial()
+              && view.keepers().contains(from) -> {
+        denying.add(from);
+        denial = response.refusal();
+      }
       case In.Received(PeerId from, Refused response)
           when response.client() == view.client && view.keepers().contains(from) ->
           startsBeyondEnd |= response.refusal() == Refusal.BEYOND_END;
@@ -248,7 +251,7 @@ public final class Replay
   /** Returns the last event if the replay ends now, or null. */
   private @Nullable Event conclusion(long nowMs) {
     if (!denying.isEmpty() && view.blocksMajority(denying)) {
-      return new Failed("the keepers refuse, because " + Refusal.DENIED.text(), true);
+      return new Failed("the keepers refuse, because " + denial.text(), true);
     }
     String conflict = reader.conflict();
     if (conflict != null) {
@@ -261,7 +264,7 @@ public final class Replay
     if (!located && silenceMs > KeeperView.PATIENCE_MS - view.impatienceMs(nowMs)) {
       return denying.isEmpty()
           ? new Failed(view.explain(nowMs))
-          : new Failed("a keeper refuses, because " + Refusal.DENIED.text(), true);
+          : new Failed("a keeper refuses, because " + denial.text(), true);
     }
     if (!located || follows) {
       return null;

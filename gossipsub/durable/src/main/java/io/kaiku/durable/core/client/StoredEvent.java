@@ -18,8 +18,10 @@ public record StoredEvent(Origin origin, int index, Batch.Entry entry) {
    * of a batch.
    *
    * @param place where the topic keeps the first event
+   * @param service see {@link Batch#service}
    */
-  public record Origin(StreamId stream, long first, long firstSeqno, long timeMs, EventRef place) {
+  public record Origin(
+      StreamId stream, long first, long firstSeqno, long timeMs, EventRef place, String service) {
     public static Origin of(KeptBatch kept) {
       Batch batch = kept.signed();
       return new Origin(
@@ -27,7 +29,8 @@ public record StoredEvent(Origin origin, int index, Batch.Entry entry) {
           batch.first(),
           batch.seqnoOf(0),
           kept.timeMs(),
-          new EventRef(kept.stream(), kept.first()));
+          new EventRef(kept.stream(), kept.first()),
+          batch.service());
     }
   }
 

@@ -214,6 +214,7 @@ public final class SubscriptionChange
       case Refused response
           when isAwaited(response.client(), response.request())
               && response.refusal() != Refusal.STORE_FAILED
+              && response.refusal() != Refusal.POLICY_PENDING
               && response.refusal() != Refusal.RETIRED ->
           refusals.put(from, response.refusal());
       default -> {}
@@ -234,8 +235,7 @@ public final class SubscriptionChange
       result = new Rejected(Refusal.NO_OFFSETS.text(), false);
     } else if (view.blocksMajority(refusals.keySet())) {
       Refusal refusal = refusals.values().iterator().next();
-      result =
-          new Rejected("the keepers refuse, because " + refusal.text(), refusal == Refusal.DENIED);
+      result = new Rejected("the keepers refuse, because " + refusal.text(), refusal.isDenial());
     } else if (isUnsettled(request)) {
       // The keepers agree within a second, unless the only one that has it fails.
       if (nowMs >= retryMs) {

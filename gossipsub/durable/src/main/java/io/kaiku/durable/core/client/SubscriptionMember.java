@@ -390,10 +390,10 @@ public final class SubscriptionMember
   private void onRefused(
       PeerId from, Refusal refusal, long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
     if (votes.onRefused(from, refusal, nowMs)
-        && (refusal == Refusal.DENIED || refusal.general() == Refusal.TOO_MANY)) {
+        && (refusal.isDenial() || refusal.general() == Refusal.TOO_MANY)) {
       end(
           new MemberEvent.Failed(
-              "the keepers refuse, because " + refusal.text(), refusal == Refusal.DENIED),
+              "the keepers refuse, because " + refusal.text(), refusal.isDenial()),
           out);
     }
   }

@@ -219,7 +219,8 @@ final class CatalogueServer {
         "the peer "
             + peer
             + " may not manage these keepers; they need kaiku.durable.catalogue.enabled = on, and"
-            + " that peer in kaiku.durable.catalogue.managers");
+            + " that peer in kaiku.durable.catalogue.managers, or with a policy, the line"
+            + " 'SERVICE may manage TOPIC'");
   }
 
   private void reply(Caller caller, CatalogueReply reply) {

@@ -15,6 +15,7 @@ import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -88,7 +89,8 @@ final class Appender {
     if (!context.access.mayPublish(publisher)) {
       return Refusal.DENIED;
     }
-    Refusal common = refusalForAll();
+    Refusal common =
+        context.rights.forecastFor(publisher) instanceof Refusal denial ? denial : refusalForAll();
     if (common != null) {
       return common;
     }
@@ -114,10 +116,27 @@ final class Appender {
         : refusal;
   }
 
-  boolean isDenied(StreamId id) {
-    return !context.access.mayPublish(id.author())
-        || (DeadLetterRecord.isDeadLetters(context.topic)
-            && !context.visibleTo(id.author()).test(id));
+  /** Returns why the lists or the policy forbid a stream, or null. */
+  @Nullable Refusal denialOf(StreamId id) {
+    // Even a grant to a PeerId needs the credential, with which the service name in a batch is
+    // compared.
+    if (!context.rights.authorizer.admits(id.author())) {
+      return Refusal.POLICY_PENDING;
+    }
+    boolean isListed =
+        context.access.mayPublish(id.author())
+            && (!DeadLetterRecord.isDeadLetters(context.topic)
+                || context.visibleTo(id.author()).test(id));
+    return context.rights.check(id.author(), isListed, context.rights.publish);
+  }
+
+  /** Readers take the service name of a stored batch as verified. */
+  private boolean hasTrueName(Batch batch) {
+    Authorizer authorizer = context.rights.authorizer;
+    PeerId author = batch.stream().author();
+    return !authorizer.needsPolicy()
+        || (batch.service().isEmpty() && authorizer.isMember(author))
+        || batch.service().equals(authorizer.serviceOf(author));
   }
 
   /** Returns the batches of a request, or null unless all are valid batches of a stream. */
@@ -136,6 +155,7 @@ final class Appender {
                 .allMatch(
                     batch ->
                         batch.stream().equals(id)
+                            && hasTrueName(batch.signed())
                             && batch.signed().largestEventBytes() <= maxEventBytes()
                             && (!checksEach || context.isSigned.test(batch.signed().message())))
         ? batches.stream().map(KeptBatch::signed).toList()
@@ -166,8 +186,9 @@ final class Appender {
 
   void onAppend(PeerId from, Append request) {
     var id = new StreamId(context.topic, from, request.epoch());
-    if (isDenied(id)) {
-      refuse(id, Ranges.EMPTY, Refusal.DENIED);
+    Refusal denial = denialOf(id);
+    if (denial != null) {
+      refuse(id, Ranges.EMPTY, denial);
       return;
     }
     if (context.isSealed) {

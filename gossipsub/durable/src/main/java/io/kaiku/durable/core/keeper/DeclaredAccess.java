@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.kernel.access.Authorizer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +20,11 @@ public interface DeclaredAccess {
    */
   default Manifest.Access restrict(Manifest.Access manifest) {
     return manifest;
+  }
+
+  /** Returns the current policy and service names of the keeper's peer. */
+  default Authorizer authorizer() {
+    return Authorizer.LISTS_ONLY;
   }
 
   /** Receives the lists of an earlier run, which the keeper enforces until there are new ones. */

@@ -418,7 +418,7 @@ public final class Keeper
     KeeperStatus status = recentStatus;
     if (!request.extended()) {
       status = status.withDetails(details -> SubscriptionDetails.NONE);
-    } else if (!context.access.mayRead(from)) {
+    } else if (!context.mayRead(from)) {
       status = status.withDetails(SubscriptionDetails::redacted);
     }
     context.out.send(from, new Report(request.client(), status));

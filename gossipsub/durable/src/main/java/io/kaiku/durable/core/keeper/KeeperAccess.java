@@ -6,6 +6,7 @@ import io.kaiku.durable.core.rpc.ValueDecoder;
 import io.kaiku.durable.core.rpc.ValueEncoder;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.proto.Wire;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.util.HashSet;
@@ -76,12 +77,14 @@ final class KeeperAccess {
     apply(state.declared);
   }
 
-  /** Applies a new declaration or manifest, and returns whether there was one. */
+  /** Applies a new declaration, manifest or policy, and returns whether there was one. */
   @SuppressWarnings("ReferenceEquality") // It runs in each step, and the lists can be long.
   boolean refresh() {
     Manifest.Access declared = Objects.requireNonNullElse(declaration.lists(), state.declared);
+    Authorizer earlier = context.rights.authorizer;
+    context.rights.authorizer = declaration.authorizer();
     if (declared == state.declared && configured == context.manifest.access()) {
-      return false;
+      return earlier != context.rights.authorizer;
     }
     configured = context.manifest.access();
     apply(declared);
@@ -133,6 +136,6 @@ final class KeeperAccess {
     return new Enforcement(
         context.access.readers() != null,
         readersDigest,
-        state.publishers != null && context.access.mayRead(client) ? state.former : List.of());
+        state.publishers != null && context.mayRead(client) ? state.former : List.of());
   }
 }

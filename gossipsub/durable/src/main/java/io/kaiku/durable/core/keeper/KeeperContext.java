@@ -40,6 +40,9 @@ final class KeeperContext {
   /** The lists to enforce, which {@link KeeperAccess} maintains. */
   Manifest.Access access;
 
+  /** The policy's side of the same decisions. */
+  final KeeperRights rights;
+
   /** The time before which events have expired. It falls only if it lies in the future. */
   long horizonMs;
 
@@ -74,6 +77,7 @@ final class KeeperContext {
     this.isPostbox = Mailbox.isPostbox(topic);
     this.manifest = manifest;
     this.access = manifest.access();
+    this.rights = new KeeperRights(topic);
     this.storeId = store.id();
     this.store = store.topic(topic);
     this.isSigned = isSigned;
@@ -97,7 +101,16 @@ final class KeeperContext {
   /** Returns whether a peer may see and delete the subscriptions of others. */
   boolean isOverseer(PeerId peer) {
     List<PeerId> managers = manifest.access().managers();
-    return !isPostbox || manifest.isKeeper(peer) || (managers != null && managers.contains(peer));
+    return !isPostbox
+        || manifest.isKeeper(peer)
+        || (managers != null
+            ? managers.contains(peer)
+            : (rights.authorizer.needsPolicy() && rights.authorizer.grants(peer, rights.manage)));
+  }
+
+  /** Returns whether a peer may see events. It reports no denial. */
+  boolean mayRead(PeerId peer) {
+    return access.mayRead(peer) && rights.authorizer.allows(peer, rights.read);
   }
 
   /** Returns whether a time is further ahead than the clocks of peers may differ. */

@@ -216,7 +216,7 @@ public final class OrderedTopics {
 
   /** Returns why a stream's batches are neither admitted nor answered, or null. */
   public @Nullable Refusal refusalOfAll(StreamId stream) {
-    return halt == null && begin(stream.topic()).appender.isDenied(stream) ? Refusal.DENIED : halt;
+    return halt == null ? begin(stream.topic()).appender.denialOf(stream) : halt;
   }
 
   /** Returns the batches of a request, or null unless all are valid batches of a stream. */

@@ -124,8 +124,7 @@ final class ReadServer {
   void onAccessChanged() {
     waiting.entrySet().stream()
         .filter(
-            entry ->
-                !entry.getValue().request.replica() && !context.access.mayRead(entry.getKey().peer))
+            entry -> !entry.getValue().request.replica() && !context.mayRead(entry.getKey().peer))
         .map(Map.Entry::getKey)
         .toList()
         .forEach(this::remove);

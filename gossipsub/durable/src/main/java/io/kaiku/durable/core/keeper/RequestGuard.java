@@ -7,6 +7,8 @@ import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
 import io.kaiku.durable.core.rpc.DurableMessage.Intervene;
 import io.kaiku.durable.core.rpc.DurableMessage.Locate;
+import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -28,26 +30,11 @@ final class RequestGuard {
   /** Returns why the request is refused, or null if it is served. */
   @Nullable Refusal refusalOf(PeerId from, DurableMessage message) {
     Manifest manifest = context.manifest;
-    Manifest.Access access = context.access;
-    boolean isAllowed =
-        switch (message) {
-          case Read request when request.replica() ->
-              manifest.isKeeper(from) || manifest.retired().contains(from);
-          case Read request -> access.mayRead(from);
-          case Heartbeat request -> access.mayRead(from) && context.isOwner(from, request.name());
-          case Locate request ->
-              access.mayRead(from)
-                  || access.mayManage(from)
-                  || (context.isPostbox && access.mayPublish(from));
-          case Intervene request -> mayIntervene(from, request);
-          case Define request -> mayDefine(from, request.definition());
-          case Inspect request ->
-              context.isOverseer(from)
-                  && (access.mayManage(from)
-                      || (!request.givesUp() && (access.mayRead(from) || manifest.isKeeper(from))));
-          default -> true;
-        };
-    if (!isAllowed || (context.group != null && EarlierClients.hasSent(message))) {
+    Refusal denial = denialOf(from, message);
+    if (denial != null) {
+      return denial;
+    }
+    if (context.group != null && EarlierClients.hasSent(message)) {
       return Refusal.DENIED;
     }
     if (message instanceof Locate request && request.start().offset() > 0) {
@@ -61,6 +48,57 @@ final class RequestGuard {
       return Refusal.RETIRED;
     }
     return message instanceof Define request ? subscriptions.refusalOf(request.definition()) : null;
+  }
+
+  /** The consumers of a subscription may also create, reset and delete it. */
+  private @Nullable Refusal denialOf(PeerId from, DurableMessage message) {
+    Manifest manifest = context.manifest;
+    Manifest.Access access = context.access;
+    KeeperRights rights = context.rights;
+    return switch (message) {
+      case Read request when request.replica() ->
+          rights.check(
+              from, manifest.isKeeper(from) || manifest.retired().contains(from), rights.keep);
+      case Page response -> rights.check(from, true, rights.keep);
+      case PagePart response -> rights.check(from, true, rights.keep);
+      case Read request -> rights.check(from, access.mayRead(from), rights.read);
+      case Heartbeat request ->
+          rights.check(
+              from,
+              access.mayRead(from) && context.isOwner(from, request.name()),
+              rights.consume(request.name()));
+      case Locate request ->
+          rights.check(
+              from,
+              access.mayRead(from)
+                  || access.mayManage(from)
+                  || (context.isPostbox && access.mayPublish(from)),
+              request.name().isEmpty() ? rights.read : rights.consume(request.name()),
+              rights.read,
+              rights.manage,
+              context.isPostbox ? rights.publish : rights.read);
+      case Intervene request when request.applies() ->
+          rights.check(
+              from, mayIntervene(from, request), rights.manage, rights.consume(request.name()));
+      case Intervene request ->
+          rights.check(from, mayIntervene(from, request), rights.read, rights.manage);
+      case Define request ->
+          rights.check(
+              from,
+              mayDefine(from, request.definition()),
+              rights.consume(request.definition().name()),
+              rights.manage);
+      case Inspect request when request.givesUp() ->
+          rights.check(from, context.isOverseer(from) && access.mayManage(from), rights.manage);
+      case Inspect request ->
+          rights.check(
+              from,
+              context.isOverseer(from)
+                  && (access.mayManage(from) || access.mayRead(from) || manifest.isKeeper(from)),
+              rights.read,
+              rights.manage);
+      default -> null;
+    };
   }
 
   /** In a postbox, each reader manages its own subscription, which must have a key. */

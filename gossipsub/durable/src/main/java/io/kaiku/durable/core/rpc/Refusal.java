@@ -49,7 +49,14 @@ public enum Refusal {
   NO_OFFSETS(31, "the topic is ordered by publisher, so its events have no offsets"),
   BEYOND_END(32, "the offset lies beyond the end of the topic"),
   TOO_LATE(33, "the batch is so old that it no longer knows whether it has stored it"),
-  RECIPIENT_LIMIT(34, "the postbox has too many recipients with recent messages");
+  RECIPIENT_LIMIT(34, "the postbox has too many recipients with recent messages"),
+  NO_RIGHT_TO_PUBLISH(35, "the policy does not grant this peer the right 'publish' for the topic"),
+  NO_RIGHT_TO_READ(36, "the policy does not grant this peer the right 'subscribe' for the topic"),
+  NO_RIGHT_TO_CONSUME(
+      37, "the policy does not grant this peer the right 'consume' for the subscription"),
+  NO_RIGHT_TO_MANAGE(38, "the policy does not grant this peer the right 'manage' for the topic"),
+  NO_RIGHT_TO_KEEP(39, "the policy does not grant this peer the right 'keep' for the topic"),
+  POLICY_PENDING(40, "it has no policy yet, or no certificate of this peer");
 
   private final int code;
   private final String text;
@@ -86,11 +93,23 @@ public enum Refusal {
           RESERVED_STATE_LIMIT,
           STATE_LIMIT ->
           TOO_MANY;
+      case NO_RIGHT_TO_PUBLISH,
+          NO_RIGHT_TO_READ,
+          NO_RIGHT_TO_CONSUME,
+          NO_RIGHT_TO_MANAGE,
+          NO_RIGHT_TO_KEEP ->
+          DENIED;
       case DEAD_LETTER_QUOTA -> QUOTA;
       case CLOCK_BEHIND, TOO_LATE -> EXPIRED;
-      case NO_LEADER, BUSY, LOG_LIMIT, RULE_UNMET, NO_OFFSETS, BEYOND_END -> UNKNOWN;
+      case NO_LEADER, BUSY, LOG_LIMIT, RULE_UNMET, NO_OFFSETS, BEYOND_END, POLICY_PENDING ->
+          UNKNOWN;
       default -> this;
     };
+  }
+
+  /** Returns whether an access list or the policy is the cause. */
+  public boolean isDenial() {
+    return general() == DENIED;
   }
 
   /** Returns whether sending the same batch again cannot help. */
@@ -104,6 +123,7 @@ public enum Refusal {
   public boolean isTransient() {
     return this == NO_LEADER
         || this == BUSY
+        || this == POLICY_PENDING
         || this == ID_LIMIT
         || this == PRODUCER_LIMIT
         || this == LOG_LIMIT;

@@ -1,0 +1,84 @@
+package io.kaiku.streams.bus;
+
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.kernel.access.Policy;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.node.trust.CertificateAuthority;
+import io.kaiku.node.trust.PeerTrust;
+import io.kaiku.node.trust.ServiceCertificate;
+import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** Buses that have the certificates of one CA. */
+final class ServiceNetwork {
+  private static final long DAY_MS = 86_400_000;
+
+  final CertificateAuthority ca = newAuthority();
+  private final MemoryBuses buses;
+  private final Path directory;
+
+  ServiceNetwork(MemoryBuses buses, Path directory) {
+    this.buses = buses;
+    this.directory = directory;
+  }
+
+  static CertificateAuthority newAuthority() {
+    long nowMs = System.currentTimeMillis();
+    return CertificateAuthority.create(nowMs, nowMs + DAY_MS);
+  }
+
+  /** Writes the files of a service. */
+  void issue(String service, CertificateAuthority issuer, long lifetimeMs) throws IOException {
+    long nowMs = System.currentTimeMillis();
+    ServiceCertificate issued = issuer.issue(service, List.of(), nowMs, nowMs + lifetimeMs);
+    Path files = Files.createDirectories(directory.resolve(service));
+    Files.writeString(files.resolve("tls.crt"), ServiceCertificate.toPem(issued.chain()));
+    Files.writeString(files.resolve("tls.key"), issued.keyPem());
+  }
+
+  void trust(String service, CertificateAuthority... authorities) throws IOException {
+    Files.writeString(
+        Files.createDirectories(directory.resolve(service)).resolve("ca.crt"),
+        ServiceCertificate.toPem(
+            Stream.of(authorities).map(one -> one.root().chain().getFirst()).toList()));
+  }
+
+  /** Returns the settings of a service, whose replicas share a certificate. */
+  String settingsOf(String service) throws IOException {
+    if (Files.notExists(directory.resolve(service).resolve("tls.crt"))) {
+      issue(service, ca, DAY_MS);
+    }
+    if (Files.notExists(directory.resolve(service).resolve("ca.crt"))) {
+      trust(service, ca);
+    }
+    return Poll.ACKNOWLEDGEMENTS.replace("kaiku.", "")
+        + "trust.directory = "
+        + ConfigUtil.quoteString(directory.resolve(service).toString())
+        + "\n";
+  }
+
+  EventBus start(String service, String settings, EventBus... neighbours) throws IOException {
+    return buses.start("eu", "kaiku {\n" + settingsOf(service) + settings + "\n}", neighbours);
+  }
+
+  static PeerTrust trustOf(EventBus bus) {
+    return PeerAccess.trustOf(bus.peer()).orElseThrow().trust();
+  }
+
+  /** Applies a policy, and waits until some other buses have it. */
+  static void apply(EventBus admin, String text, EventBus... others) throws MalformedException {
+    long version = trustOf(admin).apply(Policy.parse(Bytes.utf8(text))).version();
+    for (EventBus other : others) {
+      Poll.until(
+          "the policy has spread",
+          () -> trustOf(other).policy().filter(one -> one.version() == version).isPresent());
+    }
+  }
+}
