@@ -313,3 +313,21 @@ tests:
           - {labels: '{alertname="KaikuGroupLeaderUnstable"}', value: 1}
           - {labels: '{alertname="KaikuKeeperHalted"}', value: 1}
           - {labels: '{alertname="KaikuEventsLost"}', value: 1}
+
+  - name: a certificate that is not renewed and a peer that misses a policy raise alerts
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kaiku", instance="a"}', values: 1x60}
+      - {series: 'kaiku_certificate_lifetime_seconds{instance="a", certificate="service"}', values: 3600x60}
+      - {series: 'kaiku_certificate_remaining_seconds{instance="a", certificate="service"}', values: 3600-60x60}
+      - {series: 'kaiku_certificate_lifetime_seconds{instance="b", certificate="service"}', values: 3600x60}
+      - {series: 'kaiku_certificate_remaining_seconds{instance="b", certificate="service"}', values: 3600-60x30 3600-60x30}
+      - {series: 'kaiku_policy_version{job="kaiku", instance="a"}', values: 5x40 7x20}
+      - {series: 'kaiku_policy_version{job="kaiku", instance="b"}', values: 5x41 7x19}
+      - {series: 'kaiku_policy_version{job="kaiku", instance="c"}', values: 5x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (last_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 55m
+        exp_samples:
+          - {labels: '{alertname="KaikuCertificateExpiring", instance="a"}', value: 1}
+          - {labels: '{alertname="KaikuPolicyOutdated", instance="c"}', value: 1}

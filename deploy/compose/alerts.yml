@@ -279,3 +279,18 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports that acknowledged events may be lost; save the keepers' data before you wipe any"
+
+      # The share suits certificates of an hour as well as of a year. Issuers renew at a third or a half.
+      - alert: KaikuCertificateExpiring
+        expr: kaiku_certificate_remaining_seconds < 0.15 * kaiku_certificate_lifetime_seconds
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+
+      - alert: KaikuPolicyOutdated
+        expr: kaiku_policy_version == 0 or kaiku_policy_version < on (job) group_left max by (job) (kaiku_policy_version)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no policy, or an older one than other peers"

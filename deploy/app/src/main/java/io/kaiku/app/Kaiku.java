@@ -44,6 +44,8 @@ import io.kaiku.app.peer.ProxyMode;
 import io.kaiku.app.perf.PerfCommand;
 import io.kaiku.app.perf.TrainCommand;
 import io.kaiku.app.telemetry.TelemetryCommands;
+import io.kaiku.app.trust.CaCommand;
+import io.kaiku.app.trust.PolicyCommand;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.ServiceLoader;
@@ -113,6 +115,8 @@ public final class Kaiku {
     BUILT_IN.put("dht", DhtCommand.class);
     BUILT_IN.put("records", RecordsCommand.class);
     BUILT_IN.put("key", KeyCommand.class);
+    BUILT_IN.put("ca", CaCommand.class);
+    BUILT_IN.put("policy", PolicyCommand.class);
     BUILT_IN.put("completion", CompletionCommand.class);
     BUILT_IN.put("demo-member", DemoPeerCommand.class);
     BUILT_IN.put("demo-consumer", DemoConsumerCommand.class);

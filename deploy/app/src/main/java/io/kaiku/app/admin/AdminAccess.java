@@ -136,7 +136,7 @@ record AdminAccess(Mode mode, TokenFile adminToken, TokenFile readToken, List<St
                 + " in --admin-token-file");
   }
 
-  private boolean isOpen(HttpRoute.Scope scope) {
+  boolean isOpen(HttpRoute.Scope scope) {
     return switch (scope) {
       case PUBLIC -> true;
       case METRICS -> mode != Mode.ALL;

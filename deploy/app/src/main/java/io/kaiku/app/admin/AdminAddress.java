@@ -33,7 +33,11 @@ record AdminAddress(String host, int port) {
   }
 
   /** Returns the URL of a path on this server. */
-  String url(String path) {
-    return "http://" + (host.contains(":") ? "[" + host + "]" : host) + ":" + port + path;
+  String url(boolean isSecure, String path) {
+    return (isSecure ? "https://" : "http://")
+        + (host.contains(":") ? "[" + host + "]" : host)
+        + ":"
+        + port
+        + path;
   }
 }

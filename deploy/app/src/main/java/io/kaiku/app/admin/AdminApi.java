@@ -10,6 +10,8 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.Version;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.app.peer.EventFormat;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Dht;
@@ -69,7 +71,7 @@ final class AdminApi {
     this.bus = EventBus.of(peer);
     this.stopped = peer.stopped().toCompletableFuture();
     this.readiness = new ReadinessCheck(peer, hasSeeds, System::nanoTime);
-    this.overlay = new OverlayCache(peer.overlay());
+    this.overlay = new OverlayCache(peer.overlay(), peer::service);
     this.stream = new SseEndpoint("overlay", overlay::get);
     this.subscriptions = new SubscribeEndpoint(bus);
     this.metrics = metrics;
@@ -95,7 +97,7 @@ final class AdminApi {
         new HttpRoute("GET", "/api/openapi.json", Scope.PUBLIC, AdminApi::openApi),
         new HttpRoute("GET", "/api/peer", call -> call.json(200, self())),
         new HttpRoute(
-            "GET", "/api/peers", call -> call.respondWith(peer.peers().thenApply(AdminApi::peers))),
+            "GET", "/api/peers", call -> call.respondWith(peer.peers().thenApply(this::peers))),
         new HttpRoute("GET", "/api/peers/{peer}/why", this::decisions),
         new HttpRoute("GET", "/api/reach", call -> call.json(200, ReachabilityReport.of(peer))),
         new HttpRoute("GET", "/api/overlay", this::overlay),
@@ -103,11 +105,14 @@ final class AdminApi {
         new HttpRoute("GET", "/api/topics", call -> call.json(200, topics())),
         new HttpRoute("POST", "/api/topics/{topic}/events", new PublishEndpoint(peer)::serve)
             .withParameters("key", "subject", "header", "traced")
+            .forServicesThatMay(Right.PUBLISH)
             .withBody(Body.PAYLOAD),
         new HttpRoute("GET", "/api/topics/{topic}/events", Scope.ADMIN, subscriptions::serve)
-            .withParameters("subject"),
+            .withParameters("subject")
+            .forServicesThatMay(Right.SUBSCRIBE),
         new HttpRoute("POST", "/api/requests/{subject}", new RequestEndpoint(bus)::serve)
             .withParameters("header", "timeoutMs", "idempotent")
+            .forServicesThatMay(Right.CALL)
             .withBody(Body.PAYLOAD),
         new HttpRoute("GET", "/api/dht", this::dht),
         new HttpRoute(
@@ -212,13 +217,14 @@ final class AdminApi {
   private JsonFields self() {
     return JsonFields.document()
         .put("id", peer.id().toString())
+        .put("service", EventFormat.emptyToNull(peer.service(peer.id())))
         .put("dataCentre", peer.dataCentre(peer.id()))
         .put("version", "kaiku/" + Version.kaikuVersion())
         .put("startedMs", ManagementFactory.getRuntimeMXBean().getStartTime())
         .put("addresses", strings(peer.addresses()));
   }
 
-  private static JsonFields peers(List<RemotePeer> peers) {
+  private JsonFields peers(List<RemotePeer> peers) {
     return JsonFields.document()
         .put(
             "peers",
@@ -227,6 +233,7 @@ final class AdminApi {
                     remote ->
                         JsonFields.document()
                             .put("id", remote.id().toString())
+                            .put("service", EventFormat.emptyToNull(peer.service(remote.id())))
                             .put("dataCentre", remote.labels().dataCentre())
                             .put("version", remote.labels().agentVersion())
                             .put("addresses", strings(remote.addresses()))

@@ -25,7 +25,10 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.BiPredicate;
 import java.util.regex.Pattern;
+import javax.net.ssl.HttpsURLConnection;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
@@ -59,13 +62,16 @@ final class AdminClient {
               + " proxy in front of it.")
   private String address = "";
 
+  @Mixin private AdminCaOptions authorities = new AdminCaOptions();
+
   private TokenFile readToken = new TokenFile(null);
 
   private boolean proxied = ProxyMode.isInEnvironment();
 
   /** Creates a client for a command that has its own options, including {@code --proxy}. */
-  static AdminClient at(String address, boolean proxied) {
+  static AdminClient at(String address, boolean proxied, AdminCaOptions authorities) {
     AdminClient node = new AdminClient();
+    node.authorities = authorities;
     node.proxied = proxied;
     node.address = address;
     return node;
@@ -91,7 +97,7 @@ final class AdminClient {
 
   private String uncheckedUrl(String path) {
     if (!address.contains("://")) {
-      return AdminAddress.parse(address).forClient().url(path);
+      return AdminAddress.parse(address).forClient().url(authorities.isSet(), path);
     }
     if (!address.matches("https?://[\\w.:\\[\\]-]+(/[\\w./~-]*)?")) {
       throw new CommandException(
@@ -129,11 +135,12 @@ final class AdminClient {
     if (token.isConfigured()) {
       request.header("Authorization", token.authorization());
     }
-    try (var client =
+    var builder =
         HttpClient.newBuilder()
             .version(HttpClient.Version.HTTP_1_1)
-            .connectTimeout(Duration.ofMillis(CONNECT_TIMEOUT_MS))
-            .build()) {
+            .connectTimeout(Duration.ofMillis(CONNECT_TIMEOUT_MS));
+    authorities.context().ifPresent(builder::sslContext);
+    try (var client = builder.build()) {
       var response = client.send(request.build(), HttpResponse.BodyHandlers.ofString());
       JsonNode result = json(response.body());
       String error = result.path("error").asText("the node gave no reason");
@@ -207,9 +214,18 @@ final class AdminClient {
     }
   }
 
+  /** Returns an unopened connection that trusts the CAs of the options. */
+  HttpURLConnection connectionTo(String url) throws IOException {
+    var connection = (HttpURLConnection) URI.create(url).toURL().openConnection();
+    if (connection instanceof HttpsURLConnection secure) {
+      authorities.context().ifPresent(tls -> secure.setSSLSocketFactory(tls.getSocketFactory()));
+    }
+    return connection;
+  }
+
   private InputStream open(String path, @Nullable TokenFile token, byte @Nullable [] body)
       throws IOException {
-    var connection = (HttpURLConnection) URI.create(url(path)).toURL().openConnection();
+    var connection = connectionTo(url(path));
     connection.setConnectTimeout(CONNECT_TIMEOUT_MS);
     connection.setReadTimeout(READ_TIMEOUT_MS);
     if (token != null) {
@@ -262,7 +278,10 @@ final class AdminClient {
             + url("/")
             + " ("
             + Objects.requireNonNullElse(cause.getMessage(), "the connection failed")
-            + "); check that it is running with this --admin address",
+            + (cause instanceof SSLException
+                ? "); check that it serves TLS for this host name, and that --admin-ca-file has its"
+                    + " CA"
+                : "); check that it is running with this --admin address"),
         cause);
   }
 }

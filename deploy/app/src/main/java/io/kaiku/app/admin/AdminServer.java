@@ -4,10 +4,8 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import java.util.List;
 import java.util.Locale;
-import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
-import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.http.UriCompliance;
+import org.eclipse.jetty.server.DetectorConnectionFactory;
 import org.eclipse.jetty.server.Handler;
 import org.eclipse.jetty.server.HttpConfiguration;
 import org.eclipse.jetty.server.HttpConnectionFactory;
@@ -16,11 +14,13 @@ import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.server.ServerConnector;
+import org.eclipse.jetty.server.SslConnectionFactory;
 import org.eclipse.jetty.server.handler.ErrorHandler;
 import org.eclipse.jetty.server.handler.ResourceHandler;
 import org.eclipse.jetty.util.Callback;
 import org.eclipse.jetty.util.resource.ResourceFactory;
 import org.eclipse.jetty.util.thread.QueuedThreadPool;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A Jetty server for the admin routes and the static files of the web console. It enforces an
@@ -49,9 +49,26 @@ final class AdminServer implements AutoCloseable {
 
   /** Serves the routes and the web console. */
   static AdminServer start(AdminAddress address, AdminAccess policy, List<HttpRoute> routes) {
+    return start(address, policy, ServiceTokens.NONE, null, routes);
+  }
+
+  /**
+   * Does the same, also for the tokens of services.
+   *
+   * @param tls null for plain HTTP. With TLS, the same port still answers probes in plain HTTP
+   */
+  static AdminServer start(
+      AdminAddress address,
+      AdminAccess policy,
+      ServiceTokens services,
+      @Nullable AdminTls tls,
+      List<HttpRoute> routes) {
     return start(
         address,
-        new Handler.Sequence(new Dispatcher(address.host(), policy, routes), consoleFiles()),
+        tls,
+        new Handler.Sequence(
+            new AdminDispatcher(address.host(), policy, services, tls != null, routes),
+            consoleFiles()),
         "/api/openapi.json lists the routes",
         "choose another port with --admin, 0 for a free one, or another host");
   }
@@ -60,14 +77,23 @@ final class AdminServer implements AutoCloseable {
   static AdminServer startMetrics(AdminAddress address, HttpRoute metrics) {
     return start(
         address,
-        new Dispatcher(
-            address.host(), AdminAccess.openReads(new TokenFile(null), "*"), List.of(metrics)),
+        null,
+        new AdminDispatcher(
+            address.host(),
+            AdminAccess.openReads(new TokenFile(null), "*"),
+            ServiceTokens.NONE,
+            false,
+            List.of(metrics)),
         "this port serves only " + metrics.path(),
         "choose another --metrics-port, 0 for a free one, or another --metrics-host");
   }
 
   private static AdminServer start(
-      AdminAddress address, Handler handler, String notFoundHint, String bindRemedy) {
+      AdminAddress address,
+      @Nullable AdminTls tls,
+      Handler handler,
+      String notFoundHint,
+      String bindRemedy) {
     // Without this property Jetty starts JMX, and with it the flight recorder, to detect the
     // value.
     System.setProperty("org.eclipse.jetty.util.referencesPerCacheLine", "16");
@@ -75,7 +101,12 @@ final class AdminServer implements AutoCloseable {
     threads.setName("kaiku-admin");
     threads.setDaemon(true);
     var server = new Server(threads);
-    var connector = new ServerConnector(server, 1, 1, new HttpConnectionFactory(http()));
+    var http = new HttpConnectionFactory(http());
+    var connector =
+        tls == null
+            ? new ServerConnector(server, 1, 1, http)
+            : new ServerConnector(
+                server, 1, 1, new DetectorConnectionFactory(withoutSniCheck(tls, http)), http);
     connector.setHost(address.host());
     connector.setPort(address.port());
     connector.setIdleTimeout(IDLE_MS);
@@ -104,6 +135,13 @@ final class AdminServer implements AutoCloseable {
           e);
     }
     return new AdminServer(server, connector);
+  }
+
+  /** The Host header is checked by {@link AdminAccess}, and need not be in the certificate. */
+  private static SslConnectionFactory withoutSniCheck(AdminTls tls, HttpConnectionFactory http) {
+    var factory = new SslConnectionFactory(tls, http.getProtocol());
+    factory.setEnsureSecureRequestCustomizer(false);
+    return factory;
   }
 
   private static HttpConfiguration http() {
@@ -140,7 +178,8 @@ final class AdminServer implements AutoCloseable {
 
   /** Returns the server's URL, with the port that was actually bound. */
   String url() {
-    return new AdminAddress(connector.getHost(), connector.getLocalPort()).url("/");
+    return new AdminAddress(connector.getHost(), connector.getLocalPort())
+        .url(connector.getConnectionFactory(DetectorConnectionFactory.class) != null, "/");
   }
 
   @Override
@@ -153,103 +192,6 @@ final class AdminServer implements AutoCloseable {
       server.stop();
     } catch (Exception e) {
       throw new IllegalStateException("the admin server failed to stop", e);
-    }
-  }
-
-  /**
-   * Adds security headers, checks the Host header and the token, and dispatches to the matching
-   * route.
-   */
-  private static final class Dispatcher extends Handler.Abstract.NonBlocking {
-    private final String boundHost;
-    private final AdminAccess policy;
-    private final List<HttpRoute> routes;
-    private final RequestReader reader;
-
-    Dispatcher(String boundHost, AdminAccess policy, List<HttpRoute> routes) {
-      this.boundHost = boundHost;
-      this.policy = policy;
-      this.routes = routes;
-      this.reader = new RequestReader(routes);
-    }
-
-    @Override
-    public boolean handle(Request request, Response response, Callback callback) {
-      response
-          .getHeaders()
-          .put(
-              "Content-Security-Policy",
-              "default-src 'self'; base-uri 'none'; frame-ancestors 'none'")
-          .put("Cross-Origin-Resource-Policy", "same-origin")
-          .put("Referrer-Policy", "no-referrer")
-          .put("X-Content-Type-Options", "nosniff");
-      var host = Request.getServerName(request);
-      if (!policy.acceptsHost(host, boundHost)) {
-        new HttpCall(request, response, callback, List.of())
-            .reject(
-                421,
-                "the host name "
-                    + host
-                    + " is not allowed; use the address, or start the node with --admin-allow-host "
-                    + host);
-        return true;
-      }
-      return serve(request, response, callback);
-    }
-
-    private boolean serve(Request request, Response response, Callback callback) {
-      var method = request.getMethod().equals("HEAD") ? "GET" : request.getMethod();
-      var allowed = new TreeSet<String>();
-      for (var route : routes) {
-        var variables = route.match(request.getHttpURI().getPath());
-        if (variables.isPresent()) {
-          var call = new HttpCall(request, response, callback, variables.get());
-          response.getHeaders().put(HttpHeader.CACHE_CONTROL, "no-store");
-          if (!route.method().equals(method)) {
-            allowed.add(route.method());
-          } else if (authorize(route, call)) {
-            invoke(route, call);
-            return true;
-          } else {
-            return true;
-          }
-        }
-      }
-      if (allowed.isEmpty()) {
-        return false;
-      }
-      response.getHeaders().put(HttpHeader.ALLOW, String.join(", ", allowed));
-      new HttpCall(request, response, callback, List.of())
-          .reject(405, "method not allowed; use " + String.join(" or ", allowed) + "");
-      return true;
-    }
-
-    private void invoke(HttpRoute route, HttpCall call) {
-      var unused =
-          CompletableFuture.completedStage(call)
-              .thenCompose(unread -> reader.read(route, unread))
-              .thenAccept(route.endpoint())
-              .whenComplete(
-                  (started, failure) -> {
-                    if (failure != null) {
-                      call.fail(failure);
-                    }
-                  });
-    }
-
-    /** Returns whether the request may use the route, and sends the rejection if it may not. */
-    private boolean authorize(HttpRoute route, HttpCall call) {
-      var rejection =
-          policy.authorize(
-              route.scope(), call.request().getHeaders().get(HttpHeader.AUTHORIZATION));
-      rejection.ifPresent(
-          rejected -> {
-            if (rejected.status() == 401) {
-              call.response().getHeaders().put(HttpHeader.WWW_AUTHENTICATE, "Bearer");
-            }
-            call.reject(rejected.status(), rejected.message());
-          });
-      return rejection.isEmpty();
     }
   }
 }

@@ -1,6 +1,8 @@
 package io.kaiku.app.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Logging;
 import io.kaiku.app.cli.Output;
@@ -59,6 +61,28 @@ public final class AdminService implements AutoCloseable {
   private @Nullable Path readTokenFile;
 
   @Option(
+      names = "--admin-service-token",
+      paramLabel = "SERVICE=FILE",
+      description =
+          "File with a bearer token that has only the rights of this service. The policy must let"
+              + " this node act for it. It can be repeated.")
+  private List<String> serviceTokenFiles = new ArrayList<>();
+
+  @Option(
+      names = "--admin-certificate",
+      paramLabel = "FILE",
+      description =
+          "Serve TLS with this PEM certificate, which is reloaded when it is renewed. Only health"
+              + " probes then work without TLS.")
+  private @Nullable Path certificate;
+
+  @Option(
+      names = "--admin-certificate-key",
+      paramLabel = "FILE",
+      description = "Its PEM private key (default: read from the certificate file).")
+  private @Nullable Path certificateKey;
+
+  @Option(
       names = "--admin-allow-host",
       paramLabel = "NAME",
       arity = "1..*",
@@ -69,6 +93,8 @@ public final class AdminService implements AutoCloseable {
 
   @Mixin private final MetricsOptions metricsOptions = new MetricsOptions();
 
+  private List<ServiceTokens.Token> serviceTokens = List.of();
+  private @Nullable AdminTls tls;
   private @Nullable Telemetry telemetry;
   private @Nullable TelemetryAggregator aggregator;
   private @Nullable AdminServer server;
@@ -82,6 +108,14 @@ public final class AdminService implements AutoCloseable {
     if (address != null) {
       String host = AdminAddress.parse(address).host();
       policy().validate();
+      serviceTokens =
+          ServiceTokens.parse(serviceTokenFiles, policy().adminToken(), policy().readToken());
+      if (certificate != null) {
+        tls = new AdminTls(certificate, certificateKey == null ? certificate : certificateKey);
+      } else if (certificateKey != null) {
+        throw new CommandException(
+            ExitCode.USAGE, "--admin-certificate-key needs --admin-certificate");
+      }
       policy().exposure(host).ifPresent(LoggerFactory.getLogger(AdminService.class)::warn);
       Logging.keepRecentLines();
     }
@@ -131,7 +165,7 @@ public final class AdminService implements AutoCloseable {
     }
     if (address != null && telemetry != null) {
       var api = new AdminApi(live, hasSeeds, telemetry::scrape, reload, settings);
-      serve(address, api.withResultsOf(aggregator).routes());
+      serve(address, live, api.withResultsOf(aggregator).routes());
     }
   }
 
@@ -146,13 +180,20 @@ public final class AdminService implements AutoCloseable {
     if (address != null && telemetry != null) {
       serve(
           address,
+          live,
           new AdminApi(live, () -> false, telemetry::scrape, TreeMap::new, List::of)
               .demoRoutes(injector));
     }
   }
 
-  private void serve(String listenAddress, List<HttpRoute> routes) {
-    server = AdminServer.start(AdminAddress.parse(listenAddress), policy(), routes);
+  private void serve(String listenAddress, CommandPeer live, List<HttpRoute> routes) {
+    server =
+        AdminServer.start(
+            AdminAddress.parse(listenAddress),
+            policy(),
+            ServiceTokens.of(serviceTokens, live.peer()),
+            tls,
+            routes);
   }
 
   /** Returns whether {@code --admin} is set. */

@@ -5,6 +5,8 @@ import io.kaiku.app.admin.HttpRoute.Scope;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.LogFormat;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.DeadLetter;
@@ -57,9 +59,14 @@ final class DurableApi {
   }
 
   private HttpRoute managementRoute(ManagementRequest request) {
-    return route(
-            request.method, request.path, request.scope(), call -> management.serve(request, call))
-        .withParameters(request.parameters().toArray(String[]::new));
+    HttpRoute route =
+        route(
+                request.method,
+                request.path,
+                request.scope(),
+                call -> management.serve(request, call))
+            .withParameters(request.parameters().toArray(String[]::new));
+    return route.variables().isEmpty() ? route : route.forServicesThatMay(Right.MANAGE);
   }
 
   private List<HttpRoute> eventRoutes() {
@@ -69,24 +76,39 @@ final class DurableApi {
         route("GET", TOPIC, Scope.READ, status::serveOne),
         topicRoute("POST", TOPIC + "/events", this::publish)
             .withParameters("key", "subject", "header", "eventId")
+            .forServicesThatMay(Right.PUBLISH)
             .withBody(Body.PAYLOAD),
         topicRoute("GET", TOPIC + "/events", replays::serveEvents)
-            .withParameters("from", "subject", "limit", "follow"),
+            .withParameters("from", "subject", "limit", "follow")
+            .forServicesThatMay(Right.SUBSCRIBE),
         topicRoute("GET", TOPIC + "/dead-letters", replays::serveDeadLetters)
-            .withParameters("from", "subscription", "limit", "follow"),
+            .withParameters("from", "subscription", "limit", "follow")
+            .forServicesThatMay(Right.SUBSCRIBE),
         topicRoute("POST", TOPIC + "/dead-letters/{letter}/publish", this::publishAgain),
         topicRoute("POST", TOPIC + "/give-up", DurableApi::giveUp),
         topicRoute("GET", TOPIC + "/events/page", pages::serveEvents)
-            .withParameters("from", "until", "key", "event", "limit", "cursor"),
+            .withParameters("from", "until", "key", "event", "limit", "cursor")
+            .forServicesThatMay(Right.SUBSCRIBE),
         topicRoute("GET", TOPIC + "/dead-letters/page", pages::serveDeadLetters)
-            .withParameters("from", "until", "key", "subscription", "limit", "cursor"),
-        logRoute("GET", TOPIC + "/blocked", recovery::listBlocked).withParameters("subscription"),
-        logRoute("POST", SUBSCRIPTION + "/skip", recovery::skip).withParameters("event"),
+            .withParameters("from", "until", "key", "subscription", "limit", "cursor")
+            .forServicesThatMay(Right.SUBSCRIBE),
+        logRoute("GET", TOPIC + "/blocked", recovery::listBlocked)
+            .withParameters("subscription")
+            .forServices(
+                call ->
+                    List.of(new Permission(Right.SUBSCRIBE, LogFormat.topicOf(call.variable())))),
+        logRoute("POST", SUBSCRIPTION + "/skip", recovery::skip)
+            .withParameters("event")
+            .forServices(DurableApi::consume),
         topicRoute("POST", SUBSCRIPTION + "/retry", recovery::retry)
             .withParameters("letter", "from"),
-        topicRoute("PUT", SUBSCRIPTION, DurableApi::create).withParameters("from", "subject"),
-        topicRoute("POST", SUBSCRIPTION + "/reset", DurableApi::reset).withParameters("from"),
-        topicRoute("DELETE", SUBSCRIPTION, DurableApi::delete),
+        topicRoute("PUT", SUBSCRIPTION, DurableApi::create)
+            .withParameters("from", "subject")
+            .forServices(DurableApi::consume),
+        topicRoute("POST", SUBSCRIPTION + "/reset", DurableApi::reset)
+            .withParameters("from")
+            .forServices(DurableApi::consume),
+        topicRoute("DELETE", SUBSCRIPTION, DurableApi::delete).forServices(DurableApi::consume),
         topicRoute("GET", SUBSCRIPTION + "/events", consumers::serve)
             .withParameters(
                 "from",
@@ -95,19 +117,24 @@ final class DurableApi {
                 "attempts",
                 "backoffMs",
                 "timeoutMs",
-                "failOnDisconnect"),
-        route("POST", "/api/deliveries/ack", Scope.ADMIN, consumers::acknowledge)
-            .withParameters("delivery"),
-        route("POST", "/api/deliveries/nack", Scope.ADMIN, consumers::reject)
-            .withParameters("delivery", "reason", "delayMs"),
-        route("POST", "/api/deliveries/give-up", Scope.ADMIN, consumers::giveUp)
-            .withParameters("delivery", "reason"),
-        route("POST", "/api/deliveries/extend", Scope.ADMIN, consumers::extend)
-            .withParameters("delivery", "timeoutMs"),
-        route("POST", "/api/deliveries/{delivery}/ack", Scope.ADMIN, consumers::acknowledgeOne)
-            .withBody(Body.IGNORED),
-        route("POST", "/api/deliveries/{delivery}/nack", Scope.ADMIN, consumers::rejectOne)
-            .withBody(Body.PAYLOAD));
+                "failOnDisconnect")
+            .forServices(DurableApi::consume),
+        deliveryRoute("/ack", consumers::acknowledge).withParameters("delivery"),
+        deliveryRoute("/nack", consumers::reject).withParameters("delivery", "reason", "delayMs"),
+        deliveryRoute("/give-up", consumers::giveUp).withParameters("delivery", "reason"),
+        deliveryRoute("/extend", consumers::extend).withParameters("delivery", "timeoutMs"),
+        deliveryRoute("/{delivery}/ack", consumers::acknowledgeOne).withBody(Body.IGNORED),
+        deliveryRoute("/{delivery}/nack", consumers::rejectOne).withBody(Body.PAYLOAD));
+  }
+
+  private static List<Permission> consume(HttpCall call) {
+    return List.of(Permission.consume(LogFormat.topicOf(call.variable()), call.variable(1)));
+  }
+
+  /** A service needs no further right, because only its consumer knows a delivery's random ID. */
+  private static HttpRoute deliveryRoute(String path, Consumer<HttpCall> endpoint) {
+    return route("POST", "/api/deliveries" + path, Scope.ADMIN, endpoint)
+        .forServices(call -> List.of());
   }
 
   private HttpRoute topicRoute(

@@ -7,7 +7,6 @@ import io.kaiku.app.cli.OutputOptions;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
-import java.net.URI;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -31,7 +30,7 @@ public final class HealthCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    var reasons = reasons(node.url("/readyz"));
+    var reasons = reasons(node);
     boolean ready = reasons.isEmpty();
     outputOptions
         .output()
@@ -42,9 +41,10 @@ public final class HealthCommand implements Callable<Integer> {
   }
 
   /** Returns the reasons why the node is not ready, or an empty list if it is ready. */
-  static List<String> reasons(String url) {
+  static List<String> reasons(AdminClient node) {
+    String url = node.url("/readyz");
     try {
-      var connection = (HttpURLConnection) URI.create(url).toURL().openConnection();
+      var connection = node.connectionTo(url);
       connection.setConnectTimeout(TIMEOUT_MS);
       connection.setReadTimeout(TIMEOUT_MS);
       boolean ready = connection.getResponseCode() == HttpURLConnection.HTTP_OK;

@@ -3,10 +3,12 @@ package io.kaiku.app.admin;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.JsonFields;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -23,21 +25,39 @@ import org.slf4j.LoggerFactory;
  * the client.
  *
  * @param variables the values of the route's path parameters
+ * @param service the service for which the request's token stands, or empty
  */
 record HttpCall(
     Request request,
     Response response,
     Callback callback,
     List<String> variables,
-    HttpParameters parameters) {
+    HttpParameters parameters,
+    String service) {
   private static final int MAX_BODY_BYTES = 1 << 20;
 
   HttpCall(Request request, Response response, Callback callback, List<String> variables) {
-    this(request, response, callback, variables, HttpParameters.NONE);
+    this(request, response, callback, variables, HttpParameters.NONE, "");
   }
 
   HttpCall with(HttpParameters given) {
-    return new HttpCall(request, response, callback, variables, given);
+    return new HttpCall(request, response, callback, variables, given, service);
+  }
+
+  HttpCall actingFor(String name) {
+    return new HttpCall(request, response, callback, variables, parameters, name);
+  }
+
+  /**
+   * Returns the headers of the event or the request to send, each as {@code NAME=VALUE}. The
+   * token's service comes last, so that it replaces one that the client has named.
+   */
+  List<String> eventHeaders() {
+    List<String> headers = new ArrayList<>(parameters.headers());
+    if (!service.isEmpty()) {
+      headers.add(Authorizer.ACTING_FOR_HEADER + "=" + service);
+    }
+    return headers;
   }
 
   /** Returns the first path parameter. */

@@ -2,18 +2,23 @@ package io.kaiku.app.admin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import java.net.URLDecoder;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Maps an HTTP method and a path to an endpoint.
  *
  * @param path the path; a segment may be a parameter in braces, such as {@code {topic}}
  * @param parameters the names that the endpoint reads; {@link RequestReader} handles all others
+ * @param permissions what a service needs for a call, or null if no service's token may make it
  */
 record HttpRoute(
     String method,
@@ -21,6 +26,7 @@ record HttpRoute(
     Scope scope,
     List<String> parameters,
     Body body,
+    @Nullable Function<HttpCall, List<Permission>> permissions,
     Consumer<HttpCall> endpoint) {
 
   /** What the body of a request means. */
@@ -52,15 +58,24 @@ record HttpRoute(
 
   /** Creates a route that takes neither parameters nor a payload. */
   HttpRoute(String method, String path, Scope scope, Consumer<HttpCall> endpoint) {
-    this(method, path, scope, List.of(), Body.PARAMETERS, endpoint);
+    this(method, path, scope, List.of(), Body.PARAMETERS, null, endpoint);
   }
 
   HttpRoute withParameters(String... names) {
-    return new HttpRoute(method, path, scope, List.of(names), body, endpoint);
+    return new HttpRoute(method, path, scope, List.of(names), body, permissions, endpoint);
   }
 
   HttpRoute withBody(Body meaning) {
-    return new HttpRoute(method, path, scope, parameters, meaning, endpoint);
+    return new HttpRoute(method, path, scope, parameters, meaning, permissions, endpoint);
+  }
+
+  /** Opens the route to the services that have a right for its first path parameter. */
+  HttpRoute forServicesThatMay(Right right) {
+    return forServices(call -> List.of(new Permission(right, call.variable())));
+  }
+
+  HttpRoute forServices(Function<HttpCall, List<Permission>> needed) {
+    return new HttpRoute(method, path, scope, parameters, body, needed, endpoint);
   }
 
   boolean isGet() {

@@ -48,6 +48,7 @@ public final class ManagementClient implements AutoCloseable {
   @Spec(Spec.Target.MIXEE)
   private CommandSpec command = CommandSpec.create();
 
+  @Mixin private final AdminCaOptions authorities = new AdminCaOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
 
   private @Nullable CommandPeer live;
@@ -78,7 +79,8 @@ public final class ManagementClient implements AutoCloseable {
     }
     // A node's container has both in its environment.
     if (admin != null && (OptionDefaults.isTyped(command, "--admin") || !hasTypedPeer())) {
-      return sendTo(AdminClient.at(admin, options.hasProxy()), request, topic, parameters);
+      return sendTo(
+          AdminClient.at(admin, options.hasProxy(), authorities), request, topic, parameters);
     }
     try {
       return JSON.readTree(new Management(bus()).apply(request, topic, parse(parameters)).json());

@@ -2,6 +2,9 @@ package io.kaiku.app.admin;
 
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.app.peer.EventFormat;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.overlay.Overlay;
 import io.kaiku.streams.overlay.OverlayDetails;
@@ -9,6 +12,7 @@ import io.kaiku.streams.overlay.OverlayMonitor;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +28,7 @@ final class OverlayCache {
   private static final JsonMapper JSON = new JsonMapper();
 
   private final OverlayMonitor monitor;
+  private final Function<PeerId, String> services;
   private @Nullable Registration subscription;
   private long lastRequestNanos;
   private boolean demo;
@@ -31,7 +36,8 @@ final class OverlayCache {
   private boolean warmedUp;
   private CompletableFuture<Void> whenComplete = new CompletableFuture<>();
 
-  OverlayCache(OverlayMonitor monitor) {
+  OverlayCache(OverlayMonitor monitor, Function<PeerId, String> services) {
+    this.services = services;
     this.monitor = monitor;
   }
 
@@ -88,10 +94,11 @@ final class OverlayCache {
   }
 
   /** Adds the details to the JSON of an overlay, whose arrays have the order of its lists. */
-  private static void addDetails(ObjectNode document, Overlay overlay, OverlayDetails details) {
+  private void addDetails(ObjectNode document, Overlay overlay, OverlayDetails details) {
     for (int i = 0; i < overlay.peers().size(); i++) {
       var member = overlay.peers().get(i);
       var peer = element(document, "peers", i);
+      peer.put("service", serviceOf(member.id()));
       peer.put("reportedMs", details.reportTimes().get(member.id()));
       for (int j = 0; j < member.topics().size(); j++) {
         addRepairs(element(peer, "topics", j), details.repairs(member, member.topics().get(j)));
@@ -103,6 +110,15 @@ final class OverlayCache {
     for (int i = 0; i < overlay.events().size(); i++) {
       element(document, "events", i)
           .putPOJO("metadata", details.metadata(overlay.events().get(i)).orElse(null));
+    }
+  }
+
+  /** The name comes from this node's own verification, and not from the member's report. */
+  private @Nullable String serviceOf(String id) {
+    try {
+      return EventFormat.emptyToNull(services.apply(PeerId.parse(id)));
+    } catch (MalformedException e) {
+      return null;
     }
   }
 

@@ -51,7 +51,7 @@ final class PublishEndpoint {
    */
   static <T> CompletionStage<T> publish(
       HttpCall call, BiFunction<Bytes, Meta, CompletionStage<T>> publisher) {
-    var headers = call.parameters().headers();
+    var headers = call.eventHeaders();
     var context = traceContext(call, headers);
     var all = new ArrayList<>(headers);
     all.addAll(context);

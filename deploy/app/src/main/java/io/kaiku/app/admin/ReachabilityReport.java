@@ -27,8 +27,12 @@ public final class ReachabilityReport {
 
   /** Fetches the decisions that a running node has made on how to reach a peer. */
   public static List<JsonNode> decisions(
-      String admin, boolean proxied, @Nullable Path tokenFile, PeerId peer) {
-    AdminClient node = AdminClient.at(admin, proxied);
+      String admin,
+      boolean proxied,
+      AdminCaOptions authorities,
+      @Nullable Path tokenFile,
+      PeerId peer) {
+    AdminClient node = AdminClient.at(admin, proxied, authorities);
     node.setReadToken(new TokenFile(tokenFile));
     return node.json(node.get("/api/peers/" + peer + "/why"))
         .path("decisions")

@@ -43,7 +43,7 @@ final class RequestEndpoint {
   }
 
   private CompletionStage<Bytes> send(HttpCall call, Bytes body) {
-    var headers = new ArrayList<>(call.parameters().headers());
+    var headers = new ArrayList<>(call.eventHeaders());
     headers.addAll(PublishEndpoint.traceContext(call, headers));
     CallOptions options =
         EventFormat.callOptions(headers).withIdempotent(call.parameters().flag("idempotent"));

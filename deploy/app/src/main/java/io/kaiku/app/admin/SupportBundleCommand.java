@@ -144,7 +144,7 @@ public final class SupportBundleCommand implements Callable<Integer> {
   }
 
   private String ready() {
-    var reasons = HealthCommand.reasons(node.url("/readyz"));
+    var reasons = HealthCommand.reasons(node);
     return reasons.isEmpty() ? "ready" : "not ready: " + String.join("; ", reasons);
   }
 

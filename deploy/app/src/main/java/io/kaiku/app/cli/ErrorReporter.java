@@ -211,6 +211,8 @@ public final class ErrorReporter {
         case "kaiku.node.members-file" -> "--members";
         case "kaiku.netty.websocket.certificate-file" -> "--certificate";
         case "kaiku.netty.websocket.key-file" -> "--certificate-key";
+        case "kaiku.trust.directory" -> "--service-certificates";
+        case "kaiku.trust.policy-file" -> "--policy-file";
         case "kaiku.dht.mode" -> "--dht";
         case "kaiku.node.network" -> "--network";
         case "key" -> "KEY";

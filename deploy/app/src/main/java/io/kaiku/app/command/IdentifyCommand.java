@@ -7,8 +7,11 @@ import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.node.trust.core.Credential;
 import io.kaiku.streams.Identification;
+import io.kaiku.streams.internal.access.PeerAccess;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -39,7 +42,13 @@ public final class IdentifyCommand implements Callable<Integer> {
       var remote = live.connect(target);
       var identification =
           CommandFutures.await(live.peer().identify(remote), "identify", TIMEOUT_S);
-      output.event(fields(identification), () -> text(identification));
+      Optional<Credential> credential =
+          PeerAccess.trustOf(live.peer()).flatMap(module -> module.trust().credentialOf(remote));
+      output.event(
+          fields(identification)
+              .put("service", credential.map(Credential::service).orElse(null))
+              .put("certificate", credential.map(IdentifyCommand::serialOf).orElse(null)),
+          () -> text(identification, credential));
       return ExitCode.OK;
     }
   }
@@ -57,9 +66,18 @@ public final class IdentifyCommand implements Callable<Integer> {
         .put("signedRecord", identification.observed().signedRecord());
   }
 
-  private static String text(Identification identification) {
+  private static String serialOf(Credential credential) {
+    return credential.serial().toString(16).toUpperCase(Locale.ROOT);
+  }
+
+  private static String text(Identification identification, Optional<Credential> credential) {
     var lines = new StringBuilder();
     line(lines, "peer", identification.peer().toString());
+    credential.ifPresent(
+        shown -> {
+          line(lines, "service", shown.service());
+          line(lines, "certificate", serialOf(shown));
+        });
     line(lines, "agent", identification.agentVersion());
     line(lines, "version", identification.protocolVersion());
     line(lines, "record", identification.observed().signedRecord() ? "signed" : "none");

@@ -1,6 +1,7 @@
 package io.kaiku.app.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.app.admin.AdminCaOptions;
 import io.kaiku.app.admin.ReachabilityReport;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
@@ -73,6 +74,7 @@ public final class PeersCommand implements Callable<Integer> {
       description = "With --admin: file with a token of that node, if it requires one for reading.")
   private @Nullable Path tokenFile;
 
+  @Mixin private final AdminCaOptions authorities = new AdminCaOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
@@ -80,7 +82,8 @@ public final class PeersCommand implements Callable<Integer> {
   public Integer call() {
     PeerId target = explainPeer == null ? null : peerId(explainPeer);
     if (target != null && admin != null) {
-      return explain(ReachabilityReport.decisions(admin, options.hasProxy(), tokenFile, target));
+      return explain(
+          ReachabilityReport.decisions(admin, options.hasProxy(), authorities, tokenFile, target));
     }
     if (!options.hasSeeds()) {
       throw new CommandException(

@@ -93,6 +93,7 @@ public final class ReplyCommand implements Callable<Integer> {
         JsonFields.event("request")
             .put("subject", subject)
             .put("from", request.from())
+            .put("service", EventFormat.emptyToNull(request.service()))
             .put("dataCentre", request.dataCentre())
             .put("headers", request.headers());
     output.event(

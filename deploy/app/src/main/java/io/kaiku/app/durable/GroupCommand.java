@@ -3,6 +3,7 @@ package io.kaiku.app.durable;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.admin.ManagementRequest;
 import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.CommandGroup;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;

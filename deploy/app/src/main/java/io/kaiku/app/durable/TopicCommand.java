@@ -1,5 +1,6 @@
 package io.kaiku.app.durable;
 
+import io.kaiku.app.cli.CommandGroup;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;

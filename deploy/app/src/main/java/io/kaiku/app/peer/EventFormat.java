@@ -44,6 +44,7 @@ public final class EventFormat {
         JsonFields.event("message")
             .put("topic", message.topic())
             .put("from", emptyToNull(message.from()))
+            .put("service", emptyToNull(message.service()))
             .put("dataCentre", message.dataCentre());
     return withData(fields, message.value())
         .put("id", message.id().hex())
@@ -126,6 +127,7 @@ public final class EventFormat {
         lines,
         message.topic()
             + (message.from().isEmpty() ? "" : " from " + message.from())
+            + (message.service().isEmpty() ? "" : " (" + message.service() + ")")
             + (message.ordered()
                 ? ", epoch " + message.epoch() + ", sequence " + message.sequence()
                 : ", not ordered")

@@ -103,6 +103,15 @@ public final class PeerOptions {
               + " line.")
   private @Nullable Path members;
 
+  @Mixin private final TrustOptions trust = new TrustOptions();
+
+  @Option(
+      names = "--policy-file",
+      paramLabel = "FILE",
+      description =
+          "Apply this policy from `kaiku policy sign`, unless the network has a newer one.")
+  private @Nullable Path policyFile;
+
   @Option(
       names = "--certificate",
       paramLabel = "FILE",
@@ -240,7 +249,7 @@ public final class PeerOptions {
     var addresses = new ArrayList<String>();
     for (var host : List.of("/ip4/0.0.0.0", "/ip6/::")) {
       addresses.add(host + "/tcp/" + port);
-      if (networkKey == null || members != null) {
+      if (networkKey == null || members != null || trust.hasDirectory()) {
         addresses.add(host + "/udp/" + port + "/quic-v1");
       }
     }
@@ -284,6 +293,11 @@ public final class PeerOptions {
     }
     if (members != null) {
       builder.membersFile(members);
+    }
+    builder.config(trust.settings());
+    if (policyFile != null) {
+      builder.config(
+          ConfigValueFactory.fromAnyRef(policyFile.toString()).atPath("kaiku.trust.policy-file"));
     }
     if (certificate != null) {
       builder.certificate(certificate, certificateKey == null ? certificate : certificateKey);

@@ -6,6 +6,12 @@ const EVENTS = 100; // Kept here, so that the page of an event outlives its plac
 
 const names = new Intl.Collator('en', { numeric: true });
 
+/** A peer chooses its own name, so the verified service name comes first. */
+function labelOf({ id, name, service }) {
+  const own = name || shortId(id);
+  return service ? `${service} (${own === service ? shortId(id) : own})` : own;
+}
+
 export class Overlay {
   document = null;
   peers = new Map();
@@ -21,7 +27,7 @@ export class Overlay {
     this.document = document;
     const peers = document.peers.map((peer) => ({
       ...peer,
-      name: peer.name || shortId(peer.id),
+      name: labelOf(peer),
       dataCentre: peer.dataCentre || null,
       reportedMs: peer.reportedMs ?? document.atMs,
     }));

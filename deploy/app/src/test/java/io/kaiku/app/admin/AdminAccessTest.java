@@ -142,7 +142,7 @@ class AdminAccessTest {
   @Test
   void clientsSendTheirTokenWhenTheNodeDemandsOne() {
     try (var server = serve(new AdminAccess(Mode.API, admin, read, List.of()))) {
-      var node = AdminClient.at(server.url(), false);
+      var node = AdminClient.at(server.url(), false, new AdminCaOptions());
       assertThatThrownBy(() -> node.get("/api/peers")).hasMessageContaining("requires a token");
 
       node.setReadToken(new TokenFile(Path.of("no such file")));

@@ -18,7 +18,8 @@ class AdminClientTest {
     "https://onion.example/a.onion, false"
   })
   void accepted(String address, boolean proxied) {
-    assertThat(AdminClient.at(address, proxied).url("/readyz")).endsWith("/readyz");
+    assertThat(AdminClient.at(address, proxied, new AdminCaOptions()).url("/readyz"))
+        .endsWith("/readyz");
   }
 
   @ParameterizedTest
@@ -29,7 +30,7 @@ class AdminClientTest {
     "http://hidden.b32.I2P., false"
   })
   void refused(String address, boolean proxied) {
-    assertThatThrownBy(() -> AdminClient.at(address, proxied).url("/readyz"))
+    assertThatThrownBy(() -> AdminClient.at(address, proxied, new AdminCaOptions()).url("/readyz"))
         .hasMessageContaining("would be contacted directly");
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.app.trust.CaDirectory;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.records.Records;
 import io.kaiku.streams.CallException;
@@ -191,7 +192,18 @@ class AdminServerTest {
    * Kamon tick.
    */
   @Test
-  void theDocumentedMetricsMatchTheExportedOnes() throws Exception {
+  void theDocumentedMetricsMatchTheExportedOnes(@TempDir Path directory) throws Exception {
+    var ca = new CaDirectory(directory);
+    ca.create(Duration.ofDays(1));
+    ca.issue("billing", List.of(), Duration.ofDays(1));
+    try (Peer service =
+        peer("eu").serviceCertificates(directory.resolve("billing")).startBlocking()) {
+      assertThat(service.service(service.id())).isEqualTo("billing");
+      compareMetrics();
+    }
+  }
+
+  private static void compareMetrics() throws Exception {
     var documented =
         names(Files.readString(Path.of("../docs/reference/monitoring.md")), "`(kaiku_\\w+)`[,| ]");
     assertThat(documented).hasSizeGreaterThan(10);

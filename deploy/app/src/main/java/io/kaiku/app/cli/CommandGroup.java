@@ -1,11 +1,11 @@
-package io.kaiku.app.durable;
+package io.kaiku.app.cli;
 
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /** A command that only has subcommands. */
-abstract class CommandGroup implements Runnable {
+public abstract class CommandGroup implements Runnable {
   @Spec private CommandSpec spec = CommandSpec.create();
 
   @Override

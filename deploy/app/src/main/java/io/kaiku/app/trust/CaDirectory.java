@@ -1,0 +1,203 @@
+package io.kaiku.app.trust;
+
+import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
+import static java.nio.file.StandardOpenOption.SYNC;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ExitCode;
+import io.kaiku.kernel.access.ServiceNames;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.text.TextReader;
+import io.kaiku.node.trust.CertificateAuthority;
+import io.kaiku.node.trust.ServiceCertificate;
+import io.kaiku.node.trust.TrustFiles;
+import io.kaiku.node.trust.core.Authorities;
+import io.kaiku.node.trust.core.Certificates;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.PrivateKey;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * The files of {@code kaiku ca}: the key {@code ca.key}, the trusted certificates {@code ca.crt},
+ * and one directory for each service.
+ */
+public record CaDirectory(Path path) {
+  private static final TrustFiles.Layout FILES = TrustFiles.STANDARD;
+  private static final String KEY = "ca.key";
+
+  /** TLS clients, unlike peers, tolerate no clock that is behind the issuer's. */
+  private static final long BACKDATING_MS = 60_000;
+
+  /** Creates the CA, unless the directory has one. */
+  public X509Certificate create(Duration lifetime) {
+    if (Files.exists(path.resolve(KEY)) || Files.exists(path.resolve(FILES.authorities()))) {
+      throw new CommandException(
+          ExitCode.FAILED,
+          path + " already has a CA; use it with `kaiku ca issue`, or choose another directory");
+    }
+    return addAuthority(lifetime, List.of());
+  }
+
+  /** Replaces the CA's key. The earlier certificates stay trusted. */
+  X509Certificate rotate(Duration lifetime) {
+    return addAuthority(lifetime, trusted());
+  }
+
+  /** The certificate is written first, so that the key in the directory always has one. */
+  private X509Certificate addAuthority(Duration lifetime, List<X509Certificate> earlier) {
+    long nowMs = System.currentTimeMillis();
+    ServiceCertificate root =
+        CertificateAuthority.create(nowMs - BACKDATING_MS, nowMs + lifetime.toMillis()).root();
+    List<X509Certificate> all = new ArrayList<>(root.chain());
+    all.addAll(earlier);
+    trust(all);
+    write(path.resolve(KEY), root.keyPem(), true);
+    return all.getFirst();
+  }
+
+  /** Stops trusting the earlier CAs, unless a service's current certificate needs one. */
+  X509Certificate retire() {
+    X509Certificate current = authority().root().chain().getFirst();
+    long nowMs = System.currentTimeMillis();
+    for (Path service : serviceDirectories()) {
+      X509Certificate leaf = certificateIn(service);
+      if (Authorities.endMs(leaf) > nowMs
+          && !leaf.getIssuerX500Principal().equals(current.getSubjectX500Principal())) {
+        throw new CommandException(
+            ExitCode.FAILED,
+            service
+                + " still has a certificate of an earlier CA; renew it with `kaiku ca issue`, or"
+                + " delete that directory");
+      }
+    }
+    trust(List.of(current));
+    return current;
+  }
+
+  private void trust(List<X509Certificate> authorities) {
+    String content = ServiceCertificate.toPem(authorities);
+    write(path.resolve(FILES.authorities()), content, false);
+    serviceDirectories()
+        .forEach(service -> write(service.resolve(FILES.authorities()), content, false));
+  }
+
+  /** Returns the directory of a service, unless the name is invalid or another service has it. */
+  Path directoryOf(String service) {
+    String name = service.substring(service.lastIndexOf('/') + 1);
+    if (!ServiceNames.isValid(service) || name.matches("\\.+|ca\\.(crt|key)")) {
+      throw new CommandException(
+          ExitCode.USAGE, "'" + service + "' is invalid: " + ServiceNames.SYNTAX);
+    }
+    Path directory = path.resolve(name);
+    Path certificate = directory.resolve(FILES.certificate());
+    String owner =
+        Files.exists(certificate)
+            ? InputFile.read(
+                certificate, file -> Certificates.serviceOf(Certificates.parsePem(file).getFirst()))
+            : service;
+    if (!owner.equals(service)) {
+      throw new CommandException(
+          ExitCode.FAILED, directory + " has the certificate of " + owner + "; move it away first");
+    }
+    return directory;
+  }
+
+  /**
+   * Issues a certificate with a new key, which replace those of the service.
+   *
+   * @param hosts empty to keep those of the certificate that it replaces
+   */
+  public X509Certificate issue(String service, List<String> hosts, Duration lifetime) {
+    Path directory = directoryOf(service);
+    boolean keepsHosts = hosts.isEmpty() && Files.exists(directory.resolve(FILES.certificate()));
+    long nowMs = System.currentTimeMillis();
+    CertificateAuthority authority = authority();
+    if (Authorities.endMs(authority.root().chain().getFirst()) <= nowMs) {
+      throw new CommandException(
+          ExitCode.FAILED, "the CA has expired; replace it with `kaiku ca rotate`");
+    }
+    ServiceCertificate issued =
+        authority.issue(
+            service,
+            keepsHosts ? CertificateAuthority.hostsOf(certificateIn(directory)) : hosts,
+            nowMs - BACKDATING_MS,
+            nowMs + lifetime.toMillis());
+    write(directory.resolve(FILES.authorities()), ServiceCertificate.toPem(trusted()), false);
+    write(directory.resolve(FILES.key()), issued.keyPem(), true);
+    write(directory.resolve(FILES.certificate()), ServiceCertificate.toPem(issued.chain()), false);
+    return issued.chain().getFirst();
+  }
+
+  /** Returns the directories that have a service's certificate. */
+  List<Path> serviceDirectories() {
+    try (Stream<Path> entries = Files.list(path)) {
+      return entries
+          .filter(entry -> Files.exists(entry.resolve(FILES.certificate())))
+          .sorted()
+          .toList();
+    } catch (IOException e) {
+      throw new CommandException(
+          ExitCode.USAGE, "cannot read " + path + ": " + TextReader.describe(e), e);
+    }
+  }
+
+  private static X509Certificate certificateIn(Path directory) {
+    return InputFile.read(directory.resolve(FILES.certificate()), Certificates::parsePem)
+        .getFirst();
+  }
+
+  private List<X509Certificate> trusted() {
+    if (!Files.exists(path.resolve(KEY))) {
+      throw new CommandException(
+          ExitCode.USAGE, path + " has no " + KEY + "; create a CA with `kaiku ca new`");
+    }
+    return InputFile.read(path.resolve(FILES.authorities()), Certificates::parsePem);
+  }
+
+  private CertificateAuthority authority() {
+    List<X509Certificate> trusted = trusted();
+    PrivateKey key = InputFile.read(path.resolve(KEY), ServiceCertificate::parseKey);
+    MalformedException problem = null;
+    for (X509Certificate candidate : trusted) {
+      try {
+        return CertificateAuthority.of(ServiceCertificate.of(List.of(candidate), key));
+      } catch (MalformedException e) {
+        problem = e;
+      }
+    }
+    throw new CommandException(
+        ExitCode.USAGE,
+        path.resolve(FILES.authorities()) + " has no CA certificate with the ECDSA key in " + KEY,
+        problem);
+  }
+
+  /** Replaces a file atomically, because running peers read it. */
+  static void write(Path file, String content, boolean isSecret) {
+    try {
+      Path directory = Files.createDirectories(file.toAbsolutePath().resolve("..").normalize());
+      Path temporary = Files.createTempFile(directory, ".kaiku", null); // Only its owner may read.
+      try {
+        Files.writeString(temporary, content, WRITE, SYNC);
+        var permissions = Files.getFileAttributeView(temporary, PosixFileAttributeView.class);
+        if (permissions != null && !isSecret) {
+          permissions.setPermissions(PosixFilePermissions.fromString("rw-r--r--"));
+        }
+        Files.move(temporary, file, ATOMIC_MOVE);
+      } finally {
+        Files.deleteIfExists(temporary);
+      }
+    } catch (IOException e) {
+      throw new CommandException(
+          ExitCode.FAILED, "cannot write " + file + ": " + TextReader.describe(e), e);
+    }
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.app.trust;
+
+import org.jspecify.annotations.NullMarked;
