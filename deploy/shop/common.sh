@@ -40,7 +40,7 @@ up() {
 
 await_ready() {
   local containers
-  mapfile -t containers < <(compose ps -a -q | grep -vxF "$(compose ps -a -q keeper-keys)")
+  mapfile -t containers < <(compose ps -a -q | grep -vxF "$(compose ps -a -q keeper-keys certificates)")
   await "the services to be ready" are_healthy "${containers[@]}"
 }
 

@@ -1,5 +1,5 @@
 # The shop in three data centres. The services reach each other on an internal network, and only the HTTP APIs of orders and
-# audit are published.
+# audit are published. Each service has only its own certificate, and only the rights that shop.policy grants it.
 
 x-service: &service
   read_only: true
@@ -9,6 +9,7 @@ x-service: &service
   stop_grace_period: 30s # longer than the shutdown timeout of the bus
   tmpfs: ["/tmp:exec,size=64m"] # for native libraries
   networks: [wan]
+  depends_on: {certificates: &completed {condition: service_completed_successfully}}
 
 x-environment: &environment
   # Eight JVMs start on one machine. Remove TieredStopAtLevel where a service has cores of its own.
@@ -16,6 +17,8 @@ x-environment: &environment
   SERVER_ADDRESS: 0.0.0.0
   SERVER_PORT: 8080
   KAIKU_BUS_LISTEN: 0.0.0.0:4001
+  KAIKU_BUS_SERVICE_CERTIFICATES: /certificates
+  KAIKU_BUS_SETTINGS_TRUST_POLICYFILE: /policy/policy.pem
 
 x-billing: &billing
   <<: *service
@@ -23,6 +26,7 @@ x-billing: &billing
     context: billing
     dockerfile: ../Dockerfile
     args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/billing.jar"}
+  volumes: ["certificates-billing:/certificates:ro", "policy:/policy:ro"]
 
 x-keeper: &keeper
   <<: *service
@@ -30,7 +34,7 @@ x-keeper: &keeper
     context: keeper
     dockerfile: ../Dockerfile
     args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/keeper.jar"}
-  depends_on: {keeper-keys: {condition: service_completed_successfully}}
+  depends_on: {certificates: *completed, keeper-keys: *completed}
   healthcheck: # a keeper has no web server, but listens on port 4001 (0FA1) once its store is open
     test: [CMD, bash, -c, "[[ $$(cat /proc/net/tcp*) =~ :0FA1.0+:0000 ]]"]
 
@@ -49,6 +53,7 @@ services:
       dockerfile: ../Dockerfile
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/orders.jar"}
     environment: {<<: *environment, KAIKU_BUS_DATA_CENTRE: eu}
+    volumes: ["certificates-orders:/certificates:ro", "policy:/policy:ro"]
     networks: [wan, public]
     ports: ["127.0.0.1:${SHOP_PORT}:8080"]
 
@@ -67,6 +72,7 @@ services:
       dockerfile: ../Dockerfile
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/inventory.jar"}
     environment: {<<: *environment, KAIKU_BUS_DATA_CENTRE: ap, KAIKU_BUS_SEEDS: "orders:4001"}
+    volumes: ["certificates-inventory:/certificates:ro", "policy:/policy:ro"]
 
   audit:
     <<: *service
@@ -75,24 +81,24 @@ services:
       dockerfile: ../Dockerfile
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/audit.jar"}
     environment: {<<: *environment, KAIKU_BUS_DATA_CENTRE: us, KAIKU_BUS_SEEDS: "orders:4001", SHOP_DATA: /data}
-    volumes: ["audit:/data"]
+    volumes: ["audit:/data", "certificates-audit:/certificates:ro", "policy:/policy:ro"]
     networks: [wan, public]
     ports: ["127.0.0.1:${AUDIT_PORT}:8080"]
 
   keeper-eu:
     <<: *keeper
     environment: {<<: *keeper-environment, KAIKU_BUS_DATA_CENTRE: eu}
-    volumes: ["keeper-eu:/data", "keeper-keys:/keys"]
+    volumes: ["keeper-eu:/data", "keeper-keys:/keys", "certificates-keeper:/certificates:ro", "policy:/policy:ro"]
 
   keeper-us:
     <<: *keeper
     environment: {<<: *keeper-environment, KAIKU_BUS_DATA_CENTRE: us}
-    volumes: ["keeper-us:/data", "keeper-keys:/keys"]
+    volumes: ["keeper-us:/data", "keeper-keys:/keys", "certificates-keeper:/certificates:ro", "policy:/policy:ro"]
 
   keeper-ap:
     <<: *keeper
     environment: {<<: *keeper-environment, KAIKU_BUS_DATA_CENTRE: ap}
-    volumes: ["keeper-ap:/data", "keeper-keys:/keys"]
+    volumes: ["keeper-ap:/data", "keeper-keys:/keys", "certificates-keeper:/certificates:ro", "policy:/policy:ro"]
 
   # On the first run, creates the keepers' keys and founds their group in the volume of keeper-eu. Keys that this job has not
   # created belong to keepers without a group, which keep their order and their directory.
@@ -116,11 +122,43 @@ services:
         fi
         mv keeper.new keeper.properties
 
+  # Stands in for an organisation's CA and administrator. Each run renews the certificates and signs the policy, and running
+  # services reload both.
+  certificates:
+    image: kaiku:${KAIKU_VERSION}
+    network_mode: none
+    read_only: true
+    user: "0:0" # to give each new volume to the services' user
+    tmpfs: ["/tmp:exec,size=64m"]
+    volumes:
+      - ./shop.policy:/shop.policy:ro
+      - policy:/policy
+      - ca:/pki
+      - certificates-orders:/pki/orders
+      - certificates-billing:/pki/billing
+      - certificates-inventory:/pki/inventory
+      - certificates-audit:/pki/audit
+      - certificates-keeper:/pki/keeper
+    entrypoint: [bash, -euc]
+    command:
+      - |
+        [ -e /pki/ca.key ] && action=issue || action=new
+        kaiku ca $$action /pki admin orders billing inventory audit keeper
+        chown 65532 /pki/{orders,billing,inventory,audit,keeper}/tls.key
+        kaiku policy sign /shop.policy /policy/policy.pem --network shop --service-certificates /pki/admin
+
 networks:
   wan: {internal: true}
   public:
 
 volumes:
+  ca:
+  certificates-orders:
+  certificates-billing:
+  certificates-inventory:
+  certificates-audit:
+  certificates-keeper:
+  policy:
   audit:
   # Each keeper needs room for its events, and 2 GiB for its group's log.
   keeper-eu:
