@@ -28,7 +28,7 @@ final class UnknownAuthorQueue {
 
   record Held(PeerId from, GossipMessage message, Served served, long sinceMs) {
     long bytes() {
-      return ENTRY_BYTES + message.encodedSize();
+      return (long) ENTRY_BYTES + message.encodedSize();
     }
   }
 

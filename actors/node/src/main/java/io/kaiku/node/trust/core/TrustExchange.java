@@ -182,7 +182,8 @@ public final class TrustExchange
     if (message.kind() == Kind.RESPONSE && !neighbour.asked.isEmpty()) {
       onCredentials(from, message.credentials(), timeMs, out);
       for (PeerId peer : neighbour.asked) {
-        if (neighbour.offered.remove(peer) instanceof Long issuedMs && lacks(peer, issuedMs)) {
+        Long issuedMs = neighbour.offered.remove(peer);
+        if (issuedMs != null && lacks(peer, issuedMs)) {
           neighbours.putLast(from, neighbour); // Empty offers must not keep others from their turn.
         }
       }

@@ -267,10 +267,7 @@ public final class DurablePublisher
   /** One keeper with an outdated publisher list does not turn an outage into a denial. */
   private boolean isDenied(long nowMs) {
     List<PeerId> denying =
-        view.keepers().stream()
-            .filter(
-                keeper -> view.refusalOf(keeper, nowMs) instanceof Refusal why && why.isDenial())
-            .toList();
+        view.keepers().stream().filter(keeper -> view.isDenying(keeper, nowMs)).toList();
     Manifest manifest = view.manifest();
     return !denying.isEmpty() && (manifest == null || !manifest.canBeMetWithout(denying));
   }

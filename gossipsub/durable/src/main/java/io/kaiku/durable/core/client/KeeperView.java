@@ -316,6 +316,12 @@ final class KeeperView {
     return isReachable(keeper, nowMs) ? contactOf(keeper).refusal : null;
   }
 
+  /** Returns whether a keeper's access lists or policy refuse this peer's batches. */
+  boolean isDenying(PeerId keeper, long nowMs) {
+    Refusal refusal = refusalOf(keeper, nowMs);
+    return refusal != null && refusal.isDenial();
+  }
+
   /** Returns whether a keeper responds, and has a working store with the topic. */
   boolean isInService(PeerId keeper, long nowMs) {
     Refusal refusal = refusalOf(keeper, nowMs);

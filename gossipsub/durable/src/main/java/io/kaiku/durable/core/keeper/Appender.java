@@ -89,8 +89,8 @@ final class Appender {
     if (!context.access.mayPublish(publisher)) {
       return Refusal.DENIED;
     }
-    Refusal common =
-        context.rights.forecastFor(publisher) instanceof Refusal denial ? denial : refusalForAll();
+    Refusal denial = context.rights.forecastFor(publisher);
+    Refusal common = denial != null ? denial : refusalForAll();
     if (common != null) {
       return common;
     }
