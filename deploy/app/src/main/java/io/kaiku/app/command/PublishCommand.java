@@ -15,6 +15,9 @@ import io.kaiku.app.peer.EventFormat;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.app.peer.UplinkOptions;
+import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -25,6 +28,7 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.Published;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.internal.store.KeeperGroups;
 import java.io.ByteArrayInputStream;
@@ -178,6 +182,7 @@ public final class PublishCommand implements Callable<Integer> {
             .run(input(), output, () -> options.throwIfSeedsAreDown(peer));
         return ExitCode.OK;
       }
+      requireRight(peer);
       var notReady = awaitSubscriber(peer, joined);
       publishAll(joined, meta);
       awaitArrival(peer);
@@ -186,6 +191,18 @@ public final class PublishCommand implements Callable<Integer> {
         throw notReady.orElseGet(this::failure);
       }
       return ExitCode.OK;
+    }
+  }
+
+  /** Fails before the wait for a subscriber, which would hide the cause. */
+  private void requireRight(Peer peer) {
+    var wanted = new Permission(Right.PUBLISH, topic);
+    Optional<Denial> denial =
+        PeerAccess.trustOf(peer)
+            .filter(module -> !PeerAccess.isDevice(peer))
+            .map(module -> module.trust().authorizer().check(peer.id(), wanted));
+    if (denial.isPresent() && !denial.get().isTemporary()) {
+      throw new CommandException(ExitCode.FAILED, denial.get().text());
     }
   }
 

@@ -70,6 +70,7 @@ class ServiceCommandsTest {
 
       assertFails(
           "pub orders forged --durable as billing" + seed, "billing may not publish orders");
+      assertFails("pub orders live as billing" + seed, "billing may not publish orders");
       assertFails("policy apply @shop.policy as billing" + seed, "allows only admin");
       assertFails(
           "policy apply @shop.policy as billing --policy-signer billing" + seed,
@@ -87,6 +88,7 @@ class ServiceCommandsTest {
   }
 
   @Test
+  @Tag("long")
   void aCaIsNeverOverwrittenAndIsRetiredOnlyAfterItsCertificates() throws IOException {
     succeed("ca new @pki spiffe://shop/billing");
     Path key = directory.resolve("pki/ca.key");

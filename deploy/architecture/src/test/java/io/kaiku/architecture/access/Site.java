@@ -88,7 +88,7 @@ final class Site {
                             .toArray(String[]::new)));
     Stream.of(member.bus.peer(), outsider.bus.peer(), witness)
         .forEach(peer -> done(peer.connect(address())));
-    if (order.equals("topic")) {
+    if (order.equals("topic") && source != ListSource.POLICY) {
       // Without a list of its own, a publisher sends no live events of an ordered topic whose
       // readers are restricted. This one includes the outsider, so that only the owner can stop it.
       Set<PeerId> all =

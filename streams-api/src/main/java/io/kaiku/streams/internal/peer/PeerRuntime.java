@@ -149,7 +149,7 @@ public final class PeerRuntime {
         .thenCompose(
             runtime -> {
               T started = facade.apply(runtime);
-              return runtime.awaitPolicy().thenApply(done -> started);
+              return runtime.awaitPolicy(options).thenApply(done -> started);
             })
         .exceptionallyCompose(
             failure ->
@@ -262,9 +262,11 @@ public final class PeerRuntime {
    * Waits for the first seed, whose handshake brings the current policy, so that the application's
    * first operations are not denied by a missing or an older one. The stage never fails.
    */
-  private CompletionStage<?> awaitPolicy() {
+  private CompletionStage<?> awaitPolicy(Options options) {
     Authorizer authorizer = Authorizers.of(handle.swarm());
-    if (!authorizer.needsPolicy()) {
+    // A peer that only dials gets the policy with its first connection.
+    if (!authorizer.needsPolicy()
+        || (options.seeds().isEmpty() && options.node().listen().isEmpty())) {
       return CompletableFuture.completedFuture(true);
     }
     return seeds
