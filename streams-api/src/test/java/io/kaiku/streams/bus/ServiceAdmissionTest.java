@@ -225,9 +225,11 @@ class ServiceAdmissionTest {
   void anExpiredPeerIsDisconnectedAndItsStoredEventsKeepTheirName() throws Exception {
     EventBus keeper = network.start("admin", Orders.keptIn(directory.resolve("data")));
     apply(keeper, "admin may keep *\norders may publish orders");
-    network.issue("orders", network.ca, 15_000);
     EventBus orders = network.start("orders", "", keeper);
     Orders.publish(orders, 1, 1);
+
+    network.issue("orders", network.ca, 15_000);
+    orders.peer().reloadMembers();
 
     Poll.until("orders has expired", () -> keeper.peer().service(orders.peer().id()).isEmpty());
 
