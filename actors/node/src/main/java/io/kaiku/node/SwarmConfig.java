@@ -30,6 +30,10 @@ public record SwarmConfig(
     DialConfig dial, PrunerConfig connections, Access access, PeerstoreConfig peerstore) {
 
   private static final String KEY = "kaiku.swarm.";
+
+  /** For event loops, stores, and connections that are being accepted or closed. */
+  private static final long RESERVED_FILES = 96;
+
   private static final long DEFAULT_MAX_FILES = 8_192;
 
   /**
@@ -123,13 +127,26 @@ public record SwarmConfig(
     return config.getString(key).equals("auto") ? auto : config.getInt(key);
   }
 
+  private static long usableFiles(UnixOperatingSystemMXBean unix) {
+    return usableFiles(unix.getMaxFileDescriptorCount(), unix.getOpenFileDescriptorCount());
+  }
+
+  /**
+   * Returns the number of file descriptors that the limits are scaled to. Connections and inbound
+   * handshakes take three quarters of it, which must leave room for the files that are already
+   * open, such as jars, and for those that stores will open.
+   */
+  static long usableFiles(long max, long open) {
+    return Math.min(max, (Math.min(max, Integer.MAX_VALUE) - open - RESERVED_FILES) * 4 / 3);
+  }
+
   /**
    * Returns limits that are scaled to the heap and the file descriptors, with configured overrides.
    */
   private static LimitsConfig limits(Config limits) {
     long files =
         ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
-            ? unix.getMaxFileDescriptorCount()
+            ? usableFiles(unix)
             : DEFAULT_MAX_FILES;
     LimitsConfig config = LimitsConfig.scaled(Runtime.getRuntime().maxMemory(), files);
     for (ScopeKind kind : ScopeKind.values()) {

@@ -181,7 +181,7 @@ public final class ByteStreamTransport extends AbstractTransport {
     listeners.add(socket);
     ServerBootstrap bootstrap = new ServerBootstrap();
     channelType.configure(bootstrap, socketAddress);
-    bootstrap.group(loops).childHandler(socket.acceptHandler());
+    bootstrap.group(loops).handler(new AcceptThrottle()).childHandler(socket.acceptHandler());
     ChannelFuture bound = bootstrap.bind(socketAddress);
     bound.addListener(
         done -> {
