@@ -128,7 +128,9 @@ final class LogServer implements LogStateMachine.Observer {
     if (snapshot != null) {
       machine.restore(snapshot);
     }
+    long closedIndex = storage.lastClosedIndex();
     server.start();
+    SegmentCache.allowEviction(division.getRaftLog(), closedIndex);
     division.getRaftLog().updateCommitIndex(storage.watermark.bound().committed(), 0, false);
     inbound.open();
   }

@@ -54,6 +54,15 @@ final class LogStorage implements Closeable {
     }
   }
 
+  /** Returns the last index of the closed segments, or -1. */
+  long lastClosedIndex() throws IOException {
+    return SegmentFile.list(segments).stream()
+        .filter(segment -> !segment.isOpen())
+        .mapToLong(SegmentFile::last)
+        .max()
+        .orElse(-1);
+  }
+
   /** Makes the name of a new segment durable, before its entries count as synced. */
   void beforeFlush() throws IOException {
     if (openSegment == null || !Files.exists(openSegment)) {

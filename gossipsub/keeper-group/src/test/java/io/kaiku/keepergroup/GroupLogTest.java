@@ -10,6 +10,7 @@ import io.kaiku.harness.Wait;
 import io.kaiku.keepergroup.TestGroup.Member;
 import io.kaiku.kernel.bytes.Bytes;
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -83,6 +84,33 @@ class GroupLogTest {
     long index = group.commit("missed");
     TestKeeper.setVoters(group.members, group.members);
     follower.awaitEntry(index);
+  }
+
+  @Test
+  void releasesTheEntriesThatItRepeatsAfterARestart() {
+    Member follower = group.without(group.leader()).getFirst();
+    for (int i = 0; i < 40; i++) {
+      follower.awaitEntry(group.commit("entry " + i + " ".repeat(3_000)));
+    }
+    follower.isCutOff = true;
+    follower.log.close();
+    follower.entries.clear();
+
+    follower.open(false);
+    Wait.until("the entries are repeated", () -> follower.entries.size() >= 30);
+    var repeated =
+        follower.entries.values().stream()
+            .limit(20)
+            .map(entry -> new WeakReference<>(entry.array()))
+            .toList();
+    follower.entries.clear();
+
+    Wait.until(
+        "the log releases them",
+        () -> {
+          System.gc();
+          return repeated.stream().anyMatch(entry -> entry.refersTo(null));
+        });
   }
 
   @Test
