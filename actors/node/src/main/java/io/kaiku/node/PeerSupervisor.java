@@ -69,8 +69,8 @@ public final class PeerSupervisor extends AbstractMatchingBehavior<PeerSuperviso
 
   private static final String OPEN_NETWORK_WARNING =
       "any host that can reach {} may join, read and publish: give all members a network key"
-          + " (kaiku.node.network-key-file; create one with `kaiku key network FILE`) or list them"
-          + " (kaiku.node.members-file)";
+          + " (kaiku.node.network-key-file; create one with `kaiku key network FILE`), list them"
+          + " (kaiku.node.members-file), or give them certificates (kaiku.trust.directory)";
 
   private static final String UNDIALABLE_WARNING =
       "other hosts cannot dial this peer: its listen addresses {} yield only loopback addresses."
