@@ -24,13 +24,15 @@ final class SegmentCache {
       safeIndex.updateToMax(index, change -> {});
     } catch (ReflectiveOperationException | ClassCastException e) {
       throw new IOException(
-          "this version of Apache Ratis is not the one that kaiku-keeper-group depends on: " + e);
+          "the cache of Apache Ratis cannot be limited, so check its version: " + e);
     }
   }
 
   private static Object read(Object owner, String name) throws ReflectiveOperationException {
     Field field = owner.getClass().getDeclaredField(name);
-    field.setAccessible(true);
+    if (!field.trySetAccessible()) {
+      throw new IllegalAccessException("its package is not open to kaiku-keeper-group");
+    }
     return field.get(owner);
   }
 }
