@@ -1,6 +1,6 @@
 package io.kaiku.streams.bus;
 
-import io.kaiku.durable.actor.SubscriptionClient;
+import io.kaiku.durable.actor.MemberHost;
 import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.queue.Task;
@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** Decodes the jobs of a named subscription, and passes them to the application's handler. */
-final class DurableApplication<T> implements SubscriptionClient.Application {
+final class DurableApplication<T> implements MemberHost.Application {
   private final EventLog<T> log;
   private final ConsumerOptions options;
   private final Target<T> target;
@@ -28,10 +28,10 @@ final class DurableApplication<T> implements SubscriptionClient.Application {
     void on(List<Message<T>> messages, Task<MemberJob> task, HandlerRunner<MemberJob> runner)
         throws Exception;
 
-    /** See {@link SubscriptionClient.Application#onStart}. */
+    /** See {@link MemberHost.Application#onStart}. */
     default void onStart(HandlerRunner<MemberJob> runner) {}
 
-    /** See {@link SubscriptionClient.Application#isBroken}. */
+    /** See {@link MemberHost.Application#isBroken}. */
     default boolean isBroken() {
       return false;
     }
@@ -39,7 +39,7 @@ final class DurableApplication<T> implements SubscriptionClient.Application {
     /** Takes note of a task that has yielded no message. */
     default void onNoMessage(HandlerRunner<MemberJob> runner) {}
 
-    /** See {@link SubscriptionClient.Application#giveUp}. */
+    /** See {@link MemberHost.Application#giveUp}. */
     default boolean giveUp(MemberJob job) {
       return true;
     }

@@ -1,6 +1,6 @@
 package io.kaiku.streams.bus;
 
-import io.kaiku.durable.actor.SubscriptionClient;
+import io.kaiku.durable.actor.MemberHost;
 import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.topic.ConsumerHandle;
 import java.util.concurrent.CompletableFuture;
@@ -15,9 +15,9 @@ import org.apache.pekko.Done;
 public final class DurableConsumer implements ConsumerHandle {
   private final EventLog<?> log;
   private final String operation;
-  private final SubscriptionClient member;
+  private final MemberHost member;
 
-  DurableConsumer(EventLog<?> log, String operation, SubscriptionClient member) {
+  DurableConsumer(EventLog<?> log, String operation, MemberHost member) {
     this.log = log;
     this.operation = operation;
     this.member = member;

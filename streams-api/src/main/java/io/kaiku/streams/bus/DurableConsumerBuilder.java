@@ -1,7 +1,7 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.actor.SubscriptionClient;
+import io.kaiku.durable.actor.MemberHost;
 import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.kernel.queue.QueuePolicy;
@@ -264,7 +264,7 @@ public final class DurableConsumerBuilder<T> {
       DurableApplication.Target<T> target) {
     DurableRuntime runtime = log.runtime;
     var environment =
-        new SubscriptionClient.Environment(
+        new MemberHost.Environment(
             runtime.pubSub(), runtime.tools(), runtime.config().closeTimeoutMs());
     String operation = "consuming the subscription " + name;
     try {

@@ -2,7 +2,7 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.DurableSettings;
-import io.kaiku.durable.actor.TopicPublisher;
+import io.kaiku.durable.actor.TopicBackend;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Receipt;
@@ -11,6 +11,7 @@ import io.kaiku.gossipsub.actor.BatchPublisher;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
+import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.node.metrics.Counters;
@@ -61,7 +62,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DurableTopic<T> extends EventLog<T> {
   private final EventTopic<T> live;
-  private volatile @Nullable TopicPublisher publisher;
+  private volatile TopicBackend.@Nullable Publisher publisher;
 
   DurableTopic(EventTopic<T> live, Codec<T> codec, Peer peer, Counters counters) {
     super(live.name(), codec, peer, counters);
@@ -196,8 +197,8 @@ public final class DurableTopic<T> extends EventLog<T> {
     return publish(() -> entryOf(event, meta), this::publisher, maxBlockMs, meta);
   }
 
-  private TopicPublisher publisher() {
-    TopicPublisher current = publisher;
+  private TopicBackend.Publisher publisher() {
+    TopicBackend.Publisher current = publisher;
     if (current == null) {
       current = runtime.module().publisher(name(), runtime.pubSub());
       publisher = current;
@@ -208,7 +209,7 @@ public final class DurableTopic<T> extends EventLog<T> {
   /** Publishes an event. A failure to create it, or its publisher, fails the stage. */
   CompletionStage<Stored> publish(
       Supplier<Batch.Entry> event,
-      Supplier<TopicPublisher> destination,
+      Supplier<TopicBackend.Publisher> destination,
       long maxBlockMs,
       Meta meta) {
     var result = new Result(meta.hasCopiedId());
@@ -270,7 +271,7 @@ public final class DurableTopic<T> extends EventLog<T> {
                     + " with Meta.eventId");
   }
 
-  private final class Result extends IsolatedFuture<Stored> implements TopicPublisher.Outcome {
+  private final class Result extends IsolatedFuture<Stored> implements TopicBackend.Outcome {
     private final boolean hasCopiedId;
 
     Result(boolean hasCopiedId) {
@@ -278,11 +279,11 @@ public final class DurableTopic<T> extends EventLog<T> {
     }
 
     @Override
-    public void onStored(Batch batch, int index, Receipt receipt) {
+    public void onStored(StreamId stream, int index, Receipt receipt) {
       if (hasCopiedId && receipt.isDuplicate(index)) {
         warnOfCopiedId();
       }
-      succeed(new Stored(batch, index, receipt));
+      succeed(new Stored(stream, index, receipt));
     }
 
     @Override

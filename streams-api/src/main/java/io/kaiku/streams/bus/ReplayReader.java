@@ -1,6 +1,6 @@
 package io.kaiku.streams.bus;
 
-import io.kaiku.durable.actor.TopicReplay;
+import io.kaiku.durable.actor.TopicBackend;
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.durable.core.rpc.EventRef;
@@ -21,7 +21,7 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
   private static final Logger LOG = LoggerFactory.getLogger(EventReplay.class);
 
   private final EventLog<T> log;
-  private final TopicReplay replay;
+  private final TopicBackend.Reader replay;
   private final ConsumerOptions options;
   private final Consumer<Delivery.Unreadable<T>> onUnreadable;
   private final StoredEventDecoder<T> decoder;
@@ -31,7 +31,7 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
 
   ReplayReader(
       EventLog<T> log,
-      TopicReplay replay,
+      TopicBackend.Reader replay,
       ConsumerOptions options,
       Consumer<Delivery.Unreadable<T>> onUnreadable) {
     this.log = log;

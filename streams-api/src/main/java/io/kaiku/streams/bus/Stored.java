@@ -1,7 +1,7 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.core.rpc.Receipt;
-import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import java.time.Instant;
 
@@ -16,9 +16,9 @@ public final class Stored {
   private final long offset;
   private final boolean duplicate;
 
-  Stored(Batch batch, int index, Receipt receipt) {
-    this.epoch = batch.stream().epoch();
-    this.sequence = batch.first() + index;
+  Stored(StreamId stream, int index, Receipt receipt) {
+    this.epoch = stream.epoch();
+    this.sequence = receipt.first() + index;
     this.timeMs = receipt.timeMs();
     this.offset = receipt.offsetOf(index);
     this.duplicate = receipt.isDuplicate(index);

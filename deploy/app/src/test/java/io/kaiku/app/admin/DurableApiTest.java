@@ -7,12 +7,13 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.peer.Replays;
 import io.kaiku.app.testing.KaikuProcess;
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.actor.TopicPublisher;
+import io.kaiku.durable.actor.TopicBackend;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.Keys;
@@ -348,9 +349,9 @@ class DurableApiTest {
   private static void storeLetter(String topic, String subject, DeadLetterRecord letter) {
     var stored = new CompletableFuture<Batch>();
     var outcome =
-        new TopicPublisher.Outcome() {
+        new TopicBackend.Outcome() {
           @Override
-          public void onStored(Batch batch, int index, Receipt receipt) {
+          public void onStored(StreamId stream, int index, Receipt receipt) {
             stored.complete(batch);
           }
 

@@ -7,6 +7,7 @@ import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.LogThrottle;
@@ -16,7 +17,8 @@ import java.util.concurrent.CompletableFuture;
 
 /** Publishes the dead letters of one member. Thread-safe. */
 final class DeadLetterWriter {
-  private final SubscriptionClient member;
+  private final MemberHost member;
+  private final TopicBackend backend;
   private final String subscription;
   private final PubSub pubSub;
   private final Counters counters;
@@ -24,8 +26,13 @@ final class DeadLetterWriter {
   private final LogThrottle blockedLog = new LogThrottle();
 
   DeadLetterWriter(
-      SubscriptionClient member, String subscription, PubSub pubSub, Counters counters) {
+      MemberHost member,
+      TopicBackend backend,
+      String subscription,
+      PubSub pubSub,
+      Counters counters) {
     this.member = member;
+    this.backend = backend;
     this.subscription = subscription;
     this.pubSub = pubSub;
     this.counters = counters;
@@ -40,7 +47,7 @@ final class DeadLetterWriter {
     String topic = DeadLetterRecord.topicFor(member.topic);
     var result = new Result();
     try {
-      member.module.publisher(topic, pubSub).publish(letterOf(job), -1, result);
+      backend.publisher(topic, pubSub).publish(letterOf(job), -1, result);
     } catch (DurableFailure e) {
       result.onFailed(e);
     }
@@ -77,9 +84,9 @@ final class DeadLetterWriter {
   }
 
   private static final class Result extends CompletableFuture<Optional<DurableFailure>>
-      implements TopicPublisher.Outcome {
+      implements TopicBackend.Outcome {
     @Override
-    public void onStored(Batch batch, int index, Receipt receipt) {
+    public void onStored(StreamId stream, int index, Receipt receipt) {
       complete(Optional.empty());
     }
 

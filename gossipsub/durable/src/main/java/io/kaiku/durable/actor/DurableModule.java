@@ -2,7 +2,6 @@ package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.client.Inspection;
 import io.kaiku.durable.core.client.Intervention;
-import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
@@ -50,7 +49,7 @@ import org.slf4j.LoggerFactory;
  * The durable topics of one peer: its keeper, if it has one, and its clients. They are kept here,
  * so a restarted actor starts them again. Thread-safe.
  */
-public final class DurableModule implements ProtocolModule<DurableModule.Command> {
+public final class DurableModule implements ProtocolModule<DurableModule.Command>, TopicBackend {
   static final String PROTOCOL = Envelope.PROTOCOL;
 
   /** The service of the keepers that create topics at run time. */
@@ -277,6 +276,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   }
 
   /** Returns this peer's publisher of a topic. In a postbox, it writes to this peer. */
+  @Override
   public TopicPublisher publisher(String topic, PubSub pubSub) {
     return publisher(topic, self, pubSub);
   }
@@ -298,21 +298,22 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
         destination, same -> start(new TopicPublisher(this, destination, window, pubSub)));
   }
 
-  /** Joins a named subscription. */
-  public SubscriptionClient join(
+  @Override
+  public MemberHost join(
       String topic,
       SubscriptionMember.Options options,
-      SubscriptionClient.Application application,
-      SubscriptionClient.Environment environment) {
-    return start(new SubscriptionClient(this, topic, options, application, environment));
+      MemberHost.Application application,
+      MemberHost.Environment environment) {
+    var host = new MemberHost(this, topic, options.name(), application, environment);
+    return start(new SubscriptionClient(this, options, host)).host;
   }
 
-  /** Starts a replay; see {@link Replay#Replay}. */
+  @Override
   public TopicReplay replay(String topic, StartPoint start, boolean follows) {
     return start(new TopicReplay(this, topic, start, follows));
   }
 
-  /** Creates, resets or deletes a subscription. The stage completes in an actor. */
+  @Override
   public CompletionStage<Definition> change(String topic, SubscriptionChange.Request request) {
     return start(new TopicRequest<>(this, topic, SubscriptionChange::new, request))
         .result
@@ -329,7 +330,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
                 });
   }
 
-  /** Skips an event or retries dead letters. The stage completes in an actor. */
+  @Override
   public CompletionStage<List<InterventionState>> intervene(
       String topic, Intervention.Request request) {
     return start(
@@ -344,7 +345,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
                 });
   }
 
-  /** Asks the keepers for their status. The stage completes in an actor. */
+  @Override
   public CompletionStage<Inspection.Reports> inspect(String topic, Inspection.Request request) {
     return start(
             new TopicRequest<>(this, topic, (config, random) -> new Inspection(config), request))
@@ -419,12 +420,10 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
    */
   public CompletableFuture<Void> stopMembers(@Nullable Thread caller) {
     List<CompletableFuture<?>> awaited = new ArrayList<>();
-    for (Client<?, ?, ?> client : clients) {
-      if (client instanceof SubscriptionClient member) {
-        member.stop();
-        if (caller == null || !member.runsOn(caller)) {
-          awaited.add(member.ended().handle((done, failure) -> true).toCompletableFuture());
-        }
+    for (MemberHost member : members()) {
+      member.stop();
+      if (caller == null || !member.runsOn(caller)) {
+        awaited.add(member.ended().handle((done, failure) -> true).toCompletableFuture());
       }
     }
     return CompletableFuture.allOf(awaited.toArray(CompletableFuture[]::new));
@@ -432,11 +431,16 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   /** Ends the members that have not finished, except the one that runs on the calling thread. */
   public void abortMembers() {
-    for (Client<?, ?, ?> client : clients) {
-      if (client instanceof SubscriptionClient member && !member.runsOn(Thread.currentThread())) {
-        member.abort();
-      }
-    }
+    members().stream()
+        .filter(member -> !member.runsOn(Thread.currentThread()))
+        .forEach(MemberHost::abort);
+  }
+
+  private List<MemberHost> members() {
+    return clients.stream()
+        .filter(SubscriptionClient.class::isInstance)
+        .map(client -> ((SubscriptionClient) client).host)
+        .toList();
   }
 
   /** Returns a stage that completes when all published events have their result. */

@@ -5,140 +5,42 @@ import io.kaiku.durable.core.client.ClientConfig;
 import io.kaiku.durable.core.client.MemberEvent;
 import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.SubscriptionMember;
-import io.kaiku.durable.core.client.TrialLock;
 import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kernel.machine.Machine;
-import io.kaiku.kernel.text.Printable;
-import io.kaiku.node.consumer.FailureLog;
 import io.kaiku.node.consumer.HandlerRunner;
-import io.kaiku.node.metrics.LogThrottle;
-import io.kaiku.node.protocol.Tools;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
- * One member of a named subscription, which passes its tasks to the application. After a crash it
- * joins again as a new member. Thread-safe.
+ * The actor of one member of a subscription at the keepers. After a crash it joins again as a new
+ * member.
  */
-public final class SubscriptionClient
+final class SubscriptionClient
     extends Client<SubscriptionMember.Command, SubscriptionMember.Timer, MemberEvent> {
-  private static final Logger LOG = LoggerFactory.getLogger(SubscriptionClient.class);
-
-  /** Reports the failures of handlers. Logging configurations refer to its name. */
-  private static final Logger HANDLER_LOG =
-      LoggerFactory.getLogger("io.kaiku.durable.actor.HandlerRunner");
-
   private static final long RELEASE_INTERVAL_MS = 100;
 
+  final MemberHost host;
+
   private final SubscriptionMember.Options options;
-  private final Application application;
-  private final Tools tools;
-  private final long acknowledgementGraceMs;
-  private final String description;
-  private final DeadLetterWriter deadLetters;
-  private final TrialLock trialLock = new ProcessTrialLock();
-  private final CompletableFuture<Void> ready = new CompletableFuture<>();
-  private final CompletableFuture<Void> ended = new CompletableFuture<>();
-  private final LogThrottle waitingLog = new LogThrottle();
-  private final LogThrottle roleLog = new LogThrottle();
-  private final LogThrottle stuckLog = new LogThrottle();
-  private volatile boolean stopping;
 
-  /** The runner of the latest incarnation. */
-  private volatile @Nullable HandlerRunner<MemberJob> runner;
-
-  /** The code of a consumer. */
-  public interface Application {
-
-    /** Receives the runner of a new incarnation, before its first task. It must not block. */
-    void onStart(HandlerRunner<MemberJob> runner);
-
-    /** See {@link HandlerRunner.Application#newHandler}. */
-    HandlerRunner.Handler<MemberJob> newHandler(HandlerRunner<MemberJob> runner);
-
-    /**
-     * Prepares for storing a dead letter. Returns false if the event needs none, because it has
-     * taken effect after all.
-     */
-    boolean giveUp(MemberJob job);
-
-    /** Returns whether an unacknowledged event may be the reason why the consumer stops. */
-    boolean isBroken();
-  }
-
-  /**
-   * What a member needs from its peer.
-   *
-   * @param stopTimeoutMs the time after which a member that is stopping is aborted
-   */
-  public record Environment(PubSub pubSub, Tools tools, long stopTimeoutMs) {}
-
-  SubscriptionClient(
-      DurableModule module,
-      String topic,
-      SubscriptionMember.Options options,
-      Application application,
-      Environment environment) {
-    super(module, topic, "member");
+  SubscriptionClient(DurableModule module, SubscriptionMember.Options options, MemberHost host) {
+    super(module, host.topic, "member");
     this.options = options;
-    this.application = application;
-    this.tools = environment.tools;
-    // A peer that stops gives its members only half of the timeout.
-    this.acknowledgementGraceMs = environment.stopTimeoutMs / 4;
-    this.description = "the subscription " + options.name() + " of topic " + topic;
-    this.deadLetters =
-        new DeadLetterWriter(this, options.name(), environment.pubSub, tools.counters());
+    this.host = host;
+    host.observe(this::stop, this::finish);
   }
 
-  /** Returns a stage that completes, in an actor, once the subscription exists. */
-  public CompletionStage<Void> ready() {
-    return ready.minimalCompletionStage();
-  }
-
-  /**
-   * Returns a stage that completes, in an actor, when the member has ended. It fails if the member
-   * cannot work.
-   */
-  public CompletionStage<Void> ended() {
-    return ended.minimalCompletionStage();
-  }
-
-  /** Finishes the running calls, commits, and ends. */
-  public void stop() {
-    stopping = true;
-    runner().ifPresent(HandlerRunner::onHandOver);
+  private void stop() {
     actor()
         .execute(
             () -> {
-              schedule(acknowledgementGraceMs, this::releaseUnacknowledged);
+              schedule(host.acknowledgementGraceMs(), this::releaseUnacknowledged);
               command(new SubscriptionMember.Stop());
             });
   }
 
-  /** Returns whether a call of the handler runs on a thread. */
-  public boolean runsOn(Thread thread) {
-    return runner().filter(current -> current.runsOn(thread)).isPresent();
-  }
-
-  /** Ends the member without a commit, unless it has ended. */
   @Override
-  public void abort() {
-    if (!ended.isDone()) {
-      LOG.warn(
-          "{} has stopped before its handler had returned and the keepers had its position, so some"
-              + " events may be repeated",
-          description);
-      runner().ifPresent(HandlerRunner::close);
-      runner().ifPresent(HandlerRunner::interrupt);
-      end(null);
-    }
+  void abort() {
+    host.abort();
   }
 
   @Override
@@ -149,129 +51,36 @@ public final class SubscriptionClient
   @Override
   Machine<SubscriptionMember.Command, DurableMessage, SubscriptionMember.Timer, MemberEvent>
       createMachine(ClientConfig config, RandomGenerator random) {
-    var member = new SubscriptionMember(config, options, random, trialLock);
-    var started =
-        new HandlerRunner<>(
-            member.queue(),
-            new Tasks(),
-            () -> actor().execute(() -> command(new SubscriptionMember.WakeUp())),
-            new FailureLog(HANDLER_LOG, topic, description, tools.counters()),
-            tools.clock()::nowMs,
-            tools.alarms());
-    runner = started;
-    application.onStart(started);
+    var member = new SubscriptionMember(config, options, random, host.trialLock());
+    HandlerRunner<MemberJob> runner =
+        host.run(
+            member.queue(), () -> actor().execute(() -> command(new SubscriptionMember.WakeUp())));
     return (in, nowMs, out) -> {
       member.prepare(in);
-      started.update(() -> member.handle(in, nowMs, out));
+      runner.update(() -> member.handle(in, nowMs, out));
     };
   }
 
-  private Optional<HandlerRunner<MemberJob>> runner() {
-    return Optional.ofNullable(runner);
-  }
-
-  /**
-   * Leaves the events that the application has not acknowledged to the next consumer, while there
-   * is still time to commit.
-   */
   private void releaseUnacknowledged() {
-    if (application.isBroken()) {
-      command(new SubscriptionMember.Abandon());
-    }
-    runner().ifPresent(HandlerRunner::releaseUnacknowledged);
+    host.releaseUnacknowledged(() -> command(new SubscriptionMember.Abandon()));
     schedule(RELEASE_INTERVAL_MS, this::releaseUnacknowledged);
   }
 
   @Override
   void onStart() {
     command(new SubscriptionMember.Start());
-    if (stopping) {
+    if (host.isStopping()) {
       command(new SubscriptionMember.Stop());
     }
   }
 
   @Override
   void onInterrupted() {
-    runner().ifPresent(HandlerRunner::close);
-    trialLock.endCalls();
-    trialLock.release();
+    host.onInterrupted();
   }
 
   @Override
   void onEvent(MemberEvent event) {
-    switch (event) {
-      case MemberEvent.Stuck() ->
-          warn(
-              stuckLog,
-              "gives up its share until it takes events again, because all calls of its handler"
-                  + " ignore their interrupt, or its subscriber has no demand");
-      case MemberEvent.Ready() -> ready.complete(null);
-      case MemberEvent.Waiting(String cause) ->
-          warn(waitingLog, "waits for a majority of its keepers: " + cause);
-      case MemberEvent.RolesDiffer(String own, String other) ->
-          warn(
-              roleLog,
-              "has a consumer for "
-                  + describeRole(own)
-                  + " and one for "
-                  + describeRole(other)
-                  + ", so each gets only a part of its events; give them different subscriptions");
-      case MemberEvent.Stopped() -> end(null);
-      case MemberEvent.Failed(String cause, boolean isDenied) -> {
-        LOG.error("{} has ended: {}", description, cause);
-        end(new DurableFailure(DurableFailure.Kind.UNAVAILABLE, cause, isDenied));
-      }
-    }
-  }
-
-  private static String describeRole(String role) {
-    return role.isEmpty() ? "all events" : role;
-  }
-
-  void warn(LogThrottle throttle, String problem) {
-    long count = throttle.record(1, TimeUnit.NANOSECONDS.toMillis(System.nanoTime()));
-    if (count > 0) {
-      LOG.warn(
-          "{} {}{}",
-          description,
-          Printable.replaceControls(problem, '?'),
-          count > 1 ? " (" + count + " times)" : "");
-    }
-  }
-
-  private void end(@Nullable DurableFailure failure) {
-    finish();
-    ready.completeExceptionally(
-        failure != null
-            ? failure
-            : new DurableFailure(
-                DurableFailure.Kind.UNAVAILABLE,
-                "the consumer was stopped before its subscription existed"));
-    if (failure == null) {
-      ended.complete(null);
-    } else {
-      ended.completeExceptionally(failure);
-    }
-  }
-
-  private final class Tasks implements HandlerRunner.Application<MemberJob> {
-    @Override
-    public HandlerRunner.Handler<MemberJob> newHandler(HandlerRunner<MemberJob> caller) {
-      HandlerRunner.Handler<MemberJob> handler = application.newHandler(caller);
-      return task -> {
-        MemberJob first = task.jobs().getFirst();
-        if (first.isNotice()) {
-          tools.counters().count("subscription.missed", first.missed());
-          HANDLER_LOG.warn(
-              "{} has missed {}, which have expired or were given up", description, first);
-        }
-        handler.handle(task);
-      };
-    }
-
-    @Override
-    public boolean storeDeadLetter(MemberJob job) {
-      return !application.giveUp(job) || deadLetters.store(job);
-    }
+    host.onEvent(event);
   }
 }

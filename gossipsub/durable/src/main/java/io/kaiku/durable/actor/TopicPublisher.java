@@ -29,7 +29,8 @@ import org.slf4j.LoggerFactory;
  * subscribers once they are stored. Thread-safe.
  */
 public final class TopicPublisher
-    extends Client<DurablePublisher.Command, DurablePublisher.Timer, DurablePublisher.Event> {
+    extends Client<DurablePublisher.Command, DurablePublisher.Timer, DurablePublisher.Event>
+    implements TopicBackend.Publisher {
   private static final Logger LOG = LoggerFactory.getLogger(TopicPublisher.class);
 
   /** An estimate of a pending event's memory beyond its bytes, with its futures and map entries. */
@@ -69,24 +70,14 @@ public final class TopicPublisher
   /** The keepers that restrict the readers, and when each has last reported that. */
   private final Map<PeerId, Long> restrictingMs = new HashMap<>();
 
-  /**
-   * Receives the result of an event, on a thread that it shares with the rest of the event's batch.
-   * It must not block.
-   */
-  public interface Outcome {
-    void onStored(Batch batch, int index, Receipt receipt);
-
-    void onFailed(DurableFailure failure);
-  }
-
   private static final class Pending {
     final int bytes;
-    final Outcome outcome;
+    final TopicBackend.Outcome outcome;
 
     /** Whether it counts against the {@link WindowBudget} instead of the window's number. */
     boolean inTransit;
 
-    Pending(int bytes, Outcome outcome) {
+    Pending(int bytes, TopicBackend.Outcome outcome) {
       this.bytes = bytes;
       this.outcome = outcome;
     }
@@ -107,13 +98,8 @@ public final class TopicPublisher
     this.isLive = destination.mailbox() == null && DeadLetterRecord.originOf(topic).equals(topic);
   }
 
-  /**
-   * Publishes an event, whose size the caller has checked.
-   *
-   * @param maxBlockMs how long to wait while too many events have no result; if negative, the
-   *     caller must limit their number
-   */
-  public void publish(Batch.Entry entry, long maxBlockMs, Outcome outcome) {
+  @Override
+  public void publish(Batch.Entry entry, long maxBlockMs, TopicBackend.Outcome outcome) {
     PublishException refusal = window.acquire(topic, entry.size(), maxBlockMs);
     if (refusal != null) {
       module.publisherMetrics.onFailed(topic, DurableFailure.Kind.NOT_STORED, 1);
@@ -243,7 +229,7 @@ public final class TopicPublisher
     DurableModule.CALLBACKS.execute(
         () -> {
           for (int index = 0; index < events.size(); index++) {
-            events.get(index).outcome.onStored(batch, index, receipt);
+            events.get(index).outcome.onStored(batch.stream(), index, receipt);
           }
           var unused = gossiped.whenComplete((result, failure) -> release(events));
         });

@@ -7,8 +7,9 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.random.RandomGenerator;
 
-/** A replay that one thread reads at its own pace. */
-public final class TopicReplay extends Client<Replay.Demand, Replay.Timer, Replay.Event> {
+/** A replay from the keepers. */
+public final class TopicReplay extends Client<Replay.Demand, Replay.Timer, Replay.Event>
+    implements TopicBackend.Reader {
   private static final long READ_AHEAD_BYTES = 2 << 20;
 
   private final StartPoint start;
@@ -24,7 +25,7 @@ public final class TopicReplay extends Client<Replay.Demand, Replay.Timer, Repla
     this.follows = follows;
   }
 
-  /** Waits for the next output. {@link Replay.Completed} and {@link Replay.Failed} are the last. */
+  @Override
   public Replay.Event take() throws InterruptedException {
     Replay.Event event = events.take();
     takenBytes += event instanceof Replay.Events taken ? taken.batch().encoded().size() : 0;
@@ -36,7 +37,7 @@ public final class TopicReplay extends Client<Replay.Demand, Replay.Timer, Repla
     return event;
   }
 
-  /** Ends the replay, and a waiting {@link #take}. Thread-safe. */
+  @Override
   public void close() {
     end(new Replay.Completed());
   }

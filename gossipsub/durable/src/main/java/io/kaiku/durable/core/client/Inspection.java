@@ -55,7 +55,7 @@ public final class Inspection
       Map<PeerId, KeeperStatus> reports,
       Map<PeerId, Refusal> refusals,
       @Nullable PeerId leader)
-      implements Result {
+      implements Result, TopicReport {
     /** Returns the highest offset that a keeper has reported, or 0. */
     public long lastOffset() {
       return reports.values().stream().mapToLong(KeeperStatus::lastOffset).max().orElse(0);
