@@ -347,12 +347,12 @@ class DurableApiTest {
   }
 
   private static void storeLetter(String topic, String subject, DeadLetterRecord letter) {
-    var stored = new CompletableFuture<Batch>();
+    var stored = new CompletableFuture<Receipt>();
     var outcome =
         new TopicBackend.Outcome() {
           @Override
           public void onStored(StreamId stream, int index, Receipt receipt) {
-            stored.complete(batch);
+            stored.complete(receipt);
           }
 
           @Override
