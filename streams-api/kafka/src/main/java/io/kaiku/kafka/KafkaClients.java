@@ -3,6 +3,7 @@ package io.kaiku.kafka;
 import io.kaiku.streams.KaikuException;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.Locale;
 import java.util.Map;
 import java.util.function.Supplier;
 import org.apache.kafka.clients.admin.Admin;
@@ -10,56 +11,115 @@ import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.Producer;
+import org.apache.kafka.clients.producer.ProducerConfig;
+import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** Creates Kafka clients from the user's properties and those that a bridge needs. */
+/** Creates Kafka clients from the user's properties and those that Kaiku needs. */
 final class KafkaClients {
   private static final Map<String, String> DEFAULTS =
       Map.of(
-          // Each key waits for its record, so a delay would lower its rate.
+          // Each key of a bridge waits for its record, so a delay would lower its rate.
           "linger.ms", "0",
-          // These two bound the events that are in flight to the keepers.
+          // These two bound the events that are in memory.
           "max.poll.records", "2048",
           "fetch.max.bytes", Integer.toString(8 << 20),
           "isolation.level", "read_committed",
           "allow.auto.create.topics", "false");
 
+  /** The timeouts are close to those of keepers, and the largest event fits into a request. */
+  private static final Map<String, String> DEFAULTS_OF_TOPICS =
+      Map.of(
+          "default.api.timeout.ms", "10000",
+          "request.timeout.ms", "8000",
+          "max.block.ms", "10000",
+          "delivery.timeout.ms", "30000",
+          "metadata.max.age.ms", "10000",
+          "max.request.size", Integer.toString(2 << 20),
+          "batch.size", Integer.toString(64 << 10));
+
   private static final String JAAS = "sasl.jaas.config";
 
   private final Map<String, Object> properties = new HashMap<>(DEFAULTS);
+  private final String setting;
+  private final String user;
 
+  /** Creates the factory of a bridge. */
   KafkaClients(String group, Map<String, Object> given) {
+    this("properties", "the bridge", Map.of(), given);
+    require("group.id", group);
+  }
+
+  private KafkaClients(
+      String setting, String user, Map<String, String> defaults, Map<String, Object> given) {
+    this.setting = setting;
+    this.user = user;
+    properties.putAll(defaults);
     properties.putAll(given);
     require("acks", "all");
     require("enable.idempotence", "true");
-    require("group.id", group);
     require("enable.auto.commit", "false");
     require("auto.offset.reset", "none");
     if (given.containsKey("transactional.id")) {
-      throw misconfigured("the bridge uses no transactions", "remove transactional.id");
+      throw misconfigured(user + " uses no transactions", "remove transactional.id");
     }
     if (!given.containsKey("bootstrap.servers")) {
-      throw misconfigured("the bridge has no Kafka broker", "set bootstrap.servers");
+      throw misconfigured(user + " has no Kafka broker", "set bootstrap.servers");
     }
+  }
+
+  /** Returns the factory for topics on Kafka, whose properties come from a setting. */
+  static KafkaClients forTopics(String setting, Map<String, Object> given) {
+    var clients = new KafkaClients(setting, "a durable topic", DEFAULTS_OF_TOPICS, given);
+    if (given.containsKey("group.id")) {
+      throw clients.misconfigured("each subscription has its own Kafka group", "remove group.id");
+    }
+    if (String.valueOf(given.get("partitioner.ignore.keys")).strip().equalsIgnoreCase("true")) {
+      throw clients.misconfigured(
+          "the events of a key must share a partition", "remove partitioner.ignore.keys");
+    }
+    return clients;
   }
 
   private void require(String key, String value) {
     Object given = properties.put(key, value);
     if (given != null && !given.toString().strip().equalsIgnoreCase(value)) {
       throw misconfigured(
-          "the bridge needs the Kafka property " + key + "=" + value, "remove the other value");
+          user + " needs the Kafka property " + key + "=" + value, "remove the other value");
     }
+  }
+
+  IsolationLevel isolationLevel() {
+    return IsolationLevel.valueOf(get("isolation.level", "").toUpperCase(Locale.ROOT));
+  }
+
+  /** Returns a property, or a fallback if it is not set. */
+  String get(String key, String fallback) {
+    return properties.getOrDefault(key, fallback).toString().strip();
   }
 
   Producer<byte[], byte[]> producer() {
     return new KafkaProducer<>(properties, new ByteArraySerializer(), new ByteArraySerializer());
   }
 
+  /** Parses the properties of a producer without starting one. */
+  ProducerConfig producerConfig() {
+    Map<String, Object> all = new HashMap<>(properties);
+    all.put("key.serializer", ByteArraySerializer.class);
+    all.put("value.serializer", ByteArraySerializer.class);
+    return new ProducerConfig(all);
+  }
+
   Consumer<byte[], byte[]> consumer() {
-    return new KafkaConsumer<>(
-        properties, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+    return consumer(Map.of());
+  }
+
+  Consumer<byte[], byte[]> consumer(Map<String, String> overrides) {
+    Map<String, Object> all = new HashMap<>(properties);
+    all.putAll(overrides);
+    return new KafkaConsumer<>(all, new ByteArrayDeserializer(), new ByteArrayDeserializer());
   }
 
   Admin admin() {
@@ -88,7 +148,7 @@ final class KafkaClients {
     }
   }
 
-  private static KaikuException misconfigured(String problem, String remedy) {
-    return new KaikuException.Misconfigured("properties", problem, remedy);
+  private KaikuException misconfigured(String problem, String remedy) {
+    return new KaikuException.Misconfigured(setting, problem, remedy);
   }
 }

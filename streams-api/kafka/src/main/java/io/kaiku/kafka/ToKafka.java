@@ -9,10 +9,6 @@ import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import org.apache.kafka.clients.producer.Producer;
 import org.apache.kafka.clients.producer.ProducerRecord;
-import org.apache.kafka.common.InvalidRecordException;
-import org.apache.kafka.common.errors.InvalidTimestampException;
-import org.apache.kafka.common.errors.RecordBatchTooLargeException;
-import org.apache.kafka.common.errors.RecordTooLargeException;
 import org.apache.pekko.Done;
 import org.jspecify.annotations.Nullable;
 
@@ -51,7 +47,7 @@ final class ToKafka implements KafkaBridge {
               .consumer(route.name())
               .maxUnacknowledged(MAX_IN_FLIGHT)
               .retry(Integer.MAX_VALUE, BACKOFF)
-              .giveUpOn(ToKafka::isRefusalOfRecord)
+              .giveUpOn(RecordSender::isRefusalOfRecord)
               .timeout(HANDLER_TIMEOUT)
               .onMissed(route.onMissed())
               .startAcknowledging(new Sender(route, route.newMapping(), producer)));
@@ -85,23 +81,12 @@ final class ToKafka implements KafkaBridge {
       if (failure == null) {
         route.counters().count("to_kafka.copied");
         event.acknowledge();
-      } else if (isRefusalOfRecord(failure)) {
+      } else if (RecordSender.isRefusalOfRecord(failure)) {
         event.giveUp(failure.toString());
       } else {
         event.retry(failure.toString());
       }
     }
-  }
-
-  /**
-   * Returns whether the fault lies in the record. All other failures, also those of authorization
-   * or of a missing topic, would hit the next record too, and count as an outage.
-   */
-  private static boolean isRefusalOfRecord(Exception failure) {
-    return failure instanceof RecordTooLargeException
-        || failure instanceof RecordBatchTooLargeException
-        || failure instanceof InvalidRecordException
-        || failure instanceof InvalidTimestampException;
   }
 
   @Override

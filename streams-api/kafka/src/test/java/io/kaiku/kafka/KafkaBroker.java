@@ -17,6 +17,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import kafka.server.KafkaConfig;
 import kafka.server.KafkaRaftServer;
 import kafka.tools.StorageTool;
@@ -41,54 +44,105 @@ final class KafkaBroker implements AutoCloseable {
   private static final String SETTINGS =
       """
       process.roles=broker,controller
-      node.id=1
+      node.id=NODE
       listeners=PLAINTEXT://BROKER,CONTROLLER://QUORUM,SASL_PLAINTEXT://SECURED
       listener.security.protocol.map=\
       PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT
       sasl.enabled.mechanisms=PLAIN
       listener.name.sasl_plaintext.plain.sasl.jaas.config=\
-      org.apache.kafka.common.security.plain.PlainLoginModule required user_bridge="secret";
+      org.apache.kafka.common.security.plain.PlainLoginModule required user_bridge="secret" \
+      user_shop="secret" user_billing="secret";
+      authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+      super.users=User:ANONYMOUS;User:bridge
       controller.listener.names=CONTROLLER
-      controller.quorum.voters=1@QUORUM
+      controller.quorum.voters=VOTERS
       auto.create.topics.enable=false
       group.initial.rebalance.delay.ms=0
       offsets.topic.num.partitions=1
-      offsets.topic.replication.factor=1
+      offsets.topic.replication.factor=REPLICAS
       transaction.state.log.num.partitions=1
       transaction.state.log.replication.factor=1
       transaction.state.log.min.isr=1
+      broker.heartbeat.interval.ms=500
+      log.cleaner.backoff.ms=500
       log.cleaner.dedupe.buffer.size=2000000
       """;
 
+  private static final List<String> SHORT_LIVED = Jvm.shortLived("-Xmx512m");
+
   final String address;
 
-  /** The listener that admits the user "bridge" with the password "secret". */
+  /**
+   * The listener for the users "bridge", "shop" and "billing", whose password is "secret". ACLs
+   * apply to the last two.
+   */
   final String saslAddress;
 
   final Admin admin;
 
   private final int port;
+  private final List<String> jvmOptions;
   private final Path settings;
   private ChildProcess process;
 
+  /** Starts a cluster of one broker. */
   KafkaBroker(Path directory) throws IOException {
-    port = freePort(20_000 + (int) (ProcessHandle.current().pid() % 10_000));
+    this(directory, 0, freePorts(1), SHORT_LIVED);
+    awaitListening();
+  }
+
+  /** Starts a broker, given three ports for each one of its cluster. */
+  private KafkaBroker(Path directory, int index, List<Integer> ports, List<String> jvmOptions)
+      throws IOException {
+    this.jvmOptions = jvmOptions;
+    int brokers = ports.size() / 3;
+    port = ports.get(3 * index);
     address = "127.0.0.1:" + port;
-    int quorumPort = freePort(port + 1);
-    saslAddress = "127.0.0.1:" + freePort(quorumPort + 1);
-    settings = directory.resolve("server.properties");
+    saslAddress = "127.0.0.1:" + ports.get(3 * index + 2);
+    settings = Files.createDirectories(directory).resolve("server.properties");
+    String voters =
+        IntStream.range(0, brokers)
+            .mapToObj(other -> (other + 1) + "@127.0.0.1:" + ports.get(3 * other + 1))
+            .collect(Collectors.joining(","));
     Files.writeString(
         settings,
         SETTINGS
                 .replace("BROKER", address)
-                .replace("QUORUM", "127.0.0.1:" + quorumPort)
+                .replace("QUORUM", "127.0.0.1:" + ports.get(3 * index + 1))
                 .replace("SECURED", saslAddress)
+                .replace("NODE", Integer.toString(index + 1))
+                .replace("VOTERS", voters)
+                .replace("REPLICAS", Integer.toString(brokers))
             + "log.dirs="
             + directory.resolve("log"));
     process = start();
     admin =
         Admin.create(
             clientProperties(Map.of("default.api.timeout.ms", (int) Await.TIMEOUT.toMillis())));
+  }
+
+  /** Starts a cluster. The ID of each broker is its index plus one. */
+  static List<KafkaBroker> cluster(Path directory, int brokers) throws IOException {
+    return cluster(directory, brokers, SHORT_LIVED);
+  }
+
+  static List<KafkaBroker> cluster(Path directory, int brokers, List<String> jvmOptions)
+      throws IOException {
+    List<Integer> ports = freePorts(brokers);
+    List<KafkaBroker> cluster = new ArrayList<>();
+    for (int index = 0; index < brokers; index++) {
+      cluster.add(new KafkaBroker(directory.resolve("broker-" + index), index, ports, jvmOptions));
+    }
+    cluster.forEach(KafkaBroker::awaitListening);
+    Await.until(
+        "all brokers have joined",
+        () -> Await.result(cluster.getFirst().admin.describeCluster().nodes()).size() == brokers);
+    return cluster;
+  }
+
+  private static List<Integer> freePorts(int brokers) {
+    int first = freePort(20_000 + (int) (ProcessHandle.current().pid() % 10_000));
+    return Stream.iterate(first, port -> freePort(port + 1)).limit(3L * brokers).toList();
   }
 
   /** Runs the broker with a file of settings, and formats its directory if that is new. */
@@ -118,23 +172,25 @@ final class KafkaBroker implements AutoCloseable {
 
   void restart() {
     process = start();
+    awaitListening();
   }
 
   private ChildProcess start() {
-    ChildProcess started =
-        ChildProcess.inBackground(
-            Jvm.command(Jvm.shortLived("-Xmx512m"), KafkaBroker.class, settings.toString()));
+    return ChildProcess.inBackground(
+        Jvm.command(jvmOptions, KafkaBroker.class, settings.toString()));
+  }
+
+  private void awaitListening() {
     Await.until(
         "the broker listens",
         () -> {
-          assertThat(started.process().isAlive()).as("the broker runs").isTrue();
+          assertThat(process.process().isAlive()).as("the broker runs").isTrue();
           try (var socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
             return socket.isConnected();
           } catch (IOException refused) {
             return false;
           }
         });
-    return started;
   }
 
   void create(String topic, int partitions, Map<String, String> config) {

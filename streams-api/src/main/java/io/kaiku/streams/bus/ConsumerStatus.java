@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import java.util.HexFormat;
 
@@ -19,9 +20,9 @@ public final class ConsumerStatus {
     return HexFormat.of().toHexDigits(member.id());
   }
 
-  /** Returns the peer ID of its service. */
+  /** Returns the peer ID of its service, or an empty string for another client of Kafka. */
   public String peer() {
-    return member.peer().toString();
+    return KafkaPartition.textOf(member.peer());
   }
 
   /** Returns its data centre, or an empty string. */
@@ -29,7 +30,7 @@ public final class ConsumerStatus {
     return member.load().dataCentre();
   }
 
-  /** Returns how many of the 64 buckets of keys it owns. */
+  /** Returns how many of the 64 buckets of keys it owns, or on Kafka, how many partitions. */
   public int buckets() {
     return member.buckets();
   }

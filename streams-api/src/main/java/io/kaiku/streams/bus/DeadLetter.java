@@ -4,6 +4,7 @@ import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -151,9 +152,9 @@ public final class DeadLetter {
     return fits ? meta.header(header, value) : meta;
   }
 
-  /** Returns the peer ID of the event's publisher. */
+  /** Returns the event's {@link Message#from}. */
   public String from() {
-    return letter.stream().author().toString();
+    return KafkaPartition.textOf(letter.stream().author());
   }
 
   /** Returns the event's {@link Message#epoch}. */

@@ -271,9 +271,8 @@ public final class DurableConsumerBuilder<T> {
       return new DurableConsumer(
           log,
           operation,
-          runtime
-              .module()
-              .join(log.name(), member, new DurableApplication<>(log, fixed, target), environment));
+          log.backend.join(
+              log.name(), member, new DurableApplication<>(log, fixed, target), environment));
     } catch (DurableFailure e) {
       throw log.failureOf(operation, e);
     }

@@ -14,6 +14,7 @@ import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Denial;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.metrics.Counters;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
@@ -54,6 +55,9 @@ import org.jspecify.annotations.Nullable;
  *       were published in.
  * </ul>
  *
+ * <p>The settings below {@code kaiku.durable.topics.NAME.kafka} put a topic on Kafka instead. Its
+ * brokers then take the place of the keepers, and its events are ordered within each partition.
+ *
  * <p>This class is thread-safe, and only {@link #publish} blocks.
  *
  * @param <T> the event type
@@ -78,6 +82,11 @@ public final class DurableTopic<T> extends EventLog<T> {
           name(),
           "this peer publishes through an uplink, which does not carry durable topics",
           "use a peer without an uplink");
+    }
+    String objection = runtime.module().kafka().objectionToLists(name());
+    if (objection != null) {
+      throw new KaikuException.TopicRefused(
+          name(), objection, "remove the lists from its rules, and use Kafka's ACLs");
     }
     TopicConfig rules = runtime.pubSub().publishConfig(name());
     if (!rules.publishesBatches() || rules.policy() != SignaturePolicy.STRICT_SIGN) {
@@ -135,6 +144,22 @@ public final class DurableTopic<T> extends EventLog<T> {
    */
   public CompletionStage<Stored> publishInTurn(T event, Meta meta) {
     return publish(event, meta, -1);
+  }
+
+  /**
+   * Publishes a {@linkplain Message#isTombstone tombstone}, which says that a key has no value any
+   * longer. A compacted topic on Kafka then forgets the key. It blocks and fails like {@link
+   * #publish(Object)}.
+   *
+   * @throws KaikuException.Misconfigured if the metadata has no key
+   */
+  public CompletionStage<Stored> publishTombstone(Meta meta) {
+    if (meta.key().isEmpty()) {
+      throw new KaikuException.Misconfigured("key", "a tombstone has no key", "use Meta.key");
+    }
+    var raw = new EventTopic<>(live.raw(), Codec.bytes(), peer, counters);
+    return new DurableTopic<>(raw, Codec.bytes(), peer, counters)
+        .publish(Bytes.EMPTY, meta.header(TopicSpec.TOMBSTONE_HEADER, "true"));
   }
 
   /**
@@ -200,7 +225,7 @@ public final class DurableTopic<T> extends EventLog<T> {
   private TopicBackend.Publisher publisher() {
     TopicBackend.Publisher current = publisher;
     if (current == null) {
-      current = runtime.module().publisher(name(), runtime.pubSub());
+      current = backend.publisher(name(), runtime.pubSub());
       publisher = current;
     }
     return current;

@@ -1,5 +1,6 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Permission;
@@ -94,6 +95,21 @@ final class EventDecoder<T> {
     return decoded;
   }
 
+  /** Decodes a tombstone, which is an event even if the codec has no value for it. */
+  @SuppressWarnings("unchecked") // ReceivedMessage never returns the substitute.
+  Delivery<T> decodeTombstone(OrderedEvent event) {
+    Delivery<T> decoded = decodeOrdered(event);
+    if (decoded instanceof Event<T>) {
+      return decoded;
+    }
+    var cause =
+        new KaikuException.CodecFailed(
+            topic,
+            publisher.id.isEmpty() ? "an unknown publisher" : publisher.id,
+            new CodecException("it is a tombstone, so check Message.isTombstone before its value"));
+    return eventOf(publisher, (T) new ReceivedMessage.NoValue(cause));
+  }
+
   /** Decodes like {@link #decode}, but does not count an unreadable event. */
   Delivery<T> tryDecode(Element element) {
     return switch (element) {
@@ -142,6 +158,10 @@ final class EventDecoder<T> {
           new KaikuException.CodecFailed(
               topic, name, mismatch == null ? e : new CodecException(mismatch, e)));
     }
+    return eventOf(from, value);
+  }
+
+  private Event<T> eventOf(Publisher from, T value) {
     long missed = missedSinceLastEvent;
     missedSinceLastEvent = 0;
     return new Event<>(topic, from.id, from.dataCentre, from.receivedAt, value, missed);
@@ -197,7 +217,7 @@ final class EventDecoder<T> {
 
   private Publisher publisherOf(@Nullable PeerId author, long receivedAtMs) {
     Instant receivedAt = Instant.ofEpochMilli(receivedAtMs);
-    if (author == null) {
+    if (author == null || author.equals(KafkaPartition.AUTHOR)) {
       return new Publisher("", "", receivedAt);
     }
     // Encoding a PeerId as text takes longer than delivering an event.

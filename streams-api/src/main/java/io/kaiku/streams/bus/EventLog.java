@@ -1,6 +1,8 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.actor.KafkaTopics;
+import io.kaiku.durable.actor.TopicBackend;
 import io.kaiku.durable.core.client.Inspection;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.rpc.Definition;
@@ -37,6 +39,7 @@ public class EventLog<T> {
   final DurableRuntime runtime;
   final Peer peer;
   final Counters counters;
+  final TopicBackend backend;
 
   private final String name;
   private final Codec<T> codec;
@@ -47,6 +50,7 @@ public class EventLog<T> {
     this.peer = peer;
     this.counters = counters;
     this.runtime = PeerAccess.durableOf(peer);
+    this.backend = runtime.module().backendOf(name);
   }
 
   /** Returns the name of the topic. */
@@ -139,10 +143,9 @@ public class EventLog<T> {
     return call(
         operation,
         () ->
-            runtime
-                .module()
+            backend
                 .inspect(name, new Inspection.Request(givesUp))
-                .thenApply(reports -> new LogStatus(name, reports)));
+                .thenApply(reports -> LogStatus.of(name, reports)));
   }
 
   private CompletionStage<Done> change(
@@ -155,7 +158,7 @@ public class EventLog<T> {
         new SubscriptionChange.Request(kind, checkName(subscription), subjects, start.point);
     return call(
         verb + " the subscription " + subscription,
-        () -> runtime.module().change(name, request).thenApply(definition -> Done.getInstance()));
+        () -> backend.change(name, request).thenApply(definition -> Done.getInstance()));
   }
 
   <R> CompletionStage<R> call(String operation, Supplier<CompletionStage<R>> request) {
@@ -174,7 +177,10 @@ public class EventLog<T> {
     return switch (cause instanceof DurableFailure failure
         ? failure.kind()
         : DurableFailure.Kind.UNAVAILABLE) {
-      case NOT_STORED -> new DurableException.NotStored(name, reason, isDenied);
+      case NOT_STORED ->
+          cause instanceof DurableFailure known && known.isRefused()
+              ? new KaikuException.PublishRefused(name, reason)
+              : new DurableException.NotStored(name, reason, isDenied);
       case OUTCOME_UNKNOWN -> new DurableException.OutcomeUnknown(name, reason);
       case NOT_FOUND -> new DurableException.NoSubscription(name, reason);
       case STOPPED -> new KaikuException.Stopped(operation + " of topic " + name);
@@ -184,12 +190,17 @@ public class EventLog<T> {
 
   DurableException unavailable(String operation, String reason, boolean isDenied) {
     return new DurableException(
-        operation + " of topic " + name + " failed: " + reason,
-        isDenied ? remedyOfDenial() : "check the topic's name, keepers and subscriptions",
-        isDenied);
+        operation + " of topic " + name + " failed: " + reason, remedyOf(isDenied), isDenied);
   }
 
-  private String remedyOfDenial() {
+  private String remedyOf(boolean isDenied) {
+    if (backend instanceof KafkaTopics) {
+      return isDenied
+          ? "check the credentials in the Kafka properties, and Kafka's ACLs"
+          : "check the request, the brokers and the topic's Kafka settings";
+    } else if (!isDenied) {
+      return "check the topic's name, keepers and subscriptions";
+    }
     String service = peer.service(peer.id());
     return service.isEmpty()
         ? "add the peer " + peer.id() + " to the topic's readers or managers"

@@ -131,6 +131,6 @@ public final class EventReplay<T> implements Flow.Publisher<Message<T>> {
 
   private ReplayReader<T> open() {
     return new ReplayReader<>(
-        log, log.runtime.module().replay(log.name(), start.point, follows), options, onUnreadable);
+        log, log.backend.replay(log.name(), start.point, follows), options, onUnreadable);
   }
 }

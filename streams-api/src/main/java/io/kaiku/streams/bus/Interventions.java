@@ -46,7 +46,10 @@ final class Interventions {
     }
     if (!status.ordered()) {
       throw invalidId(
-          Refusal.NO_OFFSETS.text() + ", and their IDs have the form PUBLISHER/EPOCH/SEQUENCE");
+          (status.kafkaTopic().isEmpty()
+                  ? Refusal.NO_OFFSETS.text()
+                  : "the events of a Kafka topic with several partitions have no offsets")
+              + ", and their IDs have the form PUBLISHER/EPOCH/SEQUENCE");
     }
     return status.subscriptions().stream()
         .filter(each -> each.name().equals(subscription))
@@ -104,7 +107,7 @@ final class Interventions {
   }
 
   private CompletionStage<List<InterventionState>> send(Intervention.Request request) {
-    return log.runtime.module().intervene(log.name(), request);
+    return log.backend.intervene(log.name(), request);
   }
 
   private FailureState.Retry retryOf(Message<DeadLetter> letter) {

@@ -1,6 +1,8 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.core.client.Inspection;
+import io.kaiku.durable.core.client.KafkaReport;
+import io.kaiku.durable.core.client.TopicReport;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -19,26 +21,60 @@ import org.jspecify.annotations.Nullable;
 /** The state of a durable topic, as its keepers have reported it. Immutable. */
 public final class LogStatus {
   private final String topic;
-  private final Manifest manifest;
+  private final Rules rules;
   private final @Nullable PeerId leader;
   private final long lastOffset;
   private final List<Keeper> keepers;
   private final List<Subscription> subscriptions;
 
-  LogStatus(String topic, Inspection.Reports result) {
+  private record Rules(
+      boolean isOrdered,
+      long version,
+      int copies,
+      int dataCentres,
+      Manifest.Retention retention,
+      Optional<String> kafkaTopic) {}
+
+  static LogStatus of(String topic, TopicReport report) {
+    return switch (report) {
+      case Inspection.Reports reports -> new LogStatus(topic, reports);
+      case KafkaReport kafka -> new LogStatus(topic, kafka);
+    };
+  }
+
+  private LogStatus(String topic, KafkaReport report) {
+    KeeperStatus status = report.status();
     this.topic = topic;
-    this.manifest = result.manifest();
+    this.rules =
+        new Rules(
+            status.streams() == 1,
+            0,
+            report.spec().copies(),
+            1,
+            report.spec().retention(),
+            Optional.of(report.kafkaTopic()));
+    this.leader = null;
+    this.lastOffset = status.lastOffset();
+    this.keepers = List.of(new Keeper(report.clusterId(), "", status, report.problem()));
+    this.subscriptions = status.subscriptions().stream().map(Subscription::new).toList();
+  }
+
+  private LogStatus(String topic, Inspection.Reports result) {
+    Manifest manifest = result.manifest();
+    this.topic = topic;
+    this.rules =
+        new Rules(
+            manifest.isOrdered(),
+            manifest.version(),
+            manifest.copies(),
+            manifest.dataCentres(),
+            manifest.retention(),
+            Optional.empty());
     this.leader = result.leader();
     this.lastOffset = result.lastOffset();
     this.keepers =
         Stream.concat(manifest.keepers().keySet().stream(), manifest.retired().stream())
-            .map(
-                id ->
-                    new Keeper(
-                        id,
-                        manifest.keepers().get(id),
-                        result.reports().get(id),
-                        result.refusals().get(id)))
+            .map(id -> keeperOf(id, result))
             .toList();
     this.subscriptions =
         result.reports().entrySet().stream()
@@ -55,16 +91,36 @@ public final class LogStatus {
             .toList();
   }
 
+  private static Keeper keeperOf(PeerId id, Inspection.Reports result) {
+    KeeperStatus report = result.reports().get(id);
+    Refusal refusal = report == null ? result.refusals().get(id) : report.refusal();
+    return new Keeper(
+        id.toString(),
+        result.manifest().keepers().get(id),
+        report,
+        refusal == null ? null : refusal.text());
+  }
+
   /** Returns the name of the topic. */
   public String topic() {
     return topic;
   }
 
   /**
+   * Returns the name of the Kafka topic, if the topic lives on Kafka. It then has no leader, and
+   * the cluster appears as its only {@linkplain #keepers keeper}: that has the cluster's ID, a
+   * stream for each partition, and no size.
+   */
+  public Optional<String> kafkaTopic() {
+    return rules.kafkaTopic;
+  }
+
+  /**
    * Returns whether it is an {@linkplain DurableTopic ordered topic}, and not ordered by publisher.
+   * A topic on Kafka is ordered if it has one partition.
    */
   public boolean ordered() {
-    return manifest.isOrdered();
+    return rules.isOrdered;
   }
 
   /**
@@ -85,27 +141,27 @@ public final class LogStatus {
 
   /** Returns the version of the topic's manifest. */
   public long version() {
-    return manifest.version();
+    return rules.version;
   }
 
   /** Returns the number of keepers that must sync an event before it is acknowledged. */
   public int copies() {
-    return manifest.copies();
+    return rules.copies;
   }
 
   /** Returns the number of data centres that those keepers must be in. */
   public int dataCentres() {
-    return manifest.dataCentres();
+    return rules.dataCentres;
   }
 
   /** Returns how long events are kept. */
   public Duration maxAge() {
-    return Duration.ofMillis(manifest.retention().maxAgeMs());
+    return Duration.ofMillis(rules.retention.maxAgeMs());
   }
 
   /** Returns the size limit at each keeper, if there is one. */
   public OptionalLong maxBytes() {
-    long limit = manifest.retention().maxBytes();
+    long limit = rules.retention.maxBytes();
     return limit == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(limit);
   }
 
@@ -149,27 +205,27 @@ public final class LogStatus {
   public static final class Keeper {
     private static final KeeperStatus NONE = KeeperStatus.unknown(0, null);
 
-    private final PeerId id;
+    private final String id;
     private final @Nullable String dataCentre;
     private final boolean reported;
     private final KeeperStatus status;
-    private final @Nullable Refusal refusal;
+    private final @Nullable String refusal;
 
     private Keeper(
-        PeerId id,
+        String id,
         @Nullable String dataCentre,
         @Nullable KeeperStatus report,
-        @Nullable Refusal refusal) {
+        @Nullable String refusal) {
       this.id = id;
       this.dataCentre = dataCentre;
       this.reported = report != null;
       this.status = Objects.requireNonNullElse(report, NONE);
-      this.refusal = report == null ? refusal : report.refusal();
+      this.refusal = refusal;
     }
 
     /** Returns its peer ID. */
     public String id() {
-      return id.toString();
+      return id;
     }
 
     /** Returns its data centre in the manifest, or an empty string. */
@@ -198,7 +254,7 @@ public final class LogStatus {
       if (refusal == null) {
         return reported ? Optional.empty() : Optional.of("it does not respond");
       }
-      return Optional.of(refusal.text());
+      return Optional.of(refusal);
     }
 
     /**

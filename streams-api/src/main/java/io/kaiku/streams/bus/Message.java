@@ -18,13 +18,32 @@ import java.util.Optional;
  */
 public interface Message<T> {
 
-  /** Returns the decoded event. */
+  /**
+   * Returns the decoded event.
+   *
+   * @throws io.kaiku.streams.KaikuException.CodecFailed if it is a {@linkplain #isTombstone
+   *     tombstone}, and the codec has no value for an empty payload
+   */
   T value();
+
+  /**
+   * Returns whether the event says that its key has no value any longer, as a Kafka record without
+   * a value does. The consumers and replays of ordered topics and of topics on Kafka receive it
+   * with any codec. For all others, it is an event with an empty payload.
+   *
+   * @see DurableTopic#publishTombstone
+   */
+  default boolean isTombstone() {
+    return false;
+  }
 
   /** Returns the name of the topic. */
   String topic();
 
-  /** Returns the peer ID of the publisher, as {@link Event#from} does. */
+  /**
+   * Returns the peer ID of the publisher, as {@link Event#from} does. It is empty for an event from
+   * Kafka, whose records prove no author.
+   */
   String from();
 
   /**
@@ -78,7 +97,8 @@ public interface Message<T> {
 
   /**
    * Returns the epoch of the event's stream as 32 hexadecimal digits, or an empty string if it is
-   * not ordered. A publisher has a new epoch for each topic each time it starts.
+   * not ordered. A publisher has a new epoch for each topic each time it starts. On Kafka, each
+   * partition has an epoch, which ends in its index.
    */
   String epoch();
 
@@ -88,7 +108,8 @@ public interface Message<T> {
   /**
    * Returns the position of a stored event in an {@linkplain DurableTopic ordered topic}, from 1.
    * Offsets rise in the topic's order, but can have gaps. It is 0 for a live event, and for one
-   * that was stored while its topic was ordered by publisher.
+   * that was stored while its topic was ordered by publisher. On Kafka, it is Kafka's offset plus
+   * one if the topic has one partition, and otherwise 0.
    *
    * @see Start#atOffset
    */

@@ -56,6 +56,11 @@ record PendingMessage<T, J extends Job<J>>(
   }
 
   @Override
+  public boolean isTombstone() {
+    return message.isTombstone();
+  }
+
+  @Override
   public String topic() {
     return message.topic();
   }

@@ -1,7 +1,9 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
 import java.time.Instant;
@@ -30,6 +32,9 @@ record ReceivedMessage<T>(
   /** One call of a handler for the event. */
   record Turn(int attempt, long token) {}
 
+  /** Takes the place of the value of a tombstone that the codec cannot decode. */
+  record NoValue(KaikuException cause) {}
+
   /** Returns the message for a decoded element of a live subscription. */
   static <T> Message<T> of(
       EventDecoder<T> decoder,
@@ -48,7 +53,19 @@ record ReceivedMessage<T>(
 
   @Override
   public T value() {
+    if (event.value() instanceof NoValue(KaikuException cause)) {
+      throw cause;
+    }
     return event.value();
+  }
+
+  @Override
+  public boolean isTombstone() {
+    return position != null && isTombstone(attributes, position.payload());
+  }
+
+  static boolean isTombstone(EventAttributes attributes, Bytes payload) {
+    return payload.isEmpty() && attributes.headers().containsKey(TopicSpec.TOMBSTONE_HEADER);
   }
 
   @Override
@@ -141,8 +158,7 @@ record ReceivedMessage<T>(
         + key()
         + ", subject="
         + subject()
-        + ", value="
-        + value()
+        + (isTombstone() ? ", tombstone" : ", value=" + value())
         + ")";
   }
 }

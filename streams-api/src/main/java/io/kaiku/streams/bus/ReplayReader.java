@@ -4,11 +4,15 @@ import io.kaiku.durable.actor.TopicBackend;
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.internal.flow.PullSubscription;
+import java.util.Collections;
+import java.util.Iterator;
+import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -28,6 +32,7 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
   private final LogThrottle missedLog = new LogThrottle();
   private @Nullable KeptBatch batch;
   private int index;
+  private Iterator<StoredEvent> records = Collections.emptyIterator();
 
   ReplayReader(
       EventLog<T> log,
@@ -69,6 +74,7 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
         batch = next;
         index = fromIndex;
       }
+      case Replay.Records(List<StoredEvent> events) -> records = events.iterator();
       case Replay.Missed(StreamId stream, long first, long last) ->
           reportMissed(new EventRef(stream, last), last - first + 1);
       case Replay.Failed(String cause, boolean isDenied) ->
@@ -95,6 +101,13 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
                 onUnreadable);
       }
     }
+    while (message == null && records.hasNext()) {
+      StoredEvent event = records.next();
+      EventAttributes attributes = EventAttributes.decode(event.entry().attributes());
+      if (options.matches(attributes.subject())) {
+        message = decoder.decode(event, attributes, null, onUnreadable);
+      }
+    }
     return message;
   }
 
@@ -108,12 +121,18 @@ final class ReplayReader<T> implements PullSubscription.Source<Message<T>> {
                   + " copy; latest {}",
               log.name(),
               total,
-              last.offset() == 0
-                  ? "publisher: " + last.stream().author()
-                  : "offset: " + last.offset());
+              describe(last));
     }
     decoder.onMissed(count);
     options.onMissed().accept(count);
+  }
+
+  private static String describe(EventRef event) {
+    StreamId stream = event.stream();
+    if (stream.author().equals(KafkaPartition.AUTHOR)) {
+      return "partition: " + KafkaPartition.indexOf(stream);
+    }
+    return event.offset() == 0 ? "publisher: " + stream.author() : "offset: " + event.offset();
   }
 
   @Override

@@ -2,6 +2,7 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.TopicLists;
 import io.kaiku.durable.core.client.StoredEvent;
+import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
@@ -43,7 +44,9 @@ final class StoredEventDecoder<T> {
     if (origin == null || !from.equals(batch)) {
       batch = from;
       firstOffset = from.place().offset();
-      isAdmitted = lists.admitsAuthor(from.stream().topic(), from.stream().author());
+      isAdmitted =
+          from.stream().author().equals(KafkaPartition.AUTHOR)
+              || lists.admitsAuthor(from.stream().topic(), from.stream().author());
       origin =
           new OrderedEvent.Origin(
               from.stream(),
@@ -56,8 +59,15 @@ final class StoredEventDecoder<T> {
     var position =
         new OrderedEvent(
             origin, event.index(), event.entry().attributes(), event.entry().payload());
-    Delivery<T> delivery =
-        isAdmitted ? decoder.decode(position) : rejected(from.stream(), position.payload());
+    Delivery<T> delivery;
+    if (!isAdmitted) {
+      delivery = rejected(from.stream(), position.payload());
+    } else if (ReceivedMessage.isTombstone(attributes, position.payload())
+        && (firstOffset > 0 || from.stream().author().equals(KafkaPartition.AUTHOR))) {
+      delivery = decoder.decodeTombstone(position);
+    } else {
+      delivery = decoder.decode(position);
+    }
     if (delivery instanceof Delivery.Unreadable<T> unreadable) {
       onUnreadable.accept(unreadable);
       return null;

@@ -2,6 +2,7 @@ package io.kaiku.streams.bus;
 
 import io.kaiku.durable.actor.CatalogueClient;
 import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.actor.KafkaTopics;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.streams.DurableException;
@@ -9,6 +10,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ApiFutures;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -16,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.apache.pekko.Done;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,6 +37,8 @@ import org.slf4j.LoggerFactory;
  * create, change and delete topics. Other peers can read the catalogue, but see at most themselves
  * in each access list. A topic that the settings of its keepers name is changed and removed there.
  *
+ * <p>For a topic that this peer's settings put on Kafka, the requests go to its brokers instead.
+ *
  * <p>This class is thread-safe, and no method blocks. A stage fails with {@link
  * DurableException.Refused} if the request cannot be carried out. It fails with a plain {@link
  * DurableException} after ten seconds without a keeper or a leader; the request may then have taken
@@ -44,11 +49,13 @@ public final class TopicCatalogue {
 
   private final Peer peer;
   private final CatalogueClient client;
+  private final KafkaTopics kafka;
   private final DeclarationQueue declarations = new DeclarationQueue();
 
   TopicCatalogue(Peer peer) {
     this.peer = peer;
     this.client = PeerAccess.durableOf(peer).module().catalogue();
+    this.kafka = PeerAccess.durableOf(peer).module().kafka();
   }
 
   /**
@@ -68,17 +75,23 @@ public final class TopicCatalogue {
   public CompletionStage<Done> declare(TopicDefinition definition) {
     String name = definition.name();
     PeerAccess.assumedNamesOf(peer).checkTopic(name);
-    return call(
-            "declaring the topic " + name,
-            name,
-            () -> declarations.submit(() -> client.declare(name, definition::applyTo)))
+    return call("declaring the topic " + name, name, () -> sendDeclaration(definition))
         .thenApply(
-            entry -> {
-              entry.ifPresentOrElse(
-                  found -> compare(definition, definitionOf(found)),
+            spec -> {
+              spec.ifPresentOrElse(
+                  found -> compare(definition, TopicDefinition.from(name, found)),
                   () -> acceptUnordered(definition));
               return Done.getInstance();
             });
+  }
+
+  private CompletionStage<Optional<TopicSpec>> sendDeclaration(TopicDefinition definition) {
+    String name = definition.name();
+    return kafka.has(name)
+        ? kafka.declare(name, definition::applyTo).thenApply(Optional::of)
+        : declarations
+            .submit(() -> client.declare(name, definition::applyTo))
+            .thenApply(entry -> entry.map(TopicEntry::spec));
   }
 
   /**
@@ -94,13 +107,15 @@ public final class TopicCatalogue {
       String name, UnaryOperator<TopicDefinition> change) {
     TopicDefinition.checkName(name);
     Objects.requireNonNull(change, "change");
+    UnaryOperator<TopicSpec> rules = spec -> changed(name, spec, change);
     return call(
-        "changing the topic " + name,
-        name,
-        () ->
-            client
-                .change(name, spec -> changed(name, spec, change))
-                .thenApply(TopicCatalogue::definitionOf));
+            "changing the topic " + name,
+            name,
+            () ->
+                kafka.has(name)
+                    ? kafka.alter(name, rules)
+                    : client.change(name, rules).thenApply(TopicEntry::spec))
+        .thenApply(spec -> TopicDefinition.from(name, spec));
   }
 
   /**
@@ -111,7 +126,10 @@ public final class TopicCatalogue {
    */
   public CompletionStage<Boolean> delete(String name) {
     TopicDefinition.checkName(name);
-    return call("deleting the topic " + name, name, () -> client.delete(name));
+    return call(
+        "deleting the topic " + name,
+        name,
+        () -> kafka.has(name) ? kafka.delete(name) : client.delete(name));
   }
 
   /**
@@ -120,6 +138,10 @@ public final class TopicCatalogue {
    */
   public CompletionStage<Optional<TopicDefinition>> find(String name) {
     TopicDefinition.checkName(name);
+    if (kafka.has(name)) {
+      return call("finding the topic " + name, name, () -> kafka.find(name))
+          .thenApply(found -> found.map(spec -> TopicDefinition.from(name, spec)));
+    }
     return call("finding the topic " + name, name, () -> client.find(name))
         .thenApply(entry -> Optional.of(definitionOf(entry.orElseThrow(() -> unordered(name)))))
         .exceptionallyCompose(
@@ -129,10 +151,25 @@ public final class TopicCatalogue {
                     : CompletableFuture.failedFuture(failure));
   }
 
-  /** Returns the ordered topics of all known keepers, sorted by name. */
+  /** Returns the ordered topics of all known keepers, and this peer's on Kafka, sorted by name. */
   public CompletionStage<List<TopicDefinition>> list() {
-    return call("listing the topics", "", client::list)
-        .thenApply(entries -> entries.stream().map(TopicCatalogue::definitionOf).toList());
+    CompletionStage<List<TopicDefinition>> all =
+        kafka.names().isEmpty() || client.knowsCatalogue()
+            ? call("listing the topics", "", client::list)
+                .thenApply(
+                    entries ->
+                        entries.stream()
+                            .filter(entry -> !kafka.has(entry.name()))
+                            .map(TopicCatalogue::definitionOf)
+                            .toList())
+            : CompletableFuture.completedFuture(List.of());
+    for (String name : kafka.names()) {
+      all =
+          all.thenCombine(
+              find(name), (some, found) -> Stream.concat(some.stream(), found.stream()).toList());
+    }
+    return all.thenApply(
+        topics -> topics.stream().sorted(Comparator.comparing(TopicDefinition::name)).toList());
   }
 
   private static TopicDefinition definitionOf(TopicEntry entry) {
@@ -202,14 +239,14 @@ public final class TopicCatalogue {
         false);
   }
 
-  private static <R> CompletionStage<R> call(
+  private <R> CompletionStage<R> call(
       String operation, String name, Supplier<CompletionStage<R>> request) {
     return ApiFutures.translated(
         CompletableFuture.completedFuture(request).thenCompose(Supplier::get),
         cause -> failureOf(operation, name, cause));
   }
 
-  private static KaikuException failureOf(String operation, String name, Throwable cause) {
+  private KaikuException failureOf(String operation, String name, Throwable cause) {
     if (!(cause instanceof DurableFailure failure)) {
       return new KaikuException.Misconfigured("topic", cause);
     }
@@ -218,6 +255,13 @@ public final class TopicCatalogue {
       return new KaikuException.Stopped(operation);
     } else if (failure.kind() == DurableFailure.Kind.NOT_FOUND) {
       return new DurableException.NoTopic(name);
+    } else if (kafka.has(name)) {
+      return failure.isDenied() || failure.isRefused()
+          ? new DurableException.Refused(
+              problem,
+              "correct the request, the Kafka settings or Kafka's ACLs",
+              failure.isDenied())
+          : new DurableException(problem, "try again when the brokers are reachable");
     } else if (failure.isDenied()) {
       return new DurableException.Refused(
           problem, "send the request from a manager, or make this peer one", true);

@@ -48,7 +48,7 @@ final class CatalogueCache {
    * fails.
    */
   synchronized CompletionStage<?> refresh() {
-    if (!groups.isAnyKnown()) {
+    if (!groups.isAnyKnown() && !groups.hasKafkaTopics()) {
       return CompletableFuture.completedStage(null);
     }
     long nowNanos = System.nanoTime();

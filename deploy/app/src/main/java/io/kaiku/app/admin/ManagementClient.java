@@ -55,7 +55,7 @@ public final class ManagementClient implements AutoCloseable {
 
   /** Returns whether the arguments or the environment lead to keepers. */
   public boolean hasTarget() {
-    return admin != null || options.canFindPeers();
+    return admin != null || options.canFindDurableTopics();
   }
 
   /** Returns whether the arguments themselves do. */
@@ -116,7 +116,7 @@ public final class ManagementClient implements AutoCloseable {
 
   private EventBus bus() {
     if (live == null) {
-      if (!options.canFindPeers()) {
+      if (!options.canFindDurableTopics()) {
         throw new CommandException(
             ExitCode.USAGE,
             "specify a keeper with --seed, such as --seed 127.0.0.1:4001, or its admin server with"

@@ -10,13 +10,11 @@ import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kafka.KafkaBridge;
 import io.kaiku.kafka.KafkaBridgeBuilder;
-import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.text.PropertiesFile;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.StringReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -42,7 +40,6 @@ import picocli.CommandLine.Parameters;
       "Example: kaiku bridge erp orders --to-kafka --kafka kafka-1:9092 --seed keeper-1:4001"
     })
 public final class BridgeCommand implements Callable<Integer> {
-  private static final int MAX_CONFIG_BYTES = 1 << 20;
 
   @Parameters(
       index = "0",
@@ -136,19 +133,9 @@ public final class BridgeCommand implements Callable<Integer> {
     return properties;
   }
 
-  /** Reads a file as Latin-1, as Kafka's tools do, unless a byte order mark names its encoding. */
   static Properties readProperties(Path file) {
-    var properties = new Properties();
     try {
-      Bytes content = TextReader.readBytes(Files.newInputStream(file), MAX_CONFIG_BYTES);
-      try (var reader = TextReader.of(content)) {
-        if (reader.hasByteOrderMark()) {
-          properties.load(new StringReader(reader.remainingText()));
-        } else {
-          properties.load(new ByteArrayInputStream(content.toArray()));
-        }
-      }
-      return properties;
+      return PropertiesFile.read(Files.newInputStream(file));
     } catch (IOException | IllegalArgumentException e) {
       throw new CommandException(
           ExitCode.USAGE,

@@ -36,9 +36,9 @@ public abstract class KeeperClientCommand implements Callable<Integer> {
 
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
 
-  /** Throws a usage error if the options lead to no other peer. */
+  /** Throws a usage error if the options lead to no other peer, and not to Kafka. */
   public static void requireSeed(PeerOptions options) {
-    if (!options.canFindPeers()) {
+    if (!options.canFindDurableTopics()) {
       throw new CommandException(
           ExitCode.USAGE,
           "specify a keeper, or another peer of its network, with --seed, such as --seed"

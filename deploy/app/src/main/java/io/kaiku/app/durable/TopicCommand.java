@@ -10,6 +10,7 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.internal.flow.Blocking;
 import java.io.PrintStream;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.StringJoiner;
@@ -42,6 +43,8 @@ public final class TopicCommand extends CommandGroup {
           "Show the keepers and the subscriptions. Fails if a keeper has a problem, a limit is"
               + " reached, or events are unavailable.")
   static final class Status extends KeeperClientCommand {
+    private static final Duration UNLIMITED_AGE = Duration.ofDays(1_000 * 365);
+
     @Override
     int run(DurableTopic<Bytes> topic, Output output) {
       var deadLetters = topic.deadLetters().status();
@@ -49,9 +52,18 @@ public final class TopicCommand extends CommandGroup {
       List<String> deadLetterProblems =
           LogFormat.deadLetterProblems(status, Blocking.join(deadLetters));
       printManifest(status, deadLetterProblems, output);
+      boolean isOnKafka = status.kafkaTopic().isPresent();
       var keepers =
-          new Table("keeper", "data centre", "events", "size", "oldest", "behind", "state");
-      status.keepers().forEach(keeper -> add(keeper, keepers));
+          isOnKafka
+              ? new Table("cluster", "partitions", "events", "oldest", "state")
+              : new Table("keeper", "data centre", "events", "size", "oldest", "behind", "state");
+      for (LogStatus.Keeper keeper : status.keepers()) {
+        if (isOnKafka) {
+          addCluster(keeper, keepers);
+        } else {
+          add(keeper, keepers);
+        }
+      }
       keepers.print(output, "");
       if (!output.isJson()) {
         printWarnings(status, deadLetterProblems, output.stream());
@@ -64,7 +76,7 @@ public final class TopicCommand extends CommandGroup {
                   keeper ->
                       keeper.retired()
                           || (keeper.problem().isEmpty() && keeper.unavailable() == 0));
-      boolean lacksLeader = status.ordered() && status.leader().isEmpty();
+      boolean lacksLeader = !isOnKafka && status.ordered() && status.leader().isEmpty();
       return isHealthy && !lacksLeader && deadLetterProblems.isEmpty()
           ? ExitCode.OK
           : ExitCode.FAILED;
@@ -72,22 +84,37 @@ public final class TopicCommand extends CommandGroup {
 
     private static void printManifest(
         LogStatus status, List<String> deadLetterProblems, Output output) {
-      var maxBytes = status.maxBytes();
-      long hours = status.maxAge().toHours();
       output.event(
           LogFormat.withManifest(JsonFields.event("topic").put("topic", status.topic()), status)
               .put("deadLetterProblems", deadLetterProblems),
           () ->
-              String.format(
-                  Locale.ROOT,
-                  "%s, version %d: an event is acknowledged by %s in %s, and kept for %s%s%n%s%n",
-                  status.topic(),
-                  status.version(),
-                  Output.count(status.copies(), "keeper"),
-                  Output.count(status.dataCentres(), "data centre"),
-                  hours % 24 == 0 ? Output.count(hours / 24, "day") : Output.count(hours, "hour"),
-                  maxBytes.isPresent() ? ", up to " + Table.size(maxBytes.getAsLong()) : "",
-                  orderOf(status)));
+              status.kafkaTopic().isPresent()
+                  ? String.format(
+                      Locale.ROOT,
+                      "%s, on the Kafka topic %s: an event is acknowledged by %s, and kept %s%n",
+                      status.topic(),
+                      status.kafkaTopic().get(),
+                      Output.count(status.copies(), "broker"),
+                      retentionOf(status))
+                  : String.format(
+                      Locale.ROOT,
+                      "%s, version %d: an event is acknowledged by %s in %s, and kept %s%n%s%n",
+                      status.topic(),
+                      status.version(),
+                      Output.count(status.copies(), "keeper"),
+                      Output.count(status.dataCentres(), "data centre"),
+                      retentionOf(status),
+                      orderOf(status)));
+    }
+
+    private static String retentionOf(LogStatus status) {
+      var maxBytes = status.maxBytes();
+      long hours = status.maxAge().toHours();
+      String age = hours % 24 == 0 ? Output.count(hours / 24, "day") : Output.count(hours, "hour");
+      return (status.maxAge().compareTo(UNLIMITED_AGE) > 0
+              ? "without a limit of age"
+              : "for " + age)
+          + (maxBytes.isPresent() ? ", up to " + Table.size(maxBytes.getAsLong()) : "");
     }
 
     private static String orderOf(LogStatus status) {
@@ -122,6 +149,16 @@ public final class TopicCommand extends CommandGroup {
           Table.time(keeper.oldest()),
           reported ? keeper.behind() : "-",
           stateOf(keeper));
+    }
+
+    private static void addCluster(LogStatus.Keeper cluster, Table table) {
+      table.add(
+          LogFormat.withKeeper(JsonFields.event("keeper").put("peerId", cluster.id()), cluster),
+          cluster.id(),
+          cluster.streams(),
+          cluster.events(),
+          Table.time(cluster.oldest()),
+          stateOf(cluster));
     }
 
     private static String stateOf(LogStatus.Keeper keeper) {

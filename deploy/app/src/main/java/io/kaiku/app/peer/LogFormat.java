@@ -72,7 +72,11 @@ public final class LogFormat {
   public static String eventIdOf(Message<?> event) {
     return event.offset() > 0
         ? Long.toString(event.offset())
-        : event.from() + "/" + event.epoch() + "/" + event.sequence();
+        : (event.from().isEmpty() ? "kafka" : event.from())
+            + "/"
+            + event.epoch()
+            + "/"
+            + event.sequence();
   }
 
   /** Adds the result of retrying dead letters to some fields. */
@@ -106,10 +110,18 @@ public final class LogFormat {
         letter.bytes());
   }
 
+  private static String orderOf(LogStatus topic) {
+    if (topic.ordered()) {
+      return "topic";
+    }
+    return topic.kafkaTopic().isPresent() ? "partition" : "publisher";
+  }
+
   /** Adds the manifest of a topic to some fields. */
   public static JsonFields withManifest(JsonFields fields, LogStatus topic) {
     return fields
-        .put("order", topic.ordered() ? "topic" : "publisher")
+        .put("order", orderOf(topic))
+        .put("kafkaTopic", topic.kafkaTopic().orElse(null))
         .put("leader", topic.leader().orElse(null))
         .put("lastOffset", EventFormat.zeroToNull(topic.lastOffset()))
         .put("version", topic.version())

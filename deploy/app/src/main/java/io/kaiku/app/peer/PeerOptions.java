@@ -1,5 +1,7 @@
 package io.kaiku.app.peer;
 
+import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ErrorReporter;
@@ -399,6 +401,13 @@ public final class PeerOptions {
         && ErrorReporter.unwrap(seeded.exceptionNow()) instanceof KaikuException unreachable) {
       throw unreachable;
     }
+  }
+
+  /** Returns whether the peer can find keepers, or has settings that put a topic on Kafka. */
+  public boolean canFindDurableTopics() {
+    return canFindPeers()
+        || ConfigFactory.load().getObject("kaiku.durable.topics").values().stream()
+            .anyMatch(topic -> topic instanceof ConfigObject own && own.containsKey("kafka"));
   }
 
   /** Returns whether the peer can dial, discover or accept any other peer. */

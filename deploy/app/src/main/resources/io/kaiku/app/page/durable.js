@@ -29,6 +29,7 @@ import { bytes, count, duration, link, plural } from './words.js';
  * @property {boolean} upToDate
  * @property {number} events
  * @property {number} bytes
+ * @property {number} streams
  * @property {number | null} oldestMs
  * @property {number} behind
  * @property {number} unavailable
@@ -38,7 +39,8 @@ import { bytes, count, duration, link, plural } from './words.js';
 /**
  * @typedef {object} Status
  * @property {string} name
- * @property {'topic' | 'publisher'} order
+ * @property {'topic' | 'publisher' | 'partition'} order
+ * @property {string | null} kafkaTopic
  * @property {string | null} leader
  * @property {number | null} lastOffset
  * @property {import('./topic-actions.js').Settings | null} settings
@@ -61,6 +63,8 @@ import { bytes, count, duration, link, plural } from './words.js';
  */
 
 const POLL_MS = 3000;
+
+const UNLIMITED_AGE_MS = 1000 * 365 * 86_400_000;
 
 /** The node asks the keepers only about the topics of one page. */
 const PAGE_SIZE = 25;
@@ -205,7 +209,7 @@ class DurableView extends HTMLElement {
       <div class="buttons">
         <h2 id="durable-topic" tabindex="-1"><bdi>${this.#chosen}</bdi></h2>
         ${status ? this.#button('Publish…', () => actions.publish(this.#chosen)) : ''}
-        ${status?.order === 'topic' ? this.#topicButtons(status) : ''}
+        ${status && status.order !== 'publisher' ? this.#topicButtons(status) : ''}
       </div>
       ${status ? this.#details(status) : html`<p class="serious"><bdi>${error}</bdi></p>`}
     </section>`;
@@ -229,7 +233,39 @@ class DurableView extends HTMLElement {
   }
 
   /** @param {Status} status */
+  #kafkaDetails(status) {
+    const { kafkaTopic, copies, maxAgeMs, maxBytes, keepers } = status;
+    return html`
+      <p>
+        The events are on the Kafka topic <bdi>${kafkaTopic}</bdi>, and in order within each partition. An event is acknowledged
+        by ${plural(copies, 'broker')}, and kept
+        ${maxAgeMs > UNLIMITED_AGE_MS ? 'without a limit of age' : `for ${duration(maxAgeMs)}`}${maxBytes ? `, within ${bytes(maxBytes)}` : ''}.
+      </p>
+      ${this.#events.renderBlocked(status)} ${subscriptionTable(status, this.#controls)}
+      ${consumerTable(status, this.#controls)}
+      <h3>Kafka</h3>
+      ${table(
+        'Kafka',
+        ['Cluster', 'State'],
+        ['Partitions', 'Events', 'Oldest event', 'Under-replicated'],
+        keepers.map(
+          ({ id, problem, streams, events, oldestMs, underReplicated }) =>
+            html`<tr>
+              <th scope="row"><bdi>${id}</bdi></th>
+              <td class=${problem ? 'serious' : ''}>${problem ?? 'in service'}</td>
+              ${cell(count(streams))} ${cell(count(events))} ${cell(age(oldestMs))} ${cell(count(underReplicated))}
+            </tr>`,
+        ),
+      )}
+      ${this.#events.renderDeadLetters(status)} ${this.#events.renderStored(status.order === 'topic')}
+    `;
+  }
+
+  /** @param {Status} status */
   #details(status) {
+    if (status.kafkaTopic) {
+      return this.#kafkaDetails(status);
+    }
     const { name, copies, dataCentres, maxAgeMs, maxBytes, keepers } = status;
     const unavailable = unavailableIn(keepers);
     return html`
@@ -356,11 +392,11 @@ function summary(status) {
   const unavailable = unavailableIn(keepers);
   const warnings = Math.max(0, ...active.map((keeper) => keeper.warnings.length)) + deadLetterProblems.length;
   const stalled = subscriptions.filter((it) => it.stalled).length;
-  const lacksLeader = status.order === 'topic' && !status.leader;
+  const lacksLeader = status.order === 'topic' && !status.leader && !status.kafkaTopic;
   const notes = [
     lacksLeader && 'no leader',
     stalled && plural(stalled, 'stalled subscription'),
-    `${working} of ${plural(active.length, 'keeper')} in service`,
+    status.kafkaTopic ? (active[0]?.problem ?? 'on Kafka') : `${working} of ${plural(active.length, 'keeper')} in service`,
     unavailable && `${plural(unavailable, 'event')} unavailable`,
     warnings && plural(warnings, 'warning'),
   ];
@@ -368,7 +404,7 @@ function summary(status) {
       ${notes.filter(Boolean).join(', ')}
     </td>
     <td>${status.order}</td>
-    ${cell(count(highest(keepers, 'events')))} ${cell(bytes(highest(keepers, 'bytes')))}
+    ${cell(count(highest(keepers, 'events')))} ${cell(status.kafkaTopic ? '' : bytes(highest(keepers, 'bytes')))}
     ${cell(count(subscriptions.length))} ${cell(count(highest(subscriptions, 'lag')))}
     ${cell(count(deadLetters), deadLetters > 0)}`;
 }

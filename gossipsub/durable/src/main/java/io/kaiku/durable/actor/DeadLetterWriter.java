@@ -3,6 +3,7 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.rpc.Batch;
@@ -67,15 +68,20 @@ final class DeadLetterWriter {
 
   private Batch.Entry letterOf(MemberJob job) {
     StoredEvent event = job.event();
+    // Only another client of Kafka can write an event beyond these limits.
+    boolean fits =
+        event.entry().attributes().size() <= EventAttributes.MAX_BYTES
+            && event.entry().payload().size() <= Manifest.MAX_EVENT_BYTES;
     var letter =
         new DeadLetterRecord(
             subscription,
-            DeadLetterRecord.disclosable(member.topic, job.error()),
+            (fits ? "" : "(too large to be copied) ")
+                + DeadLetterRecord.disclosable(member.topic, job.error()),
             job.attempts(),
             event.origin().stream(),
             event.number(),
             event.origin().timeMs(),
-            event.entry(),
+            fits ? event.entry() : new Batch.Entry(Bytes.EMPTY, Bytes.EMPTY),
             event.ref());
     // A key that is not UTF-8 grows when it is decoded.
     String key = Bytes.utf8(job.key()).size() <= EventAttributes.MAX_KEY_BYTES ? job.key() : "";

@@ -28,7 +28,7 @@ public final class DurableFailure extends RuntimeException {
     this(kind, cause, false);
   }
 
-  DurableFailure(Kind kind, String cause, boolean isDenied) {
+  public DurableFailure(Kind kind, String cause, boolean isDenied) {
     this(kind, cause, isDenied, false);
   }
 
@@ -47,12 +47,17 @@ public final class DurableFailure extends RuntimeException {
         outcome == CatalogueReply.Outcome.REFUSED || outcome == CatalogueReply.Outcome.UNORDERED);
   }
 
+  /** Returns a failure that {@linkplain #isRefused a repetition would have too}. */
+  public static DurableFailure refused(Kind kind, String cause) {
+    return new DurableFailure(kind, cause, false, true);
+  }
+
   static DurableFailure interrupted() {
     return new DurableFailure(
         Kind.UNAVAILABLE, "the request was interrupted, and may have taken effect");
   }
 
-  static DurableFailure stopped() {
+  public static DurableFailure stopped() {
     return new DurableFailure(Kind.STOPPED, "the peer has stopped");
   }
 
@@ -61,8 +66,7 @@ public final class DurableFailure extends RuntimeException {
   }
 
   /**
-   * Returns whether a catalogue cannot carry out the request as it is, so that repeating it is
-   * useless.
+   * Returns whether the request cannot be carried out as it is, so that repeating it is useless.
    */
   public boolean isRefused() {
     return isRefused;

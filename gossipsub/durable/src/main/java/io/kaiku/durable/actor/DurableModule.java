@@ -86,6 +86,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   private final List<String> kept;
   private final TopicLists lists;
   private final KeeperSetup setup;
+  private final KafkaTopics kafka;
 
   private final PublishWindows windows = new PublishWindows();
   private final List<Runnable> gaugeRemovers = new ArrayList<>();
@@ -129,6 +130,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     this.finder = new KeeperFinder(settings, announcements, kept, lists, self);
     this.setup = new KeeperSetup(settings, self, dataCentre, lists);
     this.mirror = new CatalogueMirror(lists, kept);
+    this.kafka = new KafkaTopics(this, settings.kafka, windows);
   }
 
   /**
@@ -158,6 +160,15 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
       services.add(CATALOGUE_SERVICE);
     }
     return services;
+  }
+
+  /** Returns where a topic is stored. */
+  public TopicBackend backendOf(String topic) {
+    return kafka.has(topic) ? kafka : this;
+  }
+
+  public KafkaTopics kafka() {
+    return kafka;
   }
 
   public CatalogueClient catalogue() {
@@ -239,6 +250,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
    * @throws IllegalArgumentException if the store or a manifest is unusable
    */
   public void open(PeerConfig node) {
+    kafka.open(self);
     CatalogueSettings catalogue = settings.catalogue;
     if (!catalogue.enabled()
         && !kept.isEmpty()
@@ -437,9 +449,11 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   }
 
   private List<MemberHost> members() {
-    return clients.stream()
-        .filter(SubscriptionClient.class::isInstance)
-        .map(client -> ((SubscriptionClient) client).host)
+    return Stream.concat(
+            clients.stream()
+                .filter(SubscriptionClient.class::isInstance)
+                .map(client -> ((SubscriptionClient) client).host),
+            kafka.members().stream())
         .toList();
   }
 
@@ -456,6 +470,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
       gaugeRemovers.clear();
     }
     clients.forEach(Client::abort);
+    kafka.close();
     publisherMetrics.close();
     Optional.ofNullable(keeper).ifPresent(KeeperActor::close);
   }

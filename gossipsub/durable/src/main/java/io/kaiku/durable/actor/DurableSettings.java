@@ -26,6 +26,10 @@ public final class DurableSettings {
   final Optional<Path> groupLog;
   final CatalogueSettings catalogue;
   final ManifestSettings defaults;
+
+  /** The topics that live on Kafka. */
+  final Map<String, KafkaSettings> kafka = new TreeMap<>();
+
   private final List<String> keep;
   private final Map<String, ManifestSettings> topics = new TreeMap<>();
 
@@ -45,9 +49,32 @@ public final class DurableSettings {
       rejectUnknownKeys("kaiku.durable." + path, topic, defaultTopic.root().keySet());
       Config inherited =
           topic.hasPath("keepers") ? defaultTopic.withoutPath("keepers") : defaultTopic;
-      topics.put(
-          name, ManifestSettings.parse("kaiku.durable." + path, topic.withFallback(inherited)));
+      Config all = topic.withFallback(inherited);
+      ManifestSettings parsed = ManifestSettings.parse("kaiku.durable." + path, all);
+      topics.put(name, parsed);
+      if (topic.hasPath("kafka")) {
+        rejectUnknownKeys(
+            parsed.path() + ".kafka",
+            topic.getConfig("kafka"),
+            defaultTopic.getObject("kafka").keySet());
+        addKafkaTopic(name, KafkaSettings.parse(name, parsed, topic, all));
+      }
     }
+  }
+
+  private void addKafkaTopic(String name, KafkaSettings added) {
+    if (keep.contains(name)) {
+      throw new IllegalArgumentException(
+          added.path() + " is set, but this peer is also to keep the topic; remove one of the two");
+    }
+    for (KafkaSettings other : kafka.values()) {
+      if (other.cluster().equals(added.cluster())
+          && other.kafkaTopic().equals(added.kafkaTopic())) {
+        throw new IllegalArgumentException(
+            other.path() + " and " + added.path() + " name the same Kafka topic");
+      }
+    }
+    kafka.put(name, added);
   }
 
   /** Throws {@link IllegalArgumentException} unless a durable topic can have a name. */
@@ -90,6 +117,7 @@ public final class DurableSettings {
    */
   List<String> unusedBy(List<String> kept) {
     return topics.entrySet().stream()
+        .filter(topic -> !kafka.containsKey(topic.getKey()))
         .filter(topic -> !kept.contains(topic.getKey()) && topic.getValue().keepers().isEmpty())
         .map(topic -> topic.getValue().path())
         .toList();

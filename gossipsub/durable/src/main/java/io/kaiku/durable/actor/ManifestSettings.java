@@ -227,7 +227,7 @@ record ManifestSettings(
     return paths;
   }
 
-  private static int count(String path, Config topic, String key) {
+  static int count(String path, Config topic, String key) {
     require(
         isAuto(topic, key) || topic.getInt(key) >= 1,
         path + "." + key + " must be auto or at least 1");

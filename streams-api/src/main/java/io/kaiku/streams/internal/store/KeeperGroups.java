@@ -37,10 +37,17 @@ import java.util.function.UnaryOperator;
 public final class KeeperGroups {
   private final Peer peer;
   private final CatalogueClient catalogue;
+  private final boolean hasKafkaTopics;
 
   public KeeperGroups(Peer peer) {
     this.peer = peer;
     this.catalogue = PeerAccess.durableOf(peer).module().catalogue();
+    this.hasKafkaTopics = !PeerAccess.durableOf(peer).module().kafka().names().isEmpty();
+  }
+
+  /** Returns whether the catalogue has topics that need no keeper. */
+  public boolean hasKafkaTopics() {
+    return hasKafkaTopics;
   }
 
   /** Returns whether a keeper of a catalogue is known, without waiting for one. */

@@ -15,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
+import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -27,7 +28,8 @@ final class AttemptLog {
   /** The crashes that precede the first trial of an event; see {@link Probation}. */
   private static final int CRASHES_BEFORE_TRIAL = 2;
 
-  private final KeeperView view;
+  private final String topic;
+  private final LongUnaryOperator clock;
   private final QueuePolicy policy;
 
   /** The latest state of each bucket that a keeper has sent, or that this member has left. */
@@ -50,8 +52,14 @@ final class AttemptLog {
     CRASHED_AGAIN
   }
 
-  AttemptLog(KeeperView view, QueuePolicy policy) {
-    this.view = view;
+  /**
+   * Creates an empty log.
+   *
+   * @param clock converts the member's time to the time of day that all members share
+   */
+  AttemptLog(String topic, LongUnaryOperator clock, QueuePolicy policy) {
+    this.topic = topic;
+    this.clock = clock;
     this.policy = policy;
   }
 
@@ -164,7 +172,7 @@ final class AttemptLog {
       job.restore(
           attempts.count(),
           attempts.error(),
-          nowMs + Math.clamp(attempts.dueMs() - view.clockMs(nowMs), 0, attempts.delayMs()),
+          nowMs + Math.clamp(attempts.dueMs() - clock.applyAsLong(nowMs), 0, attempts.delayMs()),
           attempts.givenUp());
     }
   }
@@ -175,8 +183,8 @@ final class AttemptLog {
     var attempts =
         new Attempts(
             job.attempts() + (job.isOverdue() ? 1 : 0),
-            DeadLetterRecord.disclosable(view.config.topic(), job.error()),
-            view.clockMs(nowMs) + delayMs,
+            DeadLetterRecord.disclosable(topic, job.error()),
+            clock.applyAsLong(nowMs) + delayMs,
             delayMs,
             job.isGivenUp());
     // The process has survived this call, so the event is no longer suspected.
@@ -263,7 +271,7 @@ final class AttemptLog {
             job.event().origin().timeMs(),
             job.key(),
             job.letter() != null,
-            view.clockMs(nowMs),
+            clock.applyAsLong(nowMs),
             Attempts.NONE,
             0,
             false);

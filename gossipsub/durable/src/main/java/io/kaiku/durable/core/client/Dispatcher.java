@@ -43,7 +43,7 @@ final class Dispatcher implements StreamReader.Destination, ProgressTracker<Memb
     this.filter = options.filter();
     this.queue = new KeyedQueue<>(options.policy(), this);
     this.position = new MemberPosition(queue);
-    this.attempts = new AttemptLog(view, options.policy());
+    this.attempts = new AttemptLog(view.config.topic(), view::clockMs, options.policy());
     this.window = new ReadWindow(queue, position, this::drop);
     this.probation = new Probation(queue, attempts, lock);
   }

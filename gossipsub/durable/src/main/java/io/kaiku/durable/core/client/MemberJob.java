@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.client;
 
 import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.queue.Job;
 import java.util.Objects;
@@ -82,6 +83,14 @@ public final class MemberJob extends Job<MemberJob> {
 
   @Override
   public String toString() {
+    if (stream.author().equals(KafkaPartition.AUTHOR)) {
+      return (isNotice() ? missed() + " records from" : "the record at")
+          + " offset "
+          + (first - 1)
+          + " of partition "
+          + KafkaPartition.indexOf(stream)
+          + (key().isEmpty() ? "" : " with the key " + key());
+    }
     return isNotice()
         ? missed()
             + " events from "

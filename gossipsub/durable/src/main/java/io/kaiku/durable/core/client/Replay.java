@@ -91,6 +91,9 @@ public final class Replay
    */
   public record Events(KeptBatch batch, int fromIndex) implements Event {}
 
+  /** Records of a topic on Kafka. */
+  public record Records(List<StoredEvent> events) implements Event {}
+
   /**
    * Events that have expired, were given up, or exist only in the claim of their publisher. Those
    * that expired before the replay found its start are not reported.

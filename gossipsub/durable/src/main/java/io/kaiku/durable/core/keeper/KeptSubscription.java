@@ -26,14 +26,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The state of one named subscription at a keeper, and the report on it. */
 final class KeptSubscription {
-  /** A subscription is stalled when an event has failed this often, or for this long. */
-  private static final int STALL_ATTEMPTS = 3;
-
-  private static final long STALL_FAILING_MS = 10_000;
-
-  /** It is also stalled when events have waited this long without any progress. */
-  private static final long STALL_IDLE_MS = 60_000;
-
   final LeaseTable leases = new LeaseTable();
   final RoleComparison roles = new RoleComparison();
   final NavigableMap<StreamId, BucketOffsets> offsets = new TreeMap<>();
@@ -83,12 +75,9 @@ final class KeptSubscription {
             stream -> isRead.test(stream) ? positionIn(stream).lowest(-1) : Batch.MAX_NUMBER);
     List<SubscriptionDetails.Member> members = leases.report(context.nowMs);
     List<SubscriptionDetails.Blocked> blocked = blocked();
-    boolean stalled =
-        blocked.stream().map(SubscriptionDetails.Blocked::failure).anyMatch(this::isStalling)
-            || members.stream().anyMatch(member -> member.load().stuck())
-            || (oldestMs > 0
-                && Math.min(context.clockMs - oldestMs, context.nowMs - progressMs)
-                    >= STALL_IDLE_MS);
+    long waitingMs =
+        oldestMs > 0 ? Math.min(context.clockMs - oldestMs, context.nowMs - progressMs) : 0;
+    boolean stalled = SubscriptionDetails.isStalled(members, blocked, waitingMs, context.clockMs);
     var details =
         new SubscriptionDetails(
             stalled,
@@ -103,11 +92,6 @@ final class KeptSubscription {
         oldestMs,
         offsets.size(),
         details);
-  }
-
-  private boolean isStalling(FailedEvent failure) {
-    return failure.attempts().count() >= STALL_ATTEMPTS
-        || context.clockMs - failure.sinceMs() >= STALL_FAILING_MS;
   }
 
   /**

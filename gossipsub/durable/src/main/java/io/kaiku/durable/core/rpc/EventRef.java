@@ -17,8 +17,10 @@ public record EventRef(StreamId stream, long number) implements Comparable<Event
         || !parts[2].matches("[1-9][0-9]{0,13}")) {
       throw new MalformedException("it does not have the form PUBLISHER/EPOCH/SEQUENCE");
     }
+    PeerId author =
+        parts[0].equals(KafkaPartition.NAME) ? KafkaPartition.AUTHOR : PeerId.parse(parts[0]);
     return new EventRef(
-        new StreamId(topic, PeerId.parse(parts[0]), Bytes.wrap(HexFormat.of().parseHex(parts[1]))),
+        new StreamId(topic, author, Bytes.wrap(HexFormat.of().parseHex(parts[1]))),
         Long.parseLong(parts[2]));
   }
 
@@ -35,6 +37,8 @@ public record EventRef(StreamId stream, long number) implements Comparable<Event
 
   @Override
   public String toString() {
-    return stream.author() + "/" + stream.epoch().hex() + "/" + number;
+    Object author =
+        stream.author().equals(KafkaPartition.AUTHOR) ? KafkaPartition.NAME : stream.author();
+    return author + "/" + stream.epoch().hex() + "/" + number;
   }
 }

@@ -19,6 +19,14 @@ public record SubscriptionDetails(
   /** The most members, and the most failing events, in the report of a topic. */
   public static final int MAX_ROWS = 2_048;
 
+  /** A subscription is stalled when an event has failed this often, or for this long. */
+  private static final int STALL_ATTEMPTS = 3;
+
+  private static final long STALL_FAILING_MS = 10_000;
+
+  /** It is also stalled when events have waited this long without any progress. */
+  private static final long STALL_IDLE_MS = 60_000;
+
   /**
    * What a member reports of itself.
    *
@@ -39,6 +47,23 @@ public record SubscriptionDetails(
 
   /** A failing event, with the ID of the member that owns its bucket, or 0. */
   public record Blocked(FailedEvent failure, long member) {}
+
+  /**
+   * Returns whether a subscription needs attention.
+   *
+   * @param waitingMs how long events have waited without any progress
+   */
+  public static boolean isStalled(
+      List<Member> members, List<Blocked> blocked, long waitingMs, long clockMs) {
+    return waitingMs >= STALL_IDLE_MS
+        || members.stream().anyMatch(member -> member.load.stuck)
+        || blocked.stream()
+            .map(Blocked::failure)
+            .anyMatch(
+                failure ->
+                    failure.attempts().count() >= STALL_ATTEMPTS
+                        || clockMs - failure.sinceMs() >= STALL_FAILING_MS);
+  }
 
   /** Returns a copy without keys and errors. */
   public SubscriptionDetails redacted() {

@@ -29,6 +29,9 @@ public record TopicSpec(
    */
   public static final String REPUBLISHED_HEADER = "kaiku-republished";
 
+  /** The header of an event with an empty payload that stands for the lack of a value. */
+  public static final String TOMBSTONE_HEADER = "kaiku-tombstone";
+
   /** The shortest retention. */
   public static final long MIN_AGE_MS = 3_600_000;
 

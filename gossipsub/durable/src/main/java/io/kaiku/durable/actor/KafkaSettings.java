@@ -1,0 +1,133 @@
+package io.kaiku.durable.actor;
+
+import com.typesafe.config.Config;
+import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.gossipsub.core.TopicAccess;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The settings of a topic that lives on Kafka; {@code reference.conf} describes them.
+ *
+ * @param path the path of the topic's section {@code kafka}
+ * @param replicationFactor 0 for the default
+ * @param defaults the rules of the topic if this peer creates it
+ */
+public record KafkaSettings(
+    String path,
+    Cluster cluster,
+    String kafkaTopic,
+    int partitions,
+    int replicationFactor,
+    boolean isCompacted,
+    boolean sendsLiveEvents,
+    TopicSpec defaults) {
+  /** It leaves room for the suffixes of the topics that belong to it. */
+  private static final Pattern NAME = Pattern.compile("(?!\\.\\.?$)[A-Za-z0-9._-]{1,235}");
+
+  private static final int MAX_PARTITIONS = 4_096;
+
+  /** The settings of a topic that only keepers have. */
+  private static final List<String> OF_KEEPERS =
+      List.of(
+          "order",
+          "keepers",
+          "retired",
+          "version",
+          "force-version",
+          "max-dead-letters-per-consumer",
+          "forward-live",
+          "delay-leases");
+
+  /** How to connect. The topics of one cluster share their clients. */
+  public record Cluster(String bootstrapServers, Optional<Path> propertiesFile) {}
+
+  /**
+   * Parses the settings of a topic. An invalid value causes an {@link IllegalArgumentException}.
+   *
+   * @param own the topic's section, without the defaults
+   * @param all that section with the defaults
+   */
+  static KafkaSettings parse(String name, ManifestSettings topic, Config own, Config all) {
+    String path = topic.path() + ".kafka";
+    require(
+        !Mailbox.isPostbox(name),
+        path + " is set, but a postbox needs keepers, which give each recipient only its messages");
+    for (String key : OF_KEEPERS) {
+      require(
+          !own.hasPath(key),
+          topic.path()
+              + "."
+              + key
+              + " applies only to keepers, but the topic is on Kafka; remove it");
+    }
+    Config kafka = all.getConfig("kafka");
+    String servers = kafka.getString("bootstrap-servers").strip();
+    String file = kafka.getString("properties-file");
+    require(!servers.isEmpty() || !file.isEmpty(), path + ".bootstrap-servers must name a broker");
+    String kafkaTopic = own.hasPath("kafka.topic") ? kafka.getString("topic") : "";
+    kafkaTopic = kafkaTopic.isEmpty() ? name : kafkaTopic;
+    require(
+        NAME.matcher(kafkaTopic).matches(),
+        path
+            + ".topic must be set to 1 to 235 ASCII letters, digits, dots, hyphens and"
+            + " underscores");
+    int partitions = kafka.getInt("partitions");
+    require(
+        partitions >= 1 && partitions <= MAX_PARTITIONS,
+        path + ".partitions must be 1 to " + MAX_PARTITIONS);
+    int replicas = ManifestSettings.count(path, kafka, "replication-factor");
+    require(replicas <= Short.MAX_VALUE, path + ".replication-factor is too large");
+    TopicSpec spec = topic.specOf(name, TopicAccess.OPEN);
+    var settings =
+        new KafkaSettings(
+            path,
+            new Cluster(servers, file.isEmpty() ? Optional.empty() : Optional.of(Path.of(file))),
+            kafkaTopic,
+            partitions,
+            replicas,
+            kafka.getBoolean("compact"),
+            kafka.getBoolean("live-events"),
+            new TopicSpec(
+                spec.retention(),
+                spec.access(),
+                spec.copies(),
+                spec.dataCentres(),
+                own.hasPath("deduplication-window") ? spec.deduplicationMs() : 0,
+                0));
+    String objection = objectionTo(settings.defaults);
+    require(objection == null, topic.path() + ": " + objection);
+    return settings;
+  }
+
+  /** Returns why Kafka cannot follow some rules, with the remedy, or null if it can. */
+  public static @Nullable String objectionTo(TopicSpec spec) {
+    Manifest.Retention retention = spec.retention();
+    if (!spec.access().equals(Manifest.Access.OPEN)) {
+      return "Kafka cannot enforce lists of publishers, readers or managers; set them to auto for"
+          + " this topic, and use Kafka's ACLs";
+    } else if (spec.deduplicationMs() > 0) {
+      return "Kafka does not deduplicate by event ID; remove the deduplication-window, and use"
+          + " JdbcPositions or idempotent handlers";
+    } else if (retention.maxEventsPerPublisher() > 0) {
+      return "Kafka has no quota of stored events; set max-events-per-publisher to auto";
+    } else if (retention.maxBytes() != Long.MAX_VALUE && !retention.discardsOldest()) {
+      return "Kafka discards old events at max-bytes instead of refusing new ones; set when-full to"
+          + " discard-oldest, or max-bytes to 0";
+    }
+    return spec.dataCentres() > 1
+        ? "Kafka cannot require copies in several data centres; set data-centres to auto"
+        : null;
+  }
+
+  private static void require(boolean condition, String problem) {
+    if (!condition) {
+      throw new IllegalArgumentException(problem);
+    }
+  }
+}

@@ -1,0 +1,19 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The status of a topic on Kafka.
+ *
+ * @param status describes the cluster like one keeper, with a stream for each partition
+ * @param problem why some partitions take no events, as a clause
+ */
+public record KafkaReport(
+    String kafkaTopic,
+    String clusterId,
+    TopicSpec spec,
+    KeeperStatus status,
+    @Nullable String problem)
+    implements TopicReport {}

@@ -1,0 +1,393 @@
+package io.kaiku.durable.core.client;
+
+import io.kaiku.durable.core.rpc.BucketOffsets;
+import io.kaiku.durable.core.rpc.BucketState;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.FailedEvent;
+import io.kaiku.durable.core.rpc.KafkaPartition;
+import io.kaiku.durable.core.store.Ranges;
+import io.kaiku.kernel.queue.KeyedQueue;
+import io.kaiku.kernel.queue.ProgressTracker;
+import io.kaiku.kernel.queue.QueuePolicy;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.LongUnaryOperator;
+import java.util.stream.LongStream;
+
+/**
+ * Connects the partitions that Kafka assigns to a member to its {@link KeyedQueue}, as {@link
+ * Dispatcher} does for the buckets of a topic at keepers. Partitions whose indexes differ by a
+ * multiple of 64 share a bucket. Not thread-safe.
+ *
+ * <p>The jobs of a partition start once Kafka has accepted a commit that names their new owner.
+ * Each accepted commit also proves that the member is still in its group, and so acts as a lease.
+ */
+public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
+  private final KeyedQueue<MemberJob> queue;
+  private final AttemptLog attempts;
+  private final Probation probation;
+  private final LongUnaryOperator clock;
+  private final SortedMap<Integer, Partition> partitions = new TreeMap<>();
+  private final Map<Integer, BucketState> buckets = new HashMap<>();
+  private final long[] progressMs = new long[KeyedQueue.BUCKETS];
+
+  /** The jobs that were still running when their partition was released. They get no retry. */
+  private final Set<MemberJob> orphans = new HashSet<>();
+
+  private final Set<EventRef> retrying = new HashSet<>();
+  private final List<EventRef> resolved = new ArrayList<>();
+
+  /** The buckets whose new owner has not been committed. */
+  private long unconfirmed;
+
+  private long abandoned;
+
+  /** Counts the changes that jobs wait for, and those of them that are committed. */
+  private long requested;
+
+  private long confirmed;
+  private long leasedUntilMs = Long.MIN_VALUE;
+  private long expiredMs;
+
+  /** The states to commit, by the index of their partition. */
+  public record Commit(long request, Map<Integer, PartitionState> states) {}
+
+  private static final class Partition {
+    final KafkaPartition id;
+    final int bucket;
+
+    /** What earlier owners have finished. */
+    final Ranges finished;
+
+    /** The number up to which the events are queued or finished. */
+    long read;
+
+    boolean isDraining;
+
+    Partition(KafkaPartition id, PartitionState saved) {
+      this.id = id;
+      this.bucket = id.index() % KeyedQueue.BUCKETS;
+      this.finished = saved.finished();
+      this.read = saved.handled();
+    }
+  }
+
+  /**
+   * Creates a dispatcher without partitions.
+   *
+   * @param clock converts the member's time to the time of day
+   */
+  public PartitionDispatcher(
+      String topic, QueuePolicy policy, TrialLock lock, LongUnaryOperator clock) {
+    this.clock = clock;
+    this.queue = new KeyedQueue<>(policy, this);
+    this.attempts = new AttemptLog(topic, clock, policy);
+    this.probation = new Probation(queue, attempts, lock);
+  }
+
+  public KeyedQueue<MemberJob> queue() {
+    return queue;
+  }
+
+  /** Returns the partitions that it owns. */
+  public Set<Integer> partitions() {
+    return new TreeSet<>(partitions.keySet());
+  }
+
+  /** Takes a partition over. Its events must then be added from the saved position on. */
+  public void assign(KafkaPartition id, PartitionState saved, long nowMs) {
+    var partition = new Partition(id, saved);
+    acquire(partition.bucket, saved, nowMs);
+    partitions.put(id.index(), partition);
+    progressMs[partition.bucket] = Math.max(progressMs[partition.bucket], saved.progressMs());
+    unconfirmed |= 1L << partition.bucket;
+    requested++;
+    updatePauses();
+  }
+
+  /** Acquires a bucket anew, with the failures of its present partitions and of an added one. */
+  private void acquire(int bucket, PartitionState added, long nowMs) {
+    attempts.release(1L << bucket);
+    collectBuckets();
+    List<FailedEvent> failures = new ArrayList<>(added.failures());
+    for (Partition partition : partitions.values()) {
+      if (partition.bucket == bucket) {
+        failuresOf(partition).forEach(own -> failures.add(own.withTrial(own.crashes(), false)));
+      }
+    }
+    // The time keeps the token rising if Kafka has forgotten the previous one.
+    PartitionState.Owner owner = added.owner();
+    long token =
+        Math.max(Math.max(owner.token(), attempts.tokenOf(bucket)) + 1, clock.applyAsLong(nowMs));
+    attempts.merge(
+        new BucketState(bucket, token, 0, owner.isActive(), owner.onProbation(), failures));
+    probation.onTakeover(attempts.acquire(bucket, token, failure -> true), nowMs);
+  }
+
+  /** Queues the next event of a partition, unless an earlier owner has finished it. */
+  public void add(StoredEvent event, String key, long nowMs) {
+    Partition partition = get(KafkaPartition.indexOf(event.origin().stream()));
+    long number = event.number();
+    partition.read = number;
+    if (!partition.finished.contains(number)) {
+      enqueue(new MemberJob(event, key, partition.bucket, null), nowMs);
+    }
+  }
+
+  /** Records that a partition has no further event for this subscription up to a number. */
+  public void advance(int index, long number) {
+    Partition partition = get(index);
+    partition.read = Math.max(partition.read, number);
+  }
+
+  /** Reports the unread events of a partition up to a number as missed. */
+  public void onMissed(int index, long last) {
+    Partition partition = get(index);
+    if (last > partition.read) {
+      queue.add(new MemberJob(partition.id.stream(), partition.read + 1, last, partition.bucket));
+      partition.read = last;
+    }
+  }
+
+  /** Returns whether it would take the retry of a dead letter whose event is in a partition. */
+  public boolean takesRetry(EventRef letter, int index) {
+    return partitions.containsKey(index)
+        && !get(index).isDraining
+        && !retrying.contains(letter)
+        && queue.bytes() < 2 * ReadWindow.MAX_BYTES;
+  }
+
+  /** Queues the event of a dead letter again. */
+  public void addRetry(StoredEvent event, String key, EventRef letter, long nowMs) {
+    retrying.add(letter);
+    int bucket = get(KafkaPartition.indexOf(event.origin().stream())).bucket;
+    enqueue(new MemberJob(event, key, bucket, letter), nowMs);
+  }
+
+  /** Returns the dead letters whose retry has ended since the last call. */
+  public List<EventRef> takeResolved() {
+    List<EventRef> taken = List.copyOf(resolved);
+    resolved.clear();
+    taken.forEach(retrying::remove);
+    return taken;
+  }
+
+  private void enqueue(MemberJob job, long nowMs) {
+    job.queuedMs = nowMs;
+    attempts.restore(job, nowMs);
+    queue.add(job);
+  }
+
+  /** Gives up an event for an operator. Returns false if it is not failing. */
+  public boolean skip(int index, long number, long nowMs) {
+    EventRef event = get(index).id.refOf(number);
+    attempts.skip(event, queue, nowMs);
+    collectBuckets();
+    return failuresOf(get(index)).stream().anyMatch(failure -> failure.event().equals(event));
+  }
+
+  /** Returns the partitions that have room for further events. They share the memory equally. */
+  public Set<Integer> withRoom() {
+    long share = ReadWindow.MAX_BYTES / Math.clamp(partitions.size(), 1, KeyedQueue.BUCKETS);
+    Set<Integer> open = new HashSet<>();
+    partitions.forEach(
+        (index, partition) -> {
+          if (!partition.isDraining && queue.bytes(partition.bucket) < share) {
+            open.add(index);
+          }
+        });
+    return open;
+  }
+
+  /** Starts no further job of some partitions. Returns whether none of their jobs is running. */
+  public boolean drain(Collection<Integer> indexes) {
+    List<Partition> leaving = owned(indexes);
+    leaving.forEach(partition -> partition.isDraining = true);
+    updatePauses();
+    return leaving.stream()
+        .filter(partition -> BucketOffsets.contains(queue.busy(), partition.bucket))
+        .flatMap(partition -> jobsOf(partition).stream())
+        .noneMatch(MemberJob::isRunning);
+  }
+
+  /** Leaves the partitions with running jobs as a crash would. */
+  public void abandon() {
+    collectBuckets();
+    abandoned |= queue.busy();
+    attempts.abandon(queue.busy());
+  }
+
+  /** Gives some partitions up, and returns their last states. Running jobs count as unfinished. */
+  public Map<Integer, PartitionState> release(Collection<Integer> indexes, long nowMs) {
+    Map<Integer, PartitionState> states = new TreeMap<>();
+    for (Partition partition : owned(indexes)) {
+      Ranges finished = finishedIn(partition);
+      for (MemberJob job : jobsOf(partition)) {
+        retrying.remove(job.letter());
+        if (!drop(job)) {
+          orphans.add(job);
+        }
+      }
+      collectBuckets();
+      boolean isActive = BucketOffsets.contains(abandoned, partition.bucket);
+      states.put(partition.id.index(), stateOf(partition, finished, isActive));
+      partitions.remove(partition.id.index());
+      if (!isActive) {
+        // That forgets the failures of this partition, and keeps those of others in its bucket.
+        acquire(partition.bucket, PartitionState.after(0, 0), nowMs);
+      }
+    }
+    updatePauses();
+    return states;
+  }
+
+  private boolean drop(MemberJob job) {
+    boolean isRemoved = queue.remove(job);
+    if (isRemoved) {
+      probation.onDropped(job);
+    }
+    return isRemoved;
+  }
+
+  /**
+   * Acts on what has happened in the queue. Returns whether jobs wait for the next commit.
+   *
+   * @param expiredBeforeMs see {@link MemberJob#expiredMs}
+   */
+  public boolean step(long expiredBeforeMs, long nowMs) {
+    expiredMs = expiredBeforeMs;
+    orphans.removeIf(this::drop);
+    requested += probation.step(nowMs) ? 1 : 0;
+    return requested > confirmed;
+  }
+
+  /** Returns the present state of all partitions. */
+  public Commit commit() {
+    collectBuckets();
+    Map<Integer, PartitionState> states = new TreeMap<>();
+    partitions.forEach(
+        (index, partition) -> states.put(index, stateOf(partition, finishedIn(partition), true)));
+    return new Commit(requested, states);
+  }
+
+  /** Records that Kafka has accepted a commit, which lets jobs start until a time. */
+  public void onCommitted(Commit commit, long validUntilMs) {
+    leasedUntilMs = Math.max(leasedUntilMs, validUntilMs);
+    if (commit.request == requested && confirmed < requested) {
+      confirmed = requested;
+      unconfirmed = 0;
+      updatePauses();
+      probation.onCommitted();
+    }
+  }
+
+  /** Returns all finished numbers of a partition. */
+  private Ranges finishedIn(Partition partition) {
+    LongStream.Builder bounds = LongStream.builder();
+    long next = 1;
+    for (MemberJob job : jobsOf(partition)) {
+      if (job.letter() == null) {
+        if (job.first > next) {
+          bounds.add(next).add(job.first - 1);
+        }
+        next = job.last + 1;
+      }
+    }
+    if (next <= partition.read) {
+      bounds.add(next).add(partition.read);
+    }
+    return Ranges.ofBounds(bounds.build().toArray()).union(partition.finished);
+  }
+
+  private PartitionState stateOf(Partition partition, Ranges finished, boolean isActive) {
+    BucketState bucket = Objects.requireNonNull(buckets.get(partition.bucket));
+    long handled = finished.runEnd(1);
+    return new PartitionState(
+        handled,
+        finished.minus(Ranges.of(1, handled)),
+        new PartitionState.Owner(bucket.token(), isActive, isActive && bucket.onProbation()),
+        failuresOf(partition).stream()
+            .filter(failure -> failure.isRetry() || !finished.contains(failure.event().number()))
+            .toList(),
+        progressMs[partition.bucket]);
+  }
+
+  private List<FailedEvent> failuresOf(Partition partition) {
+    return Objects.requireNonNull(buckets.get(partition.bucket)).failures().stream()
+        .filter(failure -> partition.id.is(failure.event().stream()))
+        .toList();
+  }
+
+  private List<MemberJob> jobsOf(Partition partition) {
+    return queue.jobs(partition.bucket).stream()
+        .filter(job -> partition.id.is(job.stream) && !isOrphan(job))
+        .toList();
+  }
+
+  private boolean isOrphan(MemberJob job) {
+    return !orphans.isEmpty() && orphans.contains(job);
+  }
+
+  private void collectBuckets() {
+    attempts.takeChanges().forEach(state -> buckets.put(state.bucket(), state));
+  }
+
+  private void updatePauses() {
+    long active = 0;
+    long draining = 0;
+    for (Partition partition : partitions.values()) {
+      active |= 1L << partition.bucket;
+      draining |= partition.isDraining ? 1L << partition.bucket : 0;
+    }
+    queue.pause(~active | draining | unconfirmed);
+  }
+
+  private List<Partition> owned(Collection<Integer> indexes) {
+    return indexes.stream().map(partitions::get).filter(Objects::nonNull).toList();
+  }
+
+  private Partition get(int index) {
+    return Objects.requireNonNull(partitions.get(index), "the partition is not assigned");
+  }
+
+  @Override
+  public boolean admit(MemberJob job, long nowMs) {
+    job.token = attempts.tokenOf(job.bucket());
+    job.expiredMs = expiredMs;
+    return nowMs < leasedUntilMs && !isOrphan(job) && probation.admit(job, nowMs);
+  }
+
+  @Override
+  public void onFinished(MemberJob job, long nowMs) {
+    if (isOrphan(job)) {
+      orphans.remove(job);
+      return;
+    }
+    progressMs[job.bucket()] = clock.applyAsLong(nowMs);
+    attempts.onFinished(job);
+    if (job.letter() != null) {
+      resolved.add(job.letter());
+    }
+  }
+
+  @Override
+  public void onFailed(MemberJob job, long nowMs) {
+    if (!job.isNotice() && !isOrphan(job)) {
+      attempts.onFailed(job, nowMs);
+    }
+  }
+
+  @Override
+  public boolean storesDeadLetters() {
+    return true;
+  }
+}

@@ -1,0 +1,179 @@
+package io.kaiku.kafka;
+
+import io.kaiku.durable.core.client.PartitionDispatcher;
+import io.kaiku.durable.core.client.PartitionState;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.Map;
+import org.apache.kafka.clients.consumer.CommitFailedException;
+import org.apache.kafka.clients.consumer.Consumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.OffsetMetadataTooLarge;
+import org.apache.kafka.common.errors.RebalanceInProgressException;
+import org.apache.kafka.common.errors.RetriableException;
+import org.apache.kafka.common.errors.TimeoutException;
+import org.jspecify.annotations.Nullable;
+
+/** Commits the positions of a member's partitions. Only the member's thread uses it. */
+final class Committer {
+  private static final long INTERVAL_MS = 250;
+
+  /** How often the positions are copied to the control log. */
+  private static final long COPY_INTERVAL_MS = 300_000;
+
+  private static final long PATIENCE_MS = 10_000;
+  private static final int MIN_METADATA_CHARS = 256;
+
+  private final KafkaMember member;
+  private final Subscription subscription;
+  private final Consumer<byte[], byte[]> consumer;
+  private final long sessionMs;
+
+  /** The last states of released partitions that Kafka has not accepted yet. */
+  private final Map<Integer, PartitionState> released = new HashMap<>();
+
+  private Map<Integer, PartitionState> committed = Map.of();
+  private int maxMetadataChars = CommitMetadata.MAX_CHARS;
+  private long generation;
+  private long checkedMs;
+  private long sentMs;
+  private long succeededMs;
+  private long copyMs;
+  private boolean isInFlight;
+  private @Nullable RuntimeException failure;
+
+  /**
+   * Creates a committer.
+   *
+   * @param sessionMs how long after a commit the group keeps a member that has fallen silent
+   */
+  Committer(
+      KafkaMember member,
+      Subscription subscription,
+      Consumer<byte[], byte[]> consumer,
+      long sessionMs) {
+    this.member = member;
+    this.subscription = subscription;
+    this.consumer = consumer;
+    this.sessionMs = sessionMs;
+    this.succeededMs = member.nowMs();
+    this.copyMs = succeededMs + COPY_INTERVAL_MS;
+  }
+
+  void setGeneration(long current) {
+    generation = current;
+    committed = Map.of();
+  }
+
+  /**
+   * Commits if there is progress, if jobs wait for that, or to renew the lease.
+   *
+   * @param blocks whether to wait for the response, because the consumer cannot be polled
+   */
+  void step(boolean isAwaited, boolean blocks) {
+    long nowMs = member.nowMs();
+    check(nowMs);
+    boolean isDue = nowMs - checkedMs >= INTERVAL_MS || (isAwaited && succeededMs >= sentMs);
+    if (!isDue || (isInFlight && !blocks)) {
+      return;
+    }
+    checkedMs = nowMs;
+    PartitionDispatcher.Commit commit = member.update(PartitionDispatcher::commit);
+    if (commit.states().isEmpty()) {
+      succeededMs = nowMs;
+    } else if (isAwaited
+        || nowMs - succeededMs >= sessionMs / 3
+        || !commit.states().equals(committed)) {
+      sentMs = nowMs;
+      if (blocks) {
+        onResult(commit, nowMs, tryCommit(commit.states()));
+      } else {
+        isInFlight = true;
+        consumer.commitAsync(
+            encode(commit.states()), (offsets, cause) -> onResult(commit, nowMs, cause));
+      }
+    }
+  }
+
+  private void check(long nowMs) {
+    if (failure != null) {
+      throw failure;
+    } else if (nowMs - succeededMs >= PATIENCE_MS) {
+      member.onOutage(new TimeoutException("it has accepted no commit for 10 s"));
+    } else if (nowMs >= copyMs) {
+      copyMs = nowMs + COPY_INTERVAL_MS;
+      copy(committed);
+    }
+  }
+
+  private void onResult(PartitionDispatcher.Commit commit, long atMs, @Nullable Exception cause) {
+    isInFlight = false;
+    if (cause == null) {
+      committed = commit.states();
+      succeededMs = Math.max(succeededMs, atMs);
+      member.runner.update(() -> member.dispatcher.onCommitted(commit, atMs + sessionMs * 9 / 10));
+    } else {
+      onFailed(cause);
+    }
+  }
+
+  private void onFailed(Exception cause) {
+    if (cause instanceof OffsetMetadataTooLarge && maxMetadataChars > MIN_METADATA_CHARS) {
+      maxMetadataChars /= 2;
+    } else if (!(cause instanceof RetriableException
+        || cause instanceof RebalanceInProgressException
+        || cause instanceof CommitFailedException)) {
+      failure = cause instanceof KafkaException known ? known : new KafkaException(cause);
+    }
+  }
+
+  /** Adds the last states of some partitions to the next {@link #commitReleased}. */
+  void onReleased(Map<Integer, PartitionState> states) {
+    released.putAll(states);
+  }
+
+  /** Forgets the last states of partitions that may have a new owner. */
+  void forget(Collection<Integer> indexes) {
+    released.keySet().removeAll(indexes);
+  }
+
+  /** Returns whether Kafka has the last states of all released partitions. It blocks. */
+  boolean commitReleased() {
+    KafkaException cause = released.isEmpty() ? null : tryCommit(released);
+    if (cause != null) {
+      onFailed(cause);
+      return false;
+    }
+    copy(released);
+    released.clear();
+    return true;
+  }
+
+  private void copy(Map<Integer, PartitionState> states) {
+    states.forEach(
+        (index, state) -> subscription.rememberPosition(generation, index, state.handled()));
+  }
+
+  private @Nullable KafkaException tryCommit(Map<Integer, PartitionState> states) {
+    try {
+      consumer.commitSync(encode(states));
+      return null;
+    } catch (KafkaException e) {
+      return e;
+    }
+  }
+
+  private Map<TopicPartition, OffsetAndMetadata> encode(Map<Integer, PartitionState> states) {
+    SubscriptionDetails.Load load = member.load();
+    Map<TopicPartition, OffsetAndMetadata> commits = new HashMap<>();
+    states.forEach(
+        (index, state) ->
+            commits.put(
+                subscription.topic().address(index),
+                CommitMetadata.of(generation, state, load).encode(maxMetadataChars)));
+    return commits;
+  }
+}

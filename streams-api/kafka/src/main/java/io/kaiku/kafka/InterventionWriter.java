@@ -1,0 +1,139 @@
+package io.kaiku.kafka;
+
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.core.client.Intervention;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.FailureState;
+import io.kaiku.durable.core.rpc.InterventionState;
+import io.kaiku.durable.core.rpc.KafkaPartition;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.apache.kafka.clients.admin.OffsetSpec;
+
+/** Stores an operator's skip of an event, or retries of dead letters, in the control log. */
+final class InterventionWriter {
+  private static final long PATIENCE_MS = 10_000;
+
+  private final Subscription subscription;
+  private final TopicAdmin admin;
+  private final ControlLog log;
+  private final TopicInfo topic;
+  private final String name;
+
+  InterventionWriter(Subscription subscription) {
+    this.subscription = subscription;
+    this.admin = subscription.admin();
+    this.log = subscription.log();
+    this.topic = subscription.topic();
+    this.name = subscription.name();
+  }
+
+  /** Returns the state of the skip, or of each retry. It blocks. */
+  List<InterventionState> apply(Intervention.Request request) {
+    EventRef skip = request.skip();
+    if (log.existing(name).isEmpty()) {
+      return Collections.nCopies(
+          skip == null ? request.retries().size() : 1, InterventionState.NO_SUBSCRIPTION);
+    }
+    List<InterventionState> states = skip == null ? retry(request) : List.of(skip(skip));
+    log.flush();
+    return states;
+  }
+
+  private InterventionState skip(EventRef event) {
+    if (!isInTopic(event)) {
+      return InterventionState.NO_EVENT;
+    }
+    int index = KafkaPartition.indexOf(event.stream());
+    CommitMetadata position =
+        subscription.positionIn(index, subscription.commits().get(topic.address(index)));
+    if (position.state().failures().stream()
+        .noneMatch(failure -> failure.hasFailed() && failure.event().number() == event.number())) {
+      return InterventionState.NO_EVENT;
+    }
+    log.put(
+        ControlLog.Kind.SKIP,
+        name,
+        Subscription.idOf(event),
+        new ControlLog.Mark(position.generation(), index, event.number() - 1));
+    return InterventionState.PENDING;
+  }
+
+  private boolean isInTopic(EventRef event) {
+    int index = KafkaPartition.indexOf(event.stream());
+    return index >= 0 && index < topic.size() && topic.partition(index).is(event.stream());
+  }
+
+  private List<InterventionState> retry(Intervention.Request request) {
+    List<Long> starts = admin.offsets(topic.partitions(), OffsetSpec.earliest());
+    if (request.applies()) {
+      forgetExpiredLetters();
+    }
+    List<InterventionState> states = new ArrayList<>();
+    int room = 0;
+    for (FailureState.Retry retry : request.retries()) {
+      InterventionState state = stateOf(retry, starts);
+      if (state == InterventionState.OPEN && request.applies()) {
+        room = (room == 0 ? awaitRoom() : room) - 1;
+        EventRef event = retry.event();
+        log.put(
+            ControlLog.Kind.RETRY,
+            name,
+            Subscription.idOf(retry.letter()),
+            new ControlLog.Mark(0, KafkaPartition.indexOf(event.stream()), event.number() - 1));
+        state = InterventionState.PENDING;
+      }
+      states.add(state);
+    }
+    return states;
+  }
+
+  private InterventionState stateOf(FailureState.Retry retry, List<Long> starts) {
+    String id = Subscription.idOf(retry.letter());
+    EventRef event = retry.event();
+    if (log.mark(ControlLog.Kind.RESOLVED, name, id) != null) {
+      return InterventionState.RESOLVED;
+    } else if (!isInTopic(event)
+        || event.number() <= starts.get(KafkaPartition.indexOf(event.stream()))) {
+      return InterventionState.NO_EVENT;
+    }
+    return log.mark(ControlLog.Kind.RETRY, name, id) == null
+        ? InterventionState.OPEN
+        : InterventionState.PENDING;
+  }
+
+  /** Waits until further retries may be stored, and returns how many. */
+  private int awaitRoom() {
+    log.flush();
+    log.catchUp();
+    for (long deadlineMs = Cluster.nowMs() + PATIENCE_MS; Cluster.nowMs() < deadlineMs; ) {
+      int room = FailureState.MAX_RETRIES - subscription.pendingRetries().size();
+      if (room > 0) {
+        return room;
+      }
+      log.poll(Duration.ofMillis(100));
+    }
+    throw new DurableFailure(
+        DurableFailure.Kind.UNAVAILABLE,
+        FailureState.MAX_RETRIES
+            + " dead letters already wait for their retry; repeat the request when a consumer has"
+            + " handled them");
+  }
+
+  private void forgetExpiredLetters() {
+    TopicInfo letters = admin.require(DeadLetterRecord.topicFor(admin.name));
+    List<Long> starts = admin.offsets(letters.partitions(), OffsetSpec.earliest());
+    log.marks(ControlLog.Kind.RESOLVED, name)
+        .forEach(
+            (id, letter) -> {
+              if (letter.partition() >= starts.size()
+                  || letter.offset() < starts.get(letter.partition())) {
+                log.remove(ControlLog.Kind.RESOLVED, name, id);
+                log.remove(ControlLog.Kind.RETRY, name, id);
+              }
+            });
+  }
+}

@@ -1,0 +1,31 @@
+package io.kaiku.kafka;
+
+import io.kaiku.durable.core.rpc.KafkaPartition;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import java.util.HexFormat;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** The identity of a member, which it states as its client ID so that the status can name it. */
+record MemberName(PeerId peer, long id) {
+  private static final Pattern FORM = Pattern.compile("kaiku-(\\w+)-(\\p{XDigit}{16})");
+
+  /** Returns the identity in a client ID. Another client of Kafka has no peer. */
+  static MemberName parse(String clientId) {
+    Matcher parts = FORM.matcher(clientId);
+    try {
+      if (parts.matches()) {
+        return new MemberName(
+            PeerId.parse(parts.group(1)), HexFormat.fromHexDigitsToLong(parts.group(2)));
+      }
+    } catch (MalformedException e) {
+      // It only resembles the ID of a member.
+    }
+    return new MemberName(KafkaPartition.AUTHOR, Integer.toUnsignedLong(clientId.hashCode()) + 1);
+  }
+
+  String clientId() {
+    return "kaiku-" + peer + "-" + HexFormat.of().toHexDigits(id);
+  }
+}

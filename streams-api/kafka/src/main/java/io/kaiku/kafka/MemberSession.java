@@ -1,0 +1,255 @@
+package io.kaiku.kafka;
+
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.actor.MemberHost;
+import io.kaiku.durable.core.client.MemberEvent;
+import io.kaiku.durable.core.client.PartitionDispatcher;
+import io.kaiku.durable.core.client.PartitionState;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import io.kaiku.node.metrics.LogThrottle;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.apache.kafka.clients.consumer.Consumer;
+import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
+import org.apache.kafka.clients.consumer.CooperativeStickyAssignor;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.RetriableException;
+
+/**
+ * One Kafka consumer of a member. It reads the assigned partitions into the member's queue, and
+ * goes on polling while the handler runs, so that a slow handler does not cost the membership.
+ */
+final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
+  private static final long CONTROL_INTERVAL_MS = 200;
+
+  /** How long a poll waits. The short one applies while the member also waits for its handler. */
+  private static final Duration POLL = Duration.ofMillis(100);
+
+  private static final Duration SHORT_POLL = Duration.ofMillis(10);
+  private static final Duration LEAVE_TIMEOUT = Duration.ofSeconds(2);
+
+  private final KafkaMember member;
+  private final MemberHost host;
+  private final Subscription subscription;
+  private final TopicInfo topic;
+  private final Consumer<byte[], byte[]> consumer;
+  private final Committer committer;
+  private final InterventionReader interventions;
+  private final PartitionReader reader;
+
+  /** How long a rebalance waits for running calls. */
+  private final long drainMs;
+
+  private final LogThrottle drainLog = new LogThrottle();
+  private long generation;
+  private long controlMs;
+  private long expiredMs;
+  private long releaseMs = Long.MAX_VALUE;
+  private boolean isStuck;
+  private boolean isClosing;
+
+  MemberSession(KafkaMember member, Subscription subscription) {
+    KafkaClients clients = member.admin.cluster.clients;
+    this.member = member;
+    this.host = member.host;
+    this.subscription = subscription;
+    this.topic = subscription.topic();
+    this.generation = checkDefinition();
+    this.drainMs = Long.parseLong(clients.get("max.poll.interval.ms", "300000")) * 4 / 5;
+    Map<String, String> properties = new HashMap<>();
+    properties.put("group.id", subscription.group());
+    properties.put("client.id", member.name.clientId());
+    if (clients.get("group.protocol", "classic").equalsIgnoreCase("classic")) {
+      Map.of(
+              "partition.assignment.strategy", CooperativeStickyAssignor.class.getName(),
+              "session.timeout.ms", "10000",
+              "heartbeat.interval.ms", "500")
+          .forEach((key, value) -> properties.put(key, clients.get(key, value)));
+    }
+    long sessionMs = Long.parseLong(clients.get("session.timeout.ms", "10000"));
+    this.consumer = clients.consumer(properties);
+    this.committer = new Committer(member, subscription, consumer, sessionMs);
+    this.interventions = new InterventionReader(member, subscription);
+    this.reader = new PartitionReader(member, subscription, consumer);
+    committer.setGeneration(generation);
+  }
+
+  /** Returns when the member has ended, or has stopped and committed. */
+  void run() {
+    consumer.subscribe(List.of(topic.kafkaTopic()), this);
+    while (!host.hasEnded()) {
+      try {
+        if (host.isStopping() && stop()) {
+          return;
+        }
+        step();
+      } catch (RetriableException e) {
+        member.onOutage(e);
+        reader.poll(POLL);
+      }
+    }
+  }
+
+  private void step() {
+    long nowMs = member.nowMs();
+    if (nowMs >= controlMs) {
+      controlMs = nowMs + CONTROL_INTERVAL_MS;
+      followControl();
+    }
+    if (reader.awaitsTakeover() && !host.isStopping()) {
+      subscription.log().catchUp();
+      followReset();
+      if (checkDefinition() == generation) {
+        reader.takeOver();
+      }
+    }
+    boolean isAwaited = member.update(dispatcher -> dispatcher.step(expiredMs, nowMs));
+    committer.step(isAwaited, false);
+    boolean isFlowing = reader.resumeWithRoom() && !isAwaited && !host.isStopping();
+    reader.poll(isFlowing ? POLL : SHORT_POLL);
+  }
+
+  private void followControl() {
+    expiredMs = member.admin.requireUnchanged(topic).expiredMs(System.currentTimeMillis());
+    subscription.log().poll(Duration.ZERO);
+    followReset();
+    followDemand();
+    interventions.step(generation);
+    subscription.log().flush();
+  }
+
+  /** Returns the present generation, or throws if this member cannot work on it. */
+  private long checkDefinition() {
+    String name = subscription.name();
+    ControlLog.Definition definition = subscription.log().existing(name).orElse(null);
+    List<String> subjects = member.options.subjects();
+    if (definition == null || !definition.subjects().equals(subjects)) {
+      throw DurableFailure.refused(
+          DurableFailure.Kind.UNAVAILABLE,
+          definition == null
+              ? "the subscription " + name + " has been deleted"
+              : "the subscription "
+                  + name
+                  + " filters by the subjects "
+                  + definition.subjects()
+                  + ", but this member by "
+                  + subjects
+                  + "; use the same ones, or another name");
+    }
+    return definition.generation();
+  }
+
+  /** Starts the partitions anew after a reset, once their calls have ended. */
+  private void followReset() {
+    long latest = checkDefinition();
+    Set<Integer> owned = member.update(PartitionDispatcher::partitions);
+    if (latest != generation && drain(owned)) {
+      release(owned);
+      reader.onAssigned(consumer.assignment());
+      generation = latest;
+      committer.setGeneration(latest);
+    }
+  }
+
+  /** A member whose stream has long had no demand leaves its partitions to the others. */
+  private void followDemand() {
+    SubscriptionDetails.Load load = member.load();
+    boolean wasStuck = isStuck;
+    isStuck = load.stuck() && (wasStuck || load.running() == 0);
+    if (isStuck && !wasStuck) {
+      host.onEvent(new MemberEvent.Stuck());
+      consumer.unsubscribe();
+    } else if (wasStuck && !isStuck && !host.isStopping()) {
+      consumer.subscribe(List.of(topic.kafkaTopic()), this);
+    }
+  }
+
+  /** Returns whether the calls have ended, and Kafka has the last positions. */
+  private boolean stop() {
+    Set<Integer> owned = member.update(PartitionDispatcher::partitions);
+    if (!drain(owned)) {
+      return false;
+    }
+    committer.onReleased(release(owned));
+    return handOver();
+  }
+
+  private boolean drain(Collection<Integer> indexes) {
+    if (host.isStopping()) {
+      releaseMs = Math.min(releaseMs, member.nowMs() + host.acknowledgementGraceMs());
+    }
+    if (member.nowMs() >= releaseMs) {
+      host.releaseUnacknowledged(() -> member.runner.update(member.dispatcher::abandon));
+    }
+    return member.update(dispatcher -> dispatcher.drain(indexes));
+  }
+
+  private Map<Integer, PartitionState> release(Collection<Integer> indexes) {
+    return member.update(dispatcher -> dispatcher.release(indexes, member.nowMs()));
+  }
+
+  private boolean handOver() {
+    interventions.recordResolved();
+    boolean isCommitted = committer.commitReleased();
+    subscription.log().flush();
+    return isCommitted;
+  }
+
+  @Override
+  public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
+    reader.onAssigned(partitions);
+  }
+
+  /** Lets the running calls end and commits, so that the next owner repeats nothing. */
+  @Override
+  public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
+    List<Integer> indexes = partitions.stream().map(TopicPartition::partition).toList();
+    try {
+      if (!isClosing) {
+        awaitCalls(indexes);
+        committer.onReleased(release(indexes));
+        handOver();
+      }
+    } catch (RetriableException e) {
+      member.onOutage(e);
+    } finally {
+      onPartitionsLost(partitions);
+    }
+  }
+
+  private void awaitCalls(List<Integer> indexes) {
+    long deadlineMs = member.nowMs() + drainMs;
+    while (!drain(indexes) && !host.hasEnded()) {
+      long nowMs = member.nowMs();
+      if (nowMs >= deadlineMs) {
+        host.warn(
+            drainLog,
+            "passes partitions on while calls of its handler still run, so their events are"
+                + " repeated; raise max.poll.interval.ms above the time of a call");
+        return;
+      }
+      committer.step(member.update(dispatcher -> dispatcher.step(expiredMs, nowMs)), true);
+      member.admin.cluster.pause(SHORT_POLL.toMillis());
+    }
+  }
+
+  @Override
+  public void onPartitionsLost(Collection<TopicPartition> partitions) {
+    List<Integer> indexes = partitions.stream().map(TopicPartition::partition).toList();
+    release(indexes);
+    committer.forget(indexes);
+    reader.onRevoked(partitions);
+  }
+
+  @Override
+  public void close() {
+    isClosing = true;
+    release(member.update(PartitionDispatcher::partitions));
+    interventions.close();
+    Cluster.close(consumer, LEAVE_TIMEOUT);
+  }
+}

@@ -1,0 +1,202 @@
+package io.kaiku.kafka;
+
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.actor.TopicBackend;
+import io.kaiku.durable.core.rpc.KafkaPartition;
+import io.kaiku.durable.core.rpc.Receipt;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.bytes.Bytes;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.kafka.clients.producer.Producer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.clients.producer.RecordMetadata;
+import org.apache.kafka.common.InvalidRecordException;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.errors.InvalidTimestampException;
+import org.apache.kafka.common.errors.RecordBatchTooLargeException;
+import org.apache.kafka.common.errors.RecordTooLargeException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Passes the events of one topic to Kafka's producer in their order. It has a thread while there
+ * are any, because the producer can block. Thread-safe.
+ */
+final class RecordSender {
+  /** How long an event may wait for the topic, or behind others, before it is sent. */
+  private static final long MAX_WAIT_MS = 10_000;
+
+  private static final long PAUSE_MS = 250;
+
+  private final TopicAdmin admin;
+  private final String topic;
+
+  // Guarded by this.
+  private List<Pending> queued = new ArrayList<>();
+  private boolean isRunning;
+
+  // Only the running thread uses these fields.
+  private @Nullable Destination destination;
+  private @Nullable DurableFailure outage;
+
+  private record Destination(TopicInfo info, Map<Integer, KafkaPartition> partitions) {
+    KafkaPartition partition(int index) {
+      return partitions.computeIfAbsent(index, info::partition);
+    }
+  }
+
+  RecordSender(TopicAdmin admin, String topic) {
+    this.admin = admin;
+    this.topic = topic;
+  }
+
+  void send(Batch.Entry event, TopicBackend.Outcome outcome) {
+    synchronized (this) {
+      queued.add(new Pending(event, outcome));
+      if (isRunning) {
+        return;
+      }
+      isRunning = true;
+    }
+    try {
+      admin.cluster.start(this::run);
+    } catch (DurableFailure stopped) {
+      for (List<Pending> events = take(); !events.isEmpty(); events = take()) {
+        events.forEach(each -> each.refuse(stopped));
+      }
+    }
+  }
+
+  private synchronized List<Pending> take() {
+    List<Pending> taken = queued;
+    queued = new ArrayList<>();
+    isRunning = !taken.isEmpty();
+    return taken;
+  }
+
+  private void run() {
+    for (List<Pending> events = take(); !events.isEmpty(); events = take()) {
+      update(admin.recent(topic).orElse(null));
+      for (Pending event : events) {
+        try {
+          send(event);
+        } catch (InvalidRecordException e) {
+          event.onFailed(e, false);
+        } catch (RuntimeException e) {
+          event.refuse(admin.cluster.translate(e, DurableFailure.Kind.NOT_STORED));
+        }
+      }
+    }
+  }
+
+  private void update(@Nullable TopicInfo info) {
+    if (info == null) {
+      destination = null;
+    } else if (destination == null
+        || destination.info.size() != info.size()
+        || !destination.info.id().equals(info.id())) {
+      destination = new Destination(info, new ConcurrentHashMap<>());
+    }
+  }
+
+  private void send(Pending event) {
+    while (destination == null && Cluster.nowMs() < event.deadlineMs) {
+      connect();
+    }
+    Destination target = destination;
+    if (target == null || Cluster.nowMs() >= event.deadlineMs) {
+      throw target == null && outage != null
+          ? outage
+          : new DurableFailure(
+              DurableFailure.Kind.NOT_STORED, "Kafka has not taken the earlier events for 10 s");
+    }
+    ProducerRecord<byte[], byte[]> record = EventRecords.toRecord(target.info, event.entry);
+    Producer<byte[], byte[]> producer = admin.cluster.producer();
+    Thread sender = Thread.currentThread();
+    try {
+      var unused =
+          producer.send(
+              record,
+              (metadata, failure) -> {
+                if (failure == null) {
+                  event.onStored(target.partition(metadata.partition()), metadata);
+                } else {
+                  event.onFailed(failure, !sender.equals(Thread.currentThread()));
+                }
+              });
+    } catch (KafkaException e) {
+      admin.cluster.discard(producer);
+      throw e;
+    }
+  }
+
+  private void connect() {
+    try {
+      update(admin.require(topic));
+    } catch (KafkaException | DurableFailure e) {
+      DurableFailure failure = admin.cluster.translate(e, DurableFailure.Kind.UNAVAILABLE);
+      outage = failure;
+      if (failure.isDenied() || failure.kind() == DurableFailure.Kind.STOPPED) {
+        throw failure;
+      }
+      admin.cluster.pause(PAUSE_MS);
+    }
+  }
+
+  /**
+   * Returns whether the fault lies in the record. All other failures, also those of authorization
+   * or of a missing topic, would hit the next record too.
+   */
+  static boolean isRefusalOfRecord(Exception failure) {
+    return failure instanceof RecordTooLargeException
+        || failure instanceof RecordBatchTooLargeException
+        || failure instanceof InvalidRecordException
+        || failure instanceof InvalidTimestampException;
+  }
+
+  private final class Pending {
+    final Batch.Entry entry;
+    final long deadlineMs = Cluster.nowMs() + MAX_WAIT_MS;
+
+    private final TopicBackend.Outcome outcome;
+
+    Pending(Batch.Entry entry, TopicBackend.Outcome outcome) {
+      this.entry = entry;
+      this.outcome = outcome;
+    }
+
+    void onStored(KafkaPartition partition, RecordMetadata metadata) {
+      long number = metadata.offset() + 1;
+      long offset = partition.refOf(number).offset();
+      outcome.onStored(
+          partition.stream(), 0, new Receipt(number, offset, metadata.timestamp(), Bytes.EMPTY));
+    }
+
+    /** The producer calls back on the sender's thread for a record that it has not accepted. */
+    void onFailed(Exception cause, boolean wasAccepted) {
+      DurableFailure failure =
+          admin.cluster.translate(
+              cause instanceof KafkaException known ? known : new KafkaException(cause),
+              DurableFailure.Kind.OUTCOME_UNKNOWN);
+      if (isRefusalOfRecord(cause)) {
+        outcome.onFailed(
+            DurableFailure.refused(
+                DurableFailure.Kind.NOT_STORED, String.valueOf(failure.getMessage())));
+      } else if (wasAccepted && !failure.isDenied()) {
+        outcome.onFailed(failure);
+      } else {
+        refuse(failure);
+      }
+    }
+
+    void refuse(DurableFailure cause) {
+      outcome.onFailed(
+          new DurableFailure(
+              DurableFailure.Kind.NOT_STORED,
+              String.valueOf(cause.getMessage()),
+              cause.isDenied()));
+    }
+  }
+}

@@ -1,0 +1,213 @@
+package io.kaiku.kafka;
+
+import io.kaiku.durable.core.client.KafkaReport;
+import io.kaiku.durable.core.client.PartitionState;
+import io.kaiku.durable.core.rpc.FailedEvent;
+import io.kaiku.durable.core.rpc.KeeperStatus;
+import io.kaiku.durable.core.rpc.SubscriptionDetails;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Future;
+import org.apache.kafka.clients.admin.ConsumerGroupDescription;
+import org.apache.kafka.clients.admin.ListConsumerGroupOffsetsSpec;
+import org.apache.kafka.clients.admin.MemberDescription;
+import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.common.Node;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.TopicPartitionInfo;
+import org.apache.kafka.common.errors.GroupIdNotFoundException;
+
+/** Collects the status of a topic on Kafka and of its subscriptions. It blocks. */
+final class StatusReader {
+  private final TopicAdmin admin;
+  private final TopicInfo topic;
+  private final List<Long> starts;
+  private final List<Long> ends;
+  private final RecordFetcher fetcher;
+
+  /** The timestamps that have been read, because subscriptions often wait at the same offset. */
+  private final Map<Map.Entry<TopicPartition, Long>, Long> times = new HashMap<>();
+
+  private StatusReader(TopicAdmin admin, TopicInfo topic, RecordFetcher fetcher) {
+    this.admin = admin;
+    this.topic = topic;
+    this.fetcher = fetcher;
+    this.starts = offsets(OffsetSpec.earliest());
+    this.ends = offsets(OffsetSpec.latest());
+  }
+
+  static KafkaReport read(TopicAdmin admin, String name) {
+    TopicInfo topic = admin.require(name);
+    try (var log = new ControlLog(admin, name);
+        var fetcher = new RecordFetcher(admin.cluster)) {
+      return new StatusReader(admin, topic, fetcher).report(log);
+    }
+  }
+
+  /** A partition without a leader counts as empty, so that the status can name that problem. */
+  private List<Long> offsets(OffsetSpec spec) {
+    List<TopicPartition> online = topic.partitions().stream().filter(this::isOnline).toList();
+    Iterator<Long> found = admin.offsets(online, spec).iterator();
+    return topic.partitions().stream().map(each -> isOnline(each) ? found.next() : 0L).toList();
+  }
+
+  private boolean isOnline(TopicPartition partition) {
+    Node leader = topic.description().partitions().get(partition.partition()).leader();
+    return leader != null && !leader.isEmpty();
+  }
+
+  private KafkaReport report(ControlLog log) {
+    long events = 0;
+    long underReplicated = 0;
+    int refusing = 0;
+    for (TopicPartitionInfo partition : topic.description().partitions()) {
+      int index = partition.partition();
+      long held = ends.get(index) - starts.get(index);
+      events += held;
+      underReplicated += partition.isr().size() < partition.replicas().size() ? held : 0;
+      if (!isOnline(topic.address(index)) || partition.isr().size() < topic.minCopies()) {
+        refusing++;
+      }
+    }
+    var status =
+        new KeeperStatus(
+            0,
+            true,
+            null,
+            0,
+            topic.size(),
+            events,
+            oldestMs(starts),
+            0,
+            0,
+            underReplicated,
+            subscriptions(log),
+            new KeeperStatus.Health(List.of(), 0, 0),
+            topic.size() == 1 ? ends.getFirst() : 0);
+    return new KafkaReport(
+        topic.kafkaTopic(),
+        Cluster.await(admin.cluster.admin().describeCluster().clusterId()),
+        topic.spec(),
+        status,
+        refusing == 0
+            ? null
+            : refusing + " of its " + topic.size() + " partitions have too few brokers in sync");
+  }
+
+  private List<KeeperStatus.Subscription> subscriptions(ControlLog log) {
+    List<Subscription> all =
+        log.names().stream()
+            .limit(KeeperStatus.MAX_SUBSCRIPTIONS)
+            .map(name -> new Subscription(admin, log, topic, name))
+            .toList();
+    if (all.isEmpty()) {
+      return List.of();
+    }
+    Map<String, ListConsumerGroupOffsetsSpec> groups = new HashMap<>();
+    all.forEach(each -> groups.put(each.group(), new ListConsumerGroupOffsetsSpec()));
+    var commits = admin.cluster.admin().listConsumerGroupOffsets(groups);
+    var descriptions = admin.cluster.admin().describeConsumerGroups(groups.keySet());
+    return all.stream()
+        .map(
+            each ->
+                statusOf(
+                    each,
+                    Cluster.await(commits.partitionsToOffsetAndMetadata(each.group())),
+                    membersOf(
+                        Objects.requireNonNull(descriptions.describedGroups().get(each.group())))))
+        .toList();
+  }
+
+  private static Collection<MemberDescription> membersOf(Future<ConsumerGroupDescription> group) {
+    try {
+      return Cluster.await(group).members();
+    } catch (GroupIdNotFoundException e) {
+      return List.of();
+    }
+  }
+
+  private KeeperStatus.Subscription statusOf(
+      Subscription subscription,
+      Map<TopicPartition, OffsetAndMetadata> commits,
+      Collection<MemberDescription> group) {
+    List<CommitMetadata> positions =
+        topic.partitions().stream()
+            .map(each -> subscription.positionIn(each.partition(), commits.get(each)))
+            .toList();
+    List<SubscriptionDetails.Member> members = new ArrayList<>();
+    Map<Integer, Long> owners = new HashMap<>();
+    for (MemberDescription member : group) {
+      List<Integer> owned =
+          member.assignment().topicPartitions().stream()
+              .filter(each -> each.topic().equals(topic.kafkaTopic()))
+              .map(TopicPartition::partition)
+              .filter(index -> index < topic.size())
+              .toList();
+      MemberName name = MemberName.parse(member.clientId());
+      owned.forEach(index -> owners.put(index, name.id()));
+      SubscriptionDetails.Load load =
+          owned.isEmpty()
+              ? SubscriptionDetails.Load.UNKNOWN
+              : positions.get(owned.getFirst()).load();
+      members.add(new SubscriptionDetails.Member(name.id(), name.peer(), owned.size(), load));
+    }
+    long lag = 0;
+    long progressMs = 0;
+    List<Long> next = new ArrayList<>();
+    List<SubscriptionDetails.Blocked> blocked = new ArrayList<>();
+    for (int index = 0; index < topic.size(); index++) {
+      PartitionState state = positions.get(index).state();
+      long owner = owners.getOrDefault(index, 0L);
+      next.add(Math.max(state.handled(), starts.get(index)));
+      lag += Math.max(0, ends.get(index) - next.getLast() - positions.get(index).finished());
+      progressMs = Math.max(progressMs, state.progressMs());
+      state.failures().stream()
+          .filter(FailedEvent::hasFailed)
+          .forEach(failure -> blocked.add(new SubscriptionDetails.Blocked(failure, owner)));
+    }
+    blocked.sort(Comparator.comparingLong(each -> each.failure().sinceMs()));
+    long oldestMs = lag == 0 ? 0 : oldestMs(next);
+    long clockMs = System.currentTimeMillis();
+    long waitingMs = oldestMs == 0 ? 0 : clockMs - Math.max(oldestMs, progressMs);
+    var details =
+        new SubscriptionDetails(
+            SubscriptionDetails.isStalled(members, blocked, waitingMs, clockMs),
+            blocked.size(),
+            subscription.pendingRetries().size(),
+            members,
+            blocked.stream().limit(SubscriptionDetails.MAX_ROWS).toList());
+    return new KeeperStatus.Subscription(
+        subscription.name(), members.size(), lag, oldestMs, topic.size(), details);
+  }
+
+  /** Returns the earliest timestamp of the records from an offset of each partition, or 0. */
+  private long oldestMs(List<Long> offsets) {
+    Map<TopicPartition, Long> wanted = new HashMap<>();
+    for (int index = 0; index < topic.size(); index++) {
+      if (offsets.get(index) < ends.get(index)) {
+        wanted.put(topic.address(index), offsets.get(index));
+      }
+    }
+    Map<TopicPartition, Long> unknown = new HashMap<>(wanted);
+    unknown.entrySet().removeIf(times::containsKey);
+    fetcher
+        .first(unknown)
+        .forEach(
+            (partition, record) ->
+                times.put(
+                    Map.entry(partition, offsets.get(partition.partition())), record.timestamp()));
+    return wanted.entrySet().stream()
+        .map(times::get)
+        .filter(Objects::nonNull)
+        .mapToLong(timeMs -> Math.max(0, timeMs))
+        .min()
+        .orElse(0);
+  }
+}

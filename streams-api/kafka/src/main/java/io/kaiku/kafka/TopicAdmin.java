@@ -1,0 +1,345 @@
+package io.kaiku.kafka;
+
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.actor.KafkaSettings;
+import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.StartPoint;
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.Config;
+import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.ListOffsetsOptions;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.common.Node;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.InvalidReplicationFactorException;
+import org.apache.kafka.common.errors.TopicAuthorizationException;
+import org.apache.kafka.common.errors.TopicExistsException;
+import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
+
+/**
+ * Creates and describes the three Kafka topics of a durable topic: its events, its dead letters and
+ * its {@link ControlLog}. The methods block, and throw Kafka's exceptions. Thread-safe.
+ */
+final class TopicAdmin {
+  private static final String CONTROL_SUFFIX = ".subscriptions";
+  private static final long REFRESH_MS = 10_000;
+
+  /** How long a broker may take to learn of a new topic. */
+  private static final long SPREAD_MS = 2_000;
+
+  private static final long READY_MS = 10_000;
+  private static final long PAUSE_MS = 50;
+
+  /** The largest event, with room for its headers and those of its dead letter. */
+  private static final int MAX_RECORD_BYTES = Manifest.MAX_EVENT_BYTES + (64 << 10);
+
+  private static final int DEFAULT_REPLICAS = 3;
+
+  final String name;
+  final KafkaSettings settings;
+  final Cluster cluster;
+  final TopicPartition control;
+
+  private final Map<String, Known> known = new ConcurrentHashMap<>();
+
+  private record Known(TopicInfo info, AtomicLong refreshMs) {}
+
+  TopicAdmin(String name, KafkaSettings settings, Cluster cluster) {
+    this.name = name;
+    this.settings = settings;
+    this.cluster = cluster;
+    this.control = new TopicPartition(settings.kafkaTopic() + CONTROL_SUFFIX, 0);
+  }
+
+  /** Returns the Kafka topic for the durable topic or for its dead letters. */
+  String kafkaTopicOf(String topic) {
+    return topic.equals(name)
+        ? settings.kafkaTopic()
+        : DeadLetterRecord.topicFor(settings.kafkaTopic());
+  }
+
+  /** Returns the consumer group of a subscription. The name of a Kafka topic has no colon. */
+  String groupOf(String topic, String subscription) {
+    return kafkaTopicOf(topic) + ":" + subscription;
+  }
+
+  /** Describes the durable topic or its dead letters, if that Kafka topic exists. */
+  Optional<TopicInfo> find(String topic) {
+    Optional<TopicInfo> found = describe(topic, kafkaTopicOf(topic));
+    found.ifPresentOrElse(
+        info -> known.put(topic, new Known(info, new AtomicLong(Cluster.nowMs() + REFRESH_MS))),
+        () -> known.remove(topic));
+    return found;
+  }
+
+  private Optional<TopicInfo> describe(String topic, String kafkaTopic) {
+    Admin admin = cluster.admin();
+    var resource = new ConfigResource(ConfigResource.Type.TOPIC, kafkaTopic);
+    var config = admin.describeConfigs(List.of(resource)).values().get(resource);
+    var description = admin.describeTopics(List.of(kafkaTopic)).allTopicNames();
+    try {
+      return Optional.of(
+          new TopicInfo(
+              topic,
+              Objects.requireNonNull(Cluster.await(description).get(kafkaTopic)),
+              Cluster.await(Objects.requireNonNull(config))));
+    } catch (UnknownTopicOrPartitionException e) {
+      return Optional.empty();
+    } catch (TopicAuthorizationException e) {
+      throw new TopicAuthorizationException(
+          "this client needs Describe and DescribeConfigs on the topic " + kafkaTopic);
+    }
+  }
+
+  /** Describes a topic that must exist. It creates that of the dead letters if necessary. */
+  TopicInfo require(String topic) {
+    Optional<TopicInfo> found = find(topic);
+    if (found.isEmpty() && !topic.equals(name)) {
+      createDeadLetters(require(name));
+    }
+    long deadlineMs = Cluster.nowMs() + SPREAD_MS;
+    while (found.isEmpty() && Cluster.nowMs() < deadlineMs) {
+      cluster.pause(4 * PAUSE_MS);
+      found = find(topic);
+    }
+    return found.orElseThrow(
+        () ->
+            new DurableFailure(
+                DurableFailure.Kind.UNAVAILABLE,
+                "the Kafka topic " + kafkaTopicOf(topic) + " does not exist; declare " + name));
+  }
+
+  /** Returns the latest description without blocking, and renews it in the background. */
+  Optional<TopicInfo> recent(String topic) {
+    Known last = known.get(topic);
+    long nowMs = Cluster.nowMs();
+    if (last != null && nowMs >= last.refreshMs.get()) {
+      last.refreshMs.set(nowMs + REFRESH_MS);
+      var unused = cluster.call(() -> find(topic));
+    }
+    return Optional.ofNullable(last).map(Known::info);
+  }
+
+  /**
+   * Returns the {@linkplain #recent latest description} of a topic that a reader uses, or throws if
+   * the topic has been deleted since.
+   */
+  TopicInfo requireUnchanged(TopicInfo topic) {
+    TopicInfo latest = recent(topic.name()).or(() -> find(topic.name())).orElse(null);
+    if (latest == null || !latest.id().equals(topic.id())) {
+      throw DurableFailure.refused(
+          DurableFailure.Kind.UNAVAILABLE,
+          "the Kafka topic " + topic.kafkaTopic() + " has been deleted");
+    }
+    return latest;
+  }
+
+  /** Creates the control log unless it exists, as for a topic that Kafka's tools have made. */
+  void requireControl() {
+    if (describe(name, control.topic()).isEmpty()) {
+      TopicInfo events = require(name);
+      create(
+          control.topic(),
+          1,
+          events.replicas(),
+          Map.of(
+              "cleanup.policy", "compact",
+              // Each consumer reads it at its start, and only closed segments are compacted.
+              "segment.bytes", Integer.toString(1 << 20),
+              "min.insync.replicas", Integer.toString(events.minCopies())));
+    }
+  }
+
+  /** Creates the topics that are missing, and returns the actual rules. */
+  TopicSpec declare(TopicSpec spec) {
+    if (find(name).isEmpty()) {
+      int replicas =
+          settings.replicationFactor() > 0 ? settings.replicationFactor() : defaultReplicas();
+      Map<String, String> config = configOf(spec, settings.partitions(), replicas);
+      config.put("cleanup.policy", settings.isCompacted() ? "compact" : "delete");
+      create(settings.kafkaTopic(), settings.partitions(), replicas, withFormat(config));
+    }
+    TopicSpec actual = require(name).spec();
+    require(DeadLetterRecord.topicFor(name));
+    requireControl();
+    return actual;
+  }
+
+  /**
+   * The brokers that are running may be only a part of their cluster, whereas the replication of
+   * the consumers' offsets shows how many it is meant to have.
+   */
+  private int defaultReplicas() {
+    Collection<Node> brokers = Cluster.await(cluster.admin().describeCluster().nodes());
+    if (brokers.isEmpty() || brokers.size() >= DEFAULT_REPLICAS) {
+      return DEFAULT_REPLICAS;
+    }
+    var broker =
+        new ConfigResource(ConfigResource.Type.BROKER, brokers.iterator().next().idString());
+    Config config =
+        Objects.requireNonNull(
+            Cluster.await(cluster.admin().describeConfigs(List.of(broker)).all()).get(broker));
+    ConfigEntry intended = config.get("offsets.topic.replication.factor");
+    return intended == null
+        ? DEFAULT_REPLICAS
+        : Math.min(DEFAULT_REPLICAS, Integer.parseInt(intended.value()));
+  }
+
+  private void createDeadLetters(TopicInfo events) {
+    TopicSpec spec = events.expires() ? events.spec() : settings.defaults();
+    Map<String, String> config = configOf(spec, 1, events.replicas());
+    config.put("cleanup.policy", "delete");
+    create(kafkaTopicOf(DeadLetterRecord.topicFor(name)), 1, events.replicas(), withFormat(config));
+  }
+
+  /** The brokers set the timestamps, as keepers do, so that a start at a time is exact. */
+  private static Map<String, String> withFormat(Map<String, String> config) {
+    config.put("message.timestamp.type", "LogAppendTime");
+    config.put("max.message.bytes", Integer.toString(MAX_RECORD_BYTES));
+    return config;
+  }
+
+  private static Map<String, String> configOf(TopicSpec spec, int partitions, int replicas) {
+    if (spec.copies() > replicas) {
+      throw DurableFailure.refused(
+          DurableFailure.Kind.UNAVAILABLE,
+          spec.copies() + " copies are required, but the replication factor is " + replicas);
+    }
+    Manifest.Retention retention = spec.retention();
+    long ageMs = retention.maxAgeMs() == Batch.MAX_NUMBER ? -1 : retention.maxAgeMs();
+    long bytes =
+        retention.maxBytes() == Long.MAX_VALUE
+            ? -1
+            : Math.ceilDiv(retention.maxBytes(), partitions);
+    int copies = spec.copies() > 0 ? spec.copies() : Math.min(2, replicas);
+    return new HashMap<>(
+        Map.of(
+            "retention.ms", Long.toString(ageMs),
+            "retention.bytes", Long.toString(bytes),
+            "min.insync.replicas", Integer.toString(copies)));
+  }
+
+  private void create(String kafkaTopic, int partitions, int replicas, Map<String, String> config) {
+    var topic = new NewTopic(kafkaTopic, partitions, (short) replicas).configs(config);
+    try {
+      Cluster.await(cluster.admin().createTopics(List.of(topic)).all());
+      awaitLeaders(
+          IntStream.range(0, partitions).mapToObj(i -> new TopicPartition(kafkaTopic, i)).toList());
+    } catch (InvalidReplicationFactorException e) {
+      // Brokers that are missing may still be starting, so this is an outage and not a refusal.
+      throw new DurableFailure(
+          DurableFailure.Kind.UNAVAILABLE, "Kafka has too few brokers: " + e.getMessage());
+    } catch (TopicExistsException e) {
+      awaitLeaders(List.of(new TopicPartition(kafkaTopic, 0)));
+    }
+  }
+
+  /** A new partition that refuses a producer's first batch and takes its second reorders them. */
+  private void awaitLeaders(List<TopicPartition> partitions) {
+    for (long deadlineMs = Cluster.nowMs() + READY_MS; ; cluster.pause(PAUSE_MS)) {
+      try {
+        var unused = offsets(partitions, OffsetSpec.latest());
+        return;
+      } catch (UnknownTopicOrPartitionException e) {
+        if (Cluster.nowMs() >= deadlineMs) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  TopicSpec alter(UnaryOperator<TopicSpec> change) {
+    TopicInfo events =
+        find(name).orElseThrow(() -> new DurableFailure(DurableFailure.Kind.NOT_FOUND, name));
+    TopicSpec wanted = change.apply(events.spec());
+    if (!events.expires() && !wanted.retention().equals(events.spec().retention())) {
+      throw DurableFailure.refused(
+          DurableFailure.Kind.UNAVAILABLE, "a compacted topic has no limit of age or size");
+    }
+    Map<ConfigResource, Collection<AlterConfigOp>> changes = new HashMap<>();
+    for (TopicInfo topic : List.of(events, require(DeadLetterRecord.topicFor(name)))) {
+      changes.put(
+          new ConfigResource(ConfigResource.Type.TOPIC, topic.kafkaTopic()),
+          configOf(wanted, topic.size(), topic.replicas()).entrySet().stream()
+              .filter(entry -> events.expires() || !entry.getKey().startsWith("retention."))
+              .map(entry -> new ConfigEntry(entry.getKey(), entry.getValue()))
+              .map(entry -> new AlterConfigOp(entry, AlterConfigOp.OpType.SET))
+              .toList());
+    }
+    Cluster.await(cluster.admin().incrementalAlterConfigs(changes).all());
+    return wanted;
+  }
+
+  /** Deletes the events last, so that a repetition completes a deletion that was interrupted. */
+  boolean delete() {
+    delete(control.topic());
+    delete(kafkaTopicOf(DeadLetterRecord.topicFor(name)));
+    known.clear();
+    return delete(settings.kafkaTopic());
+  }
+
+  private boolean delete(String kafkaTopic) {
+    try {
+      Cluster.await(cluster.admin().deleteTopics(List.of(kafkaTopic)).all());
+      return true;
+    } catch (UnknownTopicOrPartitionException e) {
+      return false;
+    }
+  }
+
+  /** Returns an offset of each partition, or -1 where none matches. */
+  List<Long> offsets(List<TopicPartition> partitions, OffsetSpec spec) {
+    var result =
+        cluster
+            .admin()
+            .listOffsets(
+                partitions.stream().collect(Collectors.toMap(each -> each, each -> spec)),
+                new ListOffsetsOptions(cluster.clients.isolationLevel()));
+    return partitions.stream()
+        .map(partition -> Cluster.await(result.partitionResult(partition)).offset())
+        .toList();
+  }
+
+  /** Returns the offset in each partition at which a subscription or a replay begins. */
+  List<Long> offsetsOf(TopicInfo topic, StartPoint start) {
+    if (start.offset() == 0 && start.timeMs() == SubscriptionChange.BEGINNING) {
+      return offsets(topic.partitions(), OffsetSpec.earliest());
+    }
+    List<Long> ends = offsets(topic.partitions(), OffsetSpec.latest());
+    if (start.offset() > 0) {
+      if (topic.size() > 1 || start.offset() > ends.getFirst() + 1) {
+        throw DurableFailure.refused(
+            DurableFailure.Kind.UNAVAILABLE,
+            topic.size() > 1
+                ? "a Kafka topic with several partitions has no offsets; start at a time instead"
+                : "the offset " + start.offset() + " is beyond the end of the topic");
+      }
+      long first = offsets(topic.partitions(), OffsetSpec.earliest()).getFirst();
+      return List.of(Math.max(first, start.offset() - 1));
+    } else if (start.needsEnd()) {
+      return ends;
+    }
+    List<Long> found = offsets(topic.partitions(), OffsetSpec.forTimestamp(start.timeMs()));
+    return IntStream.range(0, ends.size())
+        .mapToObj(index -> found.get(index) < 0 ? ends.get(index) : found.get(index))
+        .toList();
+  }
+}
