@@ -29,7 +29,10 @@ import java.util.function.Supplier;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.Consumer;
+import org.apache.kafka.clients.producer.Callback;
 import org.apache.kafka.clients.producer.Producer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.errors.AuthenticationException;
@@ -89,7 +92,6 @@ final class Cluster {
     }
     // A consumer loads the key stores and the credentials, but connects only when it is used.
     close(clients.checked(() -> clients.consumer(Map.of("bootstrap.servers", NO_BROKER))));
-    var unused = clients.checked(clients::producerConfig);
     requests.allowCoreThreadTimeOut(true);
   }
 
@@ -115,18 +117,26 @@ final class Cluster {
     return admin;
   }
 
-  synchronized Producer<byte[], byte[]> producer() {
+  private synchronized Producer<byte[], byte[]> producer() {
     requireOpen();
     producer = producer == null ? clients.producer() : producer;
     return producer;
   }
 
-  /** Closes a producer that has failed for good, so that the next event gets a new one. */
-  void discard(Producer<byte[], byte[]> failed) {
-    synchronized (this) {
-      producer = failed.equals(producer) ? null : producer;
+  /**
+   * Passes a record to the producer. One that has failed for good is replaced for the next record.
+   */
+  Future<RecordMetadata> send(ProducerRecord<byte[], byte[]> record, Callback callback) {
+    Producer<byte[], byte[]> current = producer();
+    try {
+      return current.send(record, callback);
+    } catch (KafkaException e) {
+      synchronized (this) {
+        producer = current.equals(producer) ? null : producer;
+      }
+      current.close(Duration.ZERO);
+      throw e;
     }
-    failed.close(Duration.ZERO);
   }
 
   /** Runs a task on a thread of its own, which is interrupted when the cluster is closed. */

@@ -5,10 +5,13 @@ import io.kaiku.durable.core.client.PartitionState;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.admin.ConsumerGroupDescription;
 import org.apache.kafka.clients.consumer.CommitFailedException;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.common.GroupState;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.OffsetMetadataTooLarge;
@@ -42,6 +45,8 @@ final class Committer {
   private long sentMs;
   private long succeededMs;
   private long copyMs;
+  private long askedMs;
+  private volatile long listedMs;
   private boolean isInFlight;
   private @Nullable RuntimeException failure;
 
@@ -65,6 +70,7 @@ final class Committer {
 
   void setGeneration(long current) {
     generation = current;
+    released.clear();
     committed = Map.of();
   }
 
@@ -83,6 +89,7 @@ final class Committer {
     checkedMs = nowMs;
     PartitionDispatcher.Commit commit = member.update(PartitionDispatcher::commit);
     if (commit.states().isEmpty()) {
+      committed = Map.of();
       succeededMs = nowMs;
     } else if (isAwaited
         || nowMs - succeededMs >= sessionMs / 3
@@ -101,7 +108,7 @@ final class Committer {
   private void check(long nowMs) {
     if (failure != null) {
       throw failure;
-    } else if (nowMs - succeededMs >= PATIENCE_MS) {
+    } else if (nowMs - Math.max(succeededMs, listedMs) >= PATIENCE_MS) {
       member.onOutage(new TimeoutException("it has accepted no commit for 10 s"));
     } else if (nowMs >= copyMs) {
       copyMs = nowMs + COPY_INTERVAL_MS;
@@ -118,6 +125,43 @@ final class Committer {
     } else {
       onFailed(cause);
     }
+    if (cause instanceof RebalanceInProgressException) {
+      renewInRebalance();
+    }
+  }
+
+  /**
+   * A rebalance can wait long for the call of another member, and accepts no commit meanwhile. The
+   * partitions that this member keeps go on for as long as the coordinator still lists it.
+   */
+  private void renewInRebalance() {
+    long nowMs = member.nowMs();
+    if (nowMs - askedMs < sessionMs / 5) {
+      return;
+    }
+    askedMs = nowMs;
+    String group = subscription.group();
+    String memberId = consumer.groupMetadata().memberId();
+    var unused =
+        member
+            .admin
+            .cluster
+            .admin()
+            .describeConsumerGroups(List.of(group))
+            .all()
+            .toCompletionStage()
+            .thenAccept(
+                groups -> {
+                  ConsumerGroupDescription found = groups.get(group);
+                  if (found != null
+                      && found.groupState() == GroupState.PREPARING_REBALANCE
+                      && found.members().stream()
+                          .anyMatch(each -> each.consumerId().equals(memberId))) {
+                    listedMs = nowMs;
+                    member.runner.update(
+                        () -> member.dispatcher.extendLease(nowMs + sessionMs / 2));
+                  }
+                });
   }
 
   private void onFailed(Exception cause) {

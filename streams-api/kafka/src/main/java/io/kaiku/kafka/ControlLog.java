@@ -17,6 +17,8 @@ import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.Consumer;
@@ -24,6 +26,7 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
+import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -49,6 +52,11 @@ final class ControlLog implements AutoCloseable {
 
   private final NavigableMap<String, JsonNode> entries = new TreeMap<>();
   private final Map<String, @Nullable JsonNode> unwritten = new LinkedHashMap<>();
+
+  /** The part of those changes that is being written in the background, and its result. */
+  private Map<String, @Nullable JsonNode> writing = Map.of();
+
+  private CompletableFuture<?> background = CompletableFuture.completedFuture(true);
 
   /** The kinds of a {@link Mark}. */
   enum Kind {
@@ -231,8 +239,42 @@ final class ControlLog implements AutoCloseable {
 
   /** Writes the changes. If that fails, the next call writes them again. */
   void flush() {
+    try {
+      Cluster.await(background);
+    } catch (KafkaException e) {
+      // Its changes are still unwritten.
+    }
+    write(unwritten);
+    unwritten.clear();
+    writing = Map.of();
+    background = CompletableFuture.completedFuture(true);
+  }
+
+  /** Writes the changes without blocking, and throws the failure of an earlier call. */
+  void flushInBackground() {
+    if (!background.isDone()) {
+      return;
+    }
+    CompletableFuture<?> last = background;
+    Map<String, @Nullable JsonNode> written = writing;
+    background = CompletableFuture.completedFuture(true);
+    writing = Map.of();
+    try {
+      last.join();
+    } catch (CompletionException e) {
+      throw e.getCause() instanceof RuntimeException cause ? cause : e;
+    }
+    written.forEach(unwritten::remove);
+    if (!unwritten.isEmpty()) {
+      Map<String, @Nullable JsonNode> changes = new LinkedHashMap<>(unwritten);
+      writing = changes;
+      background = admin.cluster.call(() -> write(changes));
+    }
+  }
+
+  private boolean write(Map<String, @Nullable JsonNode> changes) {
     List<Future<RecordMetadata>> results = new ArrayList<>();
-    for (var change : unwritten.entrySet()) {
+    for (var change : changes.entrySet()) {
       JsonNode entry = change.getValue();
       var record =
           new ProducerRecord<>(
@@ -240,14 +282,14 @@ final class ControlLog implements AutoCloseable {
               admin.control.partition(),
               change.getKey().getBytes(UTF_8),
               entry == null ? null : entry.toString().getBytes(UTF_8));
-      Future<RecordMetadata> result = admin.cluster.producer().send(record);
+      Future<RecordMetadata> result = admin.cluster.send(record, (metadata, failure) -> {});
       if (result.isDone()) {
         Cluster.await(result); // Each further record would wait as long for the same failure.
       }
       results.add(result);
     }
     results.forEach(Cluster::await);
-    unwritten.clear();
+    return true;
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.kaiku.kafka;
 import io.kaiku.streams.KaikuException;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -14,6 +15,7 @@ import org.apache.kafka.clients.producer.Producer;
 import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
@@ -73,14 +75,32 @@ final class KafkaClients {
   /** Returns the factory for topics on Kafka, whose properties come from a setting. */
   static KafkaClients forTopics(String setting, Map<String, Object> given) {
     var clients = new KafkaClients(setting, "a durable topic", DEFAULTS_OF_TOPICS, given);
-    if (given.containsKey("group.id")) {
-      throw clients.misconfigured("each subscription has its own Kafka group", "remove group.id");
+    for (String key : List.of("group.id", "group.instance.id")) {
+      if (given.containsKey(key)) {
+        throw clients.misconfigured("Kaiku names the groups and their members", "remove " + key);
+      }
     }
-    if (String.valueOf(given.get("partitioner.ignore.keys")).strip().equalsIgnoreCase("true")) {
+    if (given.containsKey("partitioner.class")
+        || clients.get("partitioner.ignore.keys", "").equalsIgnoreCase("true")) {
       throw clients.misconfigured(
-          "the events of a key must share a partition", "remove partitioner.ignore.keys");
+          "the events of a key must share a partition",
+          "remove partitioner.class and partitioner.ignore.keys");
     }
+    ProducerConfig producer = clients.checked(clients::producerConfig);
+    long requestMs = producer.getInt("request.timeout.ms");
+    clients.raise("default.api.timeout.ms", requestMs, given);
+    clients.raise("delivery.timeout.ms", requestMs + producer.getLong("linger.ms"), given);
     return clients;
+  }
+
+  /** Kafka's clients do not start if a timeout is shorter than the requests that it includes. */
+  private void raise(String key, long minMs, Map<String, Object> given) {
+    if (checked(() -> (long) ConfigDef.parseType(key, get(key, ""), ConfigDef.Type.LONG)) < minMs) {
+      if (given.containsKey(key)) {
+        throw misconfigured(key + " is shorter than a request", "raise it to " + minMs);
+      }
+      properties.put(key, Long.toString(minMs));
+    }
   }
 
   private void require(String key, String value) {
@@ -105,7 +125,7 @@ final class KafkaClients {
   }
 
   /** Parses the properties of a producer without starting one. */
-  ProducerConfig producerConfig() {
+  private ProducerConfig producerConfig() {
     Map<String, Object> all = new HashMap<>(properties);
     all.put("key.serializer", ByteArraySerializer.class);
     all.put("value.serializer", ByteArraySerializer.class);

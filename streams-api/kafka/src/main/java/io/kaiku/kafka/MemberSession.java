@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.CooperativeStickyAssignor;
@@ -25,6 +26,7 @@ import org.apache.kafka.common.errors.RetriableException;
  */
 final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
   private static final long CONTROL_INTERVAL_MS = 200;
+  private static final long BACKOFF_MS = 5_000;
 
   /** How long a poll waits. The short one applies while the member also waits for its handler. */
   private static final Duration POLL = Duration.ofMillis(100);
@@ -47,6 +49,7 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
   private final LogThrottle drainLog = new LogThrottle();
   private long generation;
   private long controlMs;
+  private long takeoverMs;
   private long expiredMs;
   private long releaseMs = Long.MAX_VALUE;
   private boolean isStuck;
@@ -82,44 +85,59 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
   void run() {
     consumer.subscribe(List.of(topic.kafkaTopic()), this);
     while (!host.hasEnded()) {
-      try {
-        if (host.isStopping() && stop()) {
-          return;
-        }
-        step();
-      } catch (RetriableException e) {
-        member.onOutage(e);
-        reader.poll(POLL);
+      if (host.isStopping() && attempt(this::stop)) {
+        return;
       }
+      step();
     }
   }
 
   private void step() {
-    long nowMs = member.nowMs();
-    if (nowMs >= controlMs) {
-      controlMs = nowMs + CONTROL_INTERVAL_MS;
-      followControl();
+    if (member.nowMs() >= controlMs) {
+      boolean succeeded = attempt(this::followControl);
+      controlMs = member.nowMs() + (succeeded ? CONTROL_INTERVAL_MS : BACKOFF_MS);
     }
-    if (reader.awaitsTakeover() && !host.isStopping()) {
-      subscription.log().catchUp();
-      followReset();
-      if (checkDefinition() == generation) {
-        reader.takeOver();
-      }
+    if (reader.awaitsTakeover() && !host.isStopping() && member.nowMs() >= takeoverMs) {
+      takeoverMs = attempt(this::takeOver) ? 0 : member.nowMs() + BACKOFF_MS;
     }
-    boolean isAwaited = member.update(dispatcher -> dispatcher.step(expiredMs, nowMs));
+    boolean isAwaited = member.update(dispatcher -> dispatcher.step(expiredMs, member.nowMs()));
     committer.step(isAwaited, false);
     boolean isFlowing = reader.resumeWithRoom() && !isAwaited && !host.isStopping();
-    reader.poll(isFlowing ? POLL : SHORT_POLL);
+    var unused = attempt(() -> reader.poll(isFlowing ? POLL : SHORT_POLL));
   }
 
-  private void followControl() {
+  /** Runs a part of the work, whose outage must not hold up the rest. Returns false after one. */
+  private boolean attempt(BooleanSupplier part) {
+    try {
+      return part.getAsBoolean();
+    } catch (RetriableException e) {
+      member.onOutage(e);
+    } catch (DurableFailure e) {
+      if (e.isDenied() || e.isRefused() || e.kind() != DurableFailure.Kind.UNAVAILABLE) {
+        throw e;
+      }
+      member.onOutage(e);
+    }
+    return false;
+  }
+
+  private boolean takeOver() {
+    subscription.log().catchUp();
+    followReset();
+    if (checkDefinition() == generation) {
+      reader.takeOver();
+    }
+    return true;
+  }
+
+  private boolean followControl() {
     expiredMs = member.admin.requireUnchanged(topic).expiredMs(System.currentTimeMillis());
     subscription.log().poll(Duration.ZERO);
     followReset();
     followDemand();
     interventions.step(generation);
-    subscription.log().flush();
+    subscription.log().flushInBackground();
+    return true;
   }
 
   /** Returns the present generation, or throws if this member cannot work on it. */

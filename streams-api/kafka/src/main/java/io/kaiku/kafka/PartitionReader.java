@@ -96,16 +96,18 @@ final class PartitionReader {
     return paused.isEmpty();
   }
 
-  void poll(Duration timeout) {
+  /** Queues what arrives within a time, and returns whether it has subscribed. */
+  boolean poll(Duration timeout) {
     if (consumer.subscription().isEmpty()) {
       member.admin.cluster.pause(timeout.toMillis());
-      return;
+      return false;
     }
     try {
       add(consumer.poll(timeout));
     } catch (OffsetOutOfRangeException e) {
       e.offsetOutOfRangePartitions().forEach((partition, offset) -> relocate(partition, offset, e));
     }
+    return true;
   }
 
   private void add(ConsumerRecords<byte[], byte[]> records) {

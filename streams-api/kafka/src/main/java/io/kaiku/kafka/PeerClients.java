@@ -30,6 +30,7 @@ final class PeerClients implements KafkaProvider.Clients {
   private final Map<KafkaSettings.Cluster, Cluster> clusters = new HashMap<>();
   private final Map<String, TopicAdmin> admins = new HashMap<>();
   private final Map<String, RecordSender> senders = new HashMap<>();
+  private final Map<String, StatusService> statuses = new HashMap<>();
 
   PeerClients(Map<String, KafkaSettings> topics, PeerId self, String dataCentre) {
     this.self = self;
@@ -42,6 +43,7 @@ final class PeerClients implements KafkaProvider.Clients {
           for (String topic : List.of(name, DeadLetterRecord.topicFor(name))) {
             admins.put(topic, admin);
             senders.put(topic, new RecordSender(admin, topic));
+            statuses.put(topic, new StatusService(admin, topic));
           }
         });
   }
@@ -101,7 +103,7 @@ final class PeerClients implements KafkaProvider.Clients {
 
   @Override
   public CompletionStage<KafkaReport> inspect(String topic) {
-    return call(topic, admin -> StatusReader.read(admin, topic));
+    return Objects.requireNonNull(statuses.get(topic)).request();
   }
 
   @Override

@@ -10,11 +10,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import org.apache.kafka.clients.producer.Producer;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.InvalidRecordException;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.errors.InvalidTimestampException;
 import org.apache.kafka.common.errors.RecordBatchTooLargeException;
 import org.apache.kafka.common.errors.RecordTooLargeException;
@@ -40,6 +41,9 @@ final class RecordSender {
   // Only the running thread uses these fields.
   private @Nullable Destination destination;
   private @Nullable DurableFailure outage;
+
+  /** The latest topic of this name that Kaiku has created. */
+  private @Nullable Uuid declared;
 
   private record Destination(TopicInfo info, Map<Integer, KafkaPartition> partitions) {
     KafkaPartition partition(int index) {
@@ -92,8 +96,19 @@ final class RecordSender {
   }
 
   private void update(@Nullable TopicInfo info) {
+    declared = info != null && info.hasBrokerTimes() ? info.id() : declared;
     if (info == null) {
       destination = null;
+    } else if (declared != null && !declared.equals(info.id())) {
+      // A producer's own requests make a broker create a missing topic, usually with one copy.
+      destination = null;
+      outage =
+          new DurableFailure(
+              DurableFailure.Kind.NOT_STORED,
+              "the Kafka topic "
+                  + info.kafkaTopic()
+                  + " was deleted, and has returned without a declaration; delete it, and turn off"
+                  + " the brokers' auto.create.topics.enable");
     } else if (destination == null
         || destination.info.size() != info.size()
         || !destination.info.id().equals(info.id())) {
@@ -104,6 +119,9 @@ final class RecordSender {
   private void send(Pending event) {
     while (destination == null && Cluster.nowMs() < event.deadlineMs) {
       connect();
+      if (destination == null) {
+        admin.cluster.pause(PAUSE_MS);
+      }
     }
     Destination target = destination;
     if (target == null || Cluster.nowMs() >= event.deadlineMs) {
@@ -113,23 +131,17 @@ final class RecordSender {
               DurableFailure.Kind.NOT_STORED, "Kafka has not taken the earlier events for 10 s");
     }
     ProducerRecord<byte[], byte[]> record = EventRecords.toRecord(target.info, event.entry);
-    Producer<byte[], byte[]> producer = admin.cluster.producer();
     Thread sender = Thread.currentThread();
-    try {
-      var unused =
-          producer.send(
-              record,
-              (metadata, failure) -> {
-                if (failure == null) {
-                  event.onStored(target.partition(metadata.partition()), metadata);
-                } else {
-                  event.onFailed(failure, !sender.equals(Thread.currentThread()));
-                }
-              });
-    } catch (KafkaException e) {
-      admin.cluster.discard(producer);
-      throw e;
-    }
+    var unused =
+        admin.cluster.send(
+            record,
+            (metadata, failure) -> {
+              if (failure == null) {
+                event.onStored(target.partition(metadata.partition()), metadata);
+              } else {
+                event.onFailed(failure, !sender.equals(Thread.currentThread()));
+              }
+            });
   }
 
   private void connect() {
@@ -141,7 +153,6 @@ final class RecordSender {
       if (failure.isDenied() || failure.kind() == DurableFailure.Kind.STOPPED) {
         throw failure;
       }
-      admin.cluster.pause(PAUSE_MS);
     }
   }
 
@@ -162,6 +173,9 @@ final class RecordSender {
 
     private final TopicBackend.Outcome outcome;
 
+    /** A producer that has failed can both throw for a record and call back. */
+    private final AtomicBoolean hasFailed = new AtomicBoolean();
+
     Pending(Batch.Entry entry, TopicBackend.Outcome outcome) {
       this.entry = entry;
       this.outcome = outcome;
@@ -181,18 +195,24 @@ final class RecordSender {
               cause instanceof KafkaException known ? known : new KafkaException(cause),
               DurableFailure.Kind.OUTCOME_UNKNOWN);
       if (isRefusalOfRecord(cause)) {
-        outcome.onFailed(
+        fail(
             DurableFailure.refused(
                 DurableFailure.Kind.NOT_STORED, String.valueOf(failure.getMessage())));
       } else if (wasAccepted && !failure.isDenied()) {
-        outcome.onFailed(failure);
+        fail(failure);
       } else {
         refuse(failure);
       }
     }
 
+    private void fail(DurableFailure failure) {
+      if (!hasFailed.getAndSet(true)) {
+        outcome.onFailed(failure);
+      }
+    }
+
     void refuse(DurableFailure cause) {
-      outcome.onFailed(
+      fail(
           new DurableFailure(
               DurableFailure.Kind.NOT_STORED,
               String.valueOf(cause.getMessage()),

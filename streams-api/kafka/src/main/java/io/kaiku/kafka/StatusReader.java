@@ -35,20 +35,12 @@ final class StatusReader {
   /** The timestamps that have been read, because subscriptions often wait at the same offset. */
   private final Map<Map.Entry<TopicPartition, Long>, Long> times = new HashMap<>();
 
-  private StatusReader(TopicAdmin admin, TopicInfo topic, RecordFetcher fetcher) {
+  StatusReader(TopicAdmin admin, TopicInfo topic, RecordFetcher fetcher) {
     this.admin = admin;
     this.topic = topic;
     this.fetcher = fetcher;
     this.starts = offsets(OffsetSpec.earliest());
     this.ends = offsets(OffsetSpec.latest());
-  }
-
-  static KafkaReport read(TopicAdmin admin, String name) {
-    TopicInfo topic = admin.require(name);
-    try (var log = new ControlLog(admin, name);
-        var fetcher = new RecordFetcher(admin.cluster)) {
-      return new StatusReader(admin, topic, fetcher).report(log);
-    }
   }
 
   /** A partition without a leader counts as empty, so that the status can name that problem. */
@@ -63,7 +55,7 @@ final class StatusReader {
     return leader != null && !leader.isEmpty();
   }
 
-  private KafkaReport report(ControlLog log) {
+  KafkaReport report(ControlLog log) {
     long events = 0;
     long underReplicated = 0;
     int refusing = 0;

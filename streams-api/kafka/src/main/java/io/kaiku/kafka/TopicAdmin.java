@@ -29,6 +29,7 @@ import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.common.Node;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.InvalidReplicationFactorException;
 import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.apache.kafka.common.errors.TopicExistsException;
@@ -39,7 +40,6 @@ import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
  * its {@link ControlLog}. The methods block, and throw Kafka's exceptions. Thread-safe.
  */
 final class TopicAdmin {
-  private static final String CONTROL_SUFFIX = ".subscriptions";
   private static final long REFRESH_MS = 10_000;
 
   /** How long a broker may take to learn of a new topic. */
@@ -51,6 +51,7 @@ final class TopicAdmin {
   /** The largest event, with room for its headers and those of its dead letter. */
   private static final int MAX_RECORD_BYTES = Manifest.MAX_EVENT_BYTES + (64 << 10);
 
+  private static final long MAX_SEGMENT_BYTES = 1 << 30;
   private static final int DEFAULT_REPLICAS = 3;
 
   final String name;
@@ -66,7 +67,7 @@ final class TopicAdmin {
     this.name = name;
     this.settings = settings;
     this.cluster = cluster;
-    this.control = new TopicPartition(settings.kafkaTopic() + CONTROL_SUFFIX, 0);
+    this.control = new TopicPartition(settings.kafkaTopic() + KafkaSettings.CONTROL_SUFFIX, 0);
   }
 
   /** Returns the Kafka topic for the durable topic or for its dead letters. */
@@ -154,7 +155,15 @@ final class TopicAdmin {
 
   /** Creates the control log unless it exists, as for a topic that Kafka's tools have made. */
   void requireControl() {
-    if (describe(name, control.topic()).isEmpty()) {
+    Optional<TopicInfo> found = describe(name, control.topic());
+    if (found.filter(log -> !log.isCompacted() || log.expires()).isPresent()) {
+      throw DurableFailure.refused(
+          DurableFailure.Kind.UNAVAILABLE,
+          "the Kafka topic "
+              + control.topic()
+              + " would lose subscriptions; set its cleanup.policy to compact, and turn off the"
+              + " brokers' auto.create.topics.enable");
+    } else if (found.isEmpty()) {
       TopicInfo events = require(name);
       create(
           control.topic(),
@@ -170,7 +179,8 @@ final class TopicAdmin {
 
   /** Creates the topics that are missing, and returns the actual rules. */
   TopicSpec declare(TopicSpec spec) {
-    if (find(name).isEmpty()) {
+    boolean isNew = find(name).isEmpty();
+    if (isNew) {
       int replicas =
           settings.replicationFactor() > 0 ? settings.replicationFactor() : defaultReplicas();
       Map<String, String> config = configOf(spec, settings.partitions(), replicas);
@@ -178,8 +188,15 @@ final class TopicAdmin {
       create(settings.kafkaTopic(), settings.partitions(), replicas, withFormat(config));
     }
     TopicSpec actual = require(name).spec();
-    require(DeadLetterRecord.topicFor(name));
-    requireControl();
+    try {
+      require(DeadLetterRecord.topicFor(name));
+      requireControl();
+    } catch (AuthorizationException e) {
+      // A publisher declares a topic at each start, and needs no right on the other two.
+      if (isNew) {
+        throw e;
+      }
+    }
     return actual;
   }
 
@@ -230,8 +247,14 @@ final class TopicAdmin {
             ? -1
             : Math.ceilDiv(retention.maxBytes(), partitions);
     int copies = spec.copies() > 0 ? spec.copies() : Math.min(2, replicas);
+    // Kafka deletes only whole segments.
+    long segment =
+        bytes < 0
+            ? MAX_SEGMENT_BYTES
+            : Math.clamp(bytes / 4, 2L * MAX_RECORD_BYTES, MAX_SEGMENT_BYTES);
     return new HashMap<>(
         Map.of(
+            "segment.bytes", Long.toString(segment),
             "retention.ms", Long.toString(ageMs),
             "retention.bytes", Long.toString(bytes),
             "min.insync.replicas", Integer.toString(copies)));
@@ -271,8 +294,7 @@ final class TopicAdmin {
         find(name).orElseThrow(() -> new DurableFailure(DurableFailure.Kind.NOT_FOUND, name));
     TopicSpec wanted = change.apply(events.spec());
     if (!events.expires() && !wanted.retention().equals(events.spec().retention())) {
-      throw DurableFailure.refused(
-          DurableFailure.Kind.UNAVAILABLE, "a compacted topic has no limit of age or size");
+      throw DurableFailure.refused(DurableFailure.Kind.UNAVAILABLE, KafkaSettings.COMPACTED);
     }
     Map<ConfigResource, Collection<AlterConfigOp>> changes = new HashMap<>();
     for (TopicInfo topic : List.of(events, require(DeadLetterRecord.topicFor(name)))) {

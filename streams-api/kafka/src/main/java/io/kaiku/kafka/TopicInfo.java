@@ -65,6 +65,13 @@ record TopicInfo(String name, TopicDescription description, Config config) {
     return text("cleanup.policy").contains("delete");
   }
 
+  /**
+   * Returns whether the brokers set the timestamps, as they do in each topic that Kaiku creates.
+   */
+  boolean hasBrokerTimes() {
+    return text("message.timestamp.type").equals("LogAppendTime");
+  }
+
   int minCopies() {
     return (int) Math.clamp(number("min.insync.replicas"), 1, replicas());
   }
@@ -91,7 +98,7 @@ record TopicInfo(String name, TopicDescription description, Config config) {
    */
   long expiredMs(long clockMs) {
     long segmentMs = Math.clamp(number("segment.ms"), 0, Batch.MAX_NUMBER);
-    return text("message.timestamp.type").equals("LogAppendTime")
+    return hasBrokerTimes()
         ? Math.max(0, clockMs - spec().retention().maxAgeMs() - segmentMs - CLOCK_MARGIN_MS)
         : 0;
   }

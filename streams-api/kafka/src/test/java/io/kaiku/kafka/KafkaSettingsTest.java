@@ -39,6 +39,8 @@ class KafkaSettingsTest extends TopicFixture {
           durable.topic.max-events-per-publisher = 5      | no quota
           durable.topic.readers = [PEER]                  | Kafka's ACLs
           streams.topics.TOPIC.publishers = [PEER]        | cannot enforce
+          durable.topics.TOPIC { max-age = 2h, kafka.compact = on } | no max-age
+          durable.topics.TOPIC.kafka.topic = a.dead       | belongs to another
           durable.keep = [TOPIC]                          | also to keep
           durable.topics."a.postbox".kafka.partitions = 1 | a postbox needs keepers
           durable.topics.other.kafka.partitions = 1       | must name a broker
@@ -64,6 +66,8 @@ class KafkaSettingsTest extends TopicFixture {
           acks=1                       | acks=all
           group.id=mine                | remove group.id
           partitioner.ignore.keys=true | must share a partition
+          partitioner.class=Mine       | must share a partition
+          delivery.timeout.ms=100      | shorter than a request
           linger.ms=soon               | linger.ms
           security.protocol=SASL_PLAINTEXT\\nsasl.jaas.config=Module hunter2; | is malformed
           """)

@@ -25,6 +25,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledExecutorService;
@@ -321,6 +322,57 @@ class KafkaTopicsTest extends TopicFixture {
   }
 
   @Test
+  void goesOnWhileARebalanceWaitsForTheCallOfAnotherConsumer() throws IOException {
+    String properties = "session.timeout.ms=6000\nrequest.timeout.ms=20000";
+    String settings = withSection("partitions = 12, " + propertiesFile(directory, properties));
+    DurableTopic<String> topic = declare(start("shop", settings));
+    var release = new CountDownLatch(1);
+    var handled = new AtomicInteger();
+    topic
+        .consumer("billing")
+        .concurrency(64)
+        .timeout(Await.TIMEOUT)
+        .start(message -> release.await());
+    topic.consumer("billing").start(message -> handled.incrementAndGet());
+    network.awaitSubscription(
+        topic,
+        "billing",
+        status -> status.members().stream().filter(member -> member.buckets() == 6).count() == 2);
+    Runnable publish =
+        () ->
+            IntStream.range(0, 60)
+                .forEach(key -> Wait.value(topic.publish("", Meta.key("k" + key))));
+    publish.run();
+    network.awaitSubscription(topic, "billing", status -> status.lag() + handled.get() == 60);
+
+    topic.consumer("billing").start(message -> {});
+    long leaseEndMs = Cluster.nowMs() + 10_000;
+    Wait.until("a lease would have lapsed", () -> Cluster.nowMs() >= leaseEndMs);
+    int before = handled.get();
+    publish.run();
+
+    Wait.until("the second consumer goes on", () -> handled.get() > before);
+    release.countDown();
+    network.awaitCaughtUp(topic, "billing");
+  }
+
+  @Test
+  void refusesATopicThatHasReturnedWithTheDefaultsOfTheBrokers() {
+    EventBus bus = start("shop");
+    DurableTopic<String> topic = declare(bus);
+    Wait.value(topic.publish("1"));
+    Wait.value(bus.catalogue().delete(name));
+
+    kafka.create(name, 1, Map.of());
+    kafka.create(name + ".kaiku-subscriptions", 1, Map.of());
+    kafka.read(name + ".kaiku-subscriptions", records -> true);
+
+    assertThat(Wait.failure(topic.consumer("billing").start(message -> {}).ended()))
+        .hasMessageContaining("cleanup.policy");
+    assertThat(Wait.failure(topic.publish("2"))).hasMessageContaining("without a declaration");
+  }
+
+  @Test
   void resumesAfterItsOffsetsHaveExpired() {
     DurableTopic<String> topic = declare("shop");
     publishNumbers(topic, 1, 40);
@@ -388,11 +440,11 @@ class KafkaTopicsTest extends TopicFixture {
     allow("shop", ResourceType.TOPIC, name, AclOperation.WRITE, AclOperation.DESCRIBE_CONFIGS);
     allow("billing", ResourceType.GROUP, name + ":billing", AclOperation.READ);
     allow("billing", ResourceType.TOPIC, name, AclOperation.READ, AclOperation.DESCRIBE_CONFIGS);
-    for (String own : List.of(name + ".dead", name + ".subscriptions")) {
+    for (String own : List.of(name + ".dead", name + ".kaiku-subscriptions")) {
       allow("billing", ResourceType.TOPIC, own, AclOperation.WRITE, AclOperation.DESCRIBE_CONFIGS);
     }
-    allow("billing", ResourceType.TOPIC, name + ".subscriptions", AclOperation.READ);
-    DurableTopic<String> atShop = topicOf(start("shop", as("shop", "secret")));
+    allow("billing", ResourceType.TOPIC, name + ".kaiku-subscriptions", AclOperation.READ);
+    DurableTopic<String> atShop = declare(start("shop", as("shop", "secret")));
     DurableTopic<String> atBilling = topicOf(start("billing", as("billing", "secret")));
 
     Wait.value(atShop.publish("1"));

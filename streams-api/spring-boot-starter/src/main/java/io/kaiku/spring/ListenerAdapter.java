@@ -84,9 +84,10 @@ final class ListenerAdapter<T>
     }
   }
 
-  /** The codec of a subtype decodes its whole sealed hierarchy. */
+  /** The codec of a subtype decodes its whole sealed hierarchy. A tombstone has no type. */
   private boolean isWanted(Message<T> message) {
-    return ClassUtils.isAssignableValue(wanted, message.value());
+    return (takesMessages && message.isTombstone())
+        || ClassUtils.isAssignableValue(wanted, message.value());
   }
 
   private Object argumentOf(Message<T> message) {

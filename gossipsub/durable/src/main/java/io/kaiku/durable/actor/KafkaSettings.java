@@ -1,6 +1,7 @@
 package io.kaiku.durable.actor;
 
 import com.typesafe.config.Config;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -27,8 +28,14 @@ public record KafkaSettings(
     boolean isCompacted,
     boolean sendsLiveEvents,
     TopicSpec defaults) {
+  /** What follows the name of a Kafka topic in that of the topic with its subscriptions. */
+  public static final String CONTROL_SUFFIX = ".kaiku-subscriptions";
+
+  /** Why a compacted topic refuses a retention. */
+  public static final String COMPACTED = "a compacted topic has no max-age or max-bytes";
+
   /** It leaves room for the suffixes of the topics that belong to it. */
-  private static final Pattern NAME = Pattern.compile("(?!\\.\\.?$)[A-Za-z0-9._-]{1,235}");
+  private static final Pattern NAME = Pattern.compile("(?!\\.\\.?$)[A-Za-z0-9._-]{1,229}");
 
   private static final int MAX_PARTITIONS = 4_096;
 
@@ -75,8 +82,14 @@ public record KafkaSettings(
     require(
         NAME.matcher(kafkaTopic).matches(),
         path
-            + ".topic must be set to 1 to 235 ASCII letters, digits, dots, hyphens and"
+            + ".topic must be set to 1 to 229 ASCII letters, digits, dots, hyphens and"
             + " underscores");
+    require(
+        !kafkaTopic.endsWith(CONTROL_SUFFIX) && !DeadLetterRecord.isDeadLetters(kafkaTopic),
+        path + ".topic names a Kafka topic that belongs to another; choose another ending");
+    require(
+        !kafka.getBoolean("compact") || !(own.hasPath("max-age") || own.hasPath("max-bytes")),
+        topic.path() + ": " + COMPACTED);
     int partitions = kafka.getInt("partitions");
     require(
         partitions >= 1 && partitions <= MAX_PARTITIONS,

@@ -138,7 +138,12 @@ public final class KafkaTopics implements TopicBackend {
 
   /** Creates a topic unless it exists, and returns its actual rules. */
   public CompletionStage<TopicSpec> declare(String topic, UnaryOperator<TopicSpec> definition) {
-    return clients().declare(topic, checked(definition.apply(settingsOf(topic).defaults())));
+    KafkaSettings own = settingsOf(topic);
+    TopicSpec spec = checked(definition.apply(own.defaults()));
+    if (own.isCompacted() && !spec.retention().equals(own.defaults().retention())) {
+      throw DurableFailure.refused(DurableFailure.Kind.UNAVAILABLE, KafkaSettings.COMPACTED);
+    }
+    return clients().declare(topic, spec);
   }
 
   public CompletionStage<Optional<TopicSpec>> find(String topic) {

@@ -281,13 +281,18 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
 
   /** Records that Kafka has accepted a commit, which lets jobs start until a time. */
   public void onCommitted(Commit commit, long validUntilMs) {
-    leasedUntilMs = Math.max(leasedUntilMs, validUntilMs);
+    extendLease(validUntilMs);
     if (commit.request == requested && confirmed < requested) {
       confirmed = requested;
       unconfirmed = 0;
       updatePauses();
       probation.onCommitted();
     }
+  }
+
+  /** Lets jobs start until a time, because the member is known to be in its group. */
+  public void extendLease(long validUntilMs) {
+    leasedUntilMs = Math.max(leasedUntilMs, validUntilMs);
   }
 
   /** Returns all finished numbers of a partition. */
