@@ -22,6 +22,10 @@ use_local_image() {
   local_image=yes
 }
 
+use_kafka() {
+  export COMPOSE_FILE=docker-compose.yml:docker-compose.kafka.yml
+}
+
 maven() {
   mvn -B -Dmaven.repo.local="$repository" "$@"
 }

@@ -20,6 +20,13 @@
       <artifactId>kaiku-spring-boot-starter</artifactId>
       <version>${kaiku.version}</version>
     </dependency>
+    <!-- Only docker-compose.kafka.yml uses it. -->
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-kafka</artifactId>
+      <version>${kaiku.version}</version>
+      <scope>runtime</scope>
+    </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-actuator</artifactId>
