@@ -19,6 +19,19 @@ install_packages() {
   fi
 }
 
+# install_from_conda DIRECTORY PROGRAM PACKAGE…: puts packages of conda-forge on the PATH, and requires one of their programs.
+install_from_conda() {
+  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/kaiku/$1
+  if command -v micromamba > /dev/null; then
+    [[ -x $prefix/bin/$2 ]] || micromamba create -y -q -p "$prefix" -c conda-forge --no-deps "${@:3}" || return
+    PATH=$prefix/bin:$PATH
+  fi
+  command -v "$2" > /dev/null || {
+    echo "$2 is missing: install ${*:3}, or micromamba so that this script can install that." >&2
+    return 1
+  }
+}
+
 # step NAME COMMAND…: runs the command and records its time. A failure ends the script. The exit code 77 means that this machine
 # cannot run the command; it is a failure too, unless the script has set may_skip.
 step() {

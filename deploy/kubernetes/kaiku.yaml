@@ -1,12 +1,22 @@
-# A data centre of three nodes. Create its Secret first: see deploy/docs/guide/deployment.md.
+# A data centre of three nodes. Create its Secret first, with ./create-identities.
+# See deploy/docs/guide/deployment.md. This file is generated from the chart by ./generate.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: kaiku
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: kaiku}
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: kaiku
   labels: {app.kubernetes.io/name: kaiku}
 spec:
-  clusterIP: None # headless: the name resolves to all nodes, which use it as their seed
-  publishNotReadyAddresses: true # nodes find each other before they are ready
+  clusterIP: None # headless: the name resolves to all pods, and each pod gets a name of its own
+  publishNotReadyAddresses: true # the pods find each other before they are ready
   selector: {app.kubernetes.io/name: kaiku}
   ports:
     - {name: libp2p, port: 4001}
@@ -38,33 +48,45 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch # else keys become readable to the group, and are refused
         seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: kaiku}
       containers:
         - name: kaiku
           image: kaiku:1.1.0-SNAPSHOT
           env:
-            - {name: KAIKU_DATA_CENTRE, value: eu}
-            - {name: KAIKU_TOPIC, value: news}
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: KAIKU_DATA_CENTRE, value: "eu"}
             - {name: KAIKU_SEED, value: "kaiku:4001"}
             - {name: KAIKU_NETWORK_KEY, value: /run/kaiku/network.key}
             - {name: KAIKU_ADMIN, value: "0.0.0.0:9464"}
             - {name: KAIKU_ADMIN_AUTH, value: all} # any pod can reach this port; only the probes work without a token
             - {name: KAIKU_ADMIN_TOKEN_FILE, value: /run/kaiku/admin.token}
             - {name: KAIKU_ADMIN_READ_TOKEN_FILE, value: /run/kaiku/read.token}
+            - {name: KAIKU_TOPIC, value: "news"}
           ports:
             - {name: libp2p, containerPort: 4001}
             - {name: admin, containerPort: 9464}
           startupProbe:
             httpGet: {path: /livez, port: admin}
             periodSeconds: 1
-            failureThreshold: 60
+            failureThreshold: 120
           livenessProbe:
             httpGet: {path: /livez, port: admin}
+            timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 5
+            timeoutSeconds: 5
           resources:
-            requests: {cpu: 250m, memory: 512Mi}
-            limits: {memory: 512Mi}
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 250m
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -84,12 +106,3 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 64Mi}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: kaiku
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: kaiku}

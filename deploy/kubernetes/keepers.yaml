@@ -1,13 +1,22 @@
-# Three keepers of durable topics in three zones, which join the nodes of kaiku.yaml. ./start-keepers creates their keys,
-# applies this file and founds their group: see deploy/docs/guide/deployment.md.
+# Three keepers in three zones, which join the nodes of kaiku.yaml. Apply it with ./start-keepers.
+# See deploy/docs/guide/deployment.md. This file is generated from the chart by ./generate.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: kaiku-keeper
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: kaiku-keeper}
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: kaiku-keeper
   labels: {app.kubernetes.io/name: kaiku-keeper}
 spec:
-  clusterIP: None # headless: each pod gets the name under which the manifest lists it
-  publishNotReadyAddresses: true # keepers find each other before they are ready
+  clusterIP: None # headless: the name resolves to all pods, and each pod gets a name of its own
+  publishNotReadyAddresses: true # the pods find each other before they are ready
   selector: {app.kubernetes.io/name: kaiku-keeper}
   ports:
     - {name: libp2p, port: 4001}
@@ -32,12 +41,6 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
-      affinity: # the manifest counts each keeper as a data centre, so no two may share a zone
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: topology.kubernetes.io/zone
-              labelSelector:
-                matchLabels: {app.kubernetes.io/name: kaiku-keeper}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -45,36 +48,47 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch # else keys become readable to the group, and are refused
         seccompProfile: {type: RuntimeDefault}
+      affinity: # the manifest counts each keeper as a data centre, so no two may share a zone
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: topology.kubernetes.io/zone
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: kaiku-keeper}
       containers:
         - name: kaiku
           image: kaiku:1.1.0-SNAPSHOT
           args: [node, --key, /run/kaiku-keeper.key]
           env:
-            - {name: KAIKU_DATA_CENTRE, value: eu}
-            - {name: KAIKU_CONFIG, value: /etc/kaiku/keeper.conf}
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: KAIKU_KEEP, value: orders}
+            - {name: KAIKU_DATA_CENTRE, value: "eu"}
             - {name: KAIKU_SEED, value: "kaiku:4001 kaiku-keeper:4001"}
             - {name: KAIKU_NETWORK_KEY, value: /run/kaiku/network.key}
             - {name: KAIKU_ADMIN, value: "0.0.0.0:9464"}
             - {name: KAIKU_ADMIN_AUTH, value: all} # any pod can reach this port; only the probes work without a token
             - {name: KAIKU_ADMIN_TOKEN_FILE, value: /run/kaiku/admin.token}
             - {name: KAIKU_ADMIN_READ_TOKEN_FILE, value: /run/kaiku/read.token}
+            - {name: KAIKU_CONFIG, value: /etc/kaiku/keeper.conf}
+            - {name: KAIKU_KEEP, value: "orders"}
           ports:
             - {name: libp2p, containerPort: 4001}
             - {name: admin, containerPort: 9464}
           startupProbe:
             httpGet: {path: /livez, port: admin}
             periodSeconds: 1
-            failureThreshold: 300 # a keeper recovers its store before it listens
+            failureThreshold: 300
           livenessProbe:
             httpGet: {path: /livez, port: admin}
+            timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 5
+            timeoutSeconds: 5
           resources:
-            requests: {cpu: 250m, memory: 512Mi}
-            limits: {memory: 512Mi}
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 250m
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -86,12 +100,12 @@ spec:
             - {name: secrets, mountPath: /run/kaiku, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
-        - name: secrets
-          secret: {secretName: kaiku, defaultMode: 0440}
         - name: keys
           secret: {secretName: kaiku-keepers, defaultMode: 0440}
         - name: manifest
           configMap: {name: kaiku-keepers}
+        - name: secrets
+          secret: {secretName: kaiku, defaultMode: 0440}
         - name: tmp # for native libraries
           emptyDir: {medium: Memory, sizeLimit: 64Mi}
   volumeClaimTemplates:
@@ -99,13 +113,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: {storage: 10Gi} # of which the group's log needs up to 2 GiB
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: kaiku-keeper
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: kaiku-keeper}
+          requests: {storage: 10Gi}

@@ -1,0 +1,7 @@
+apiVersion: v2
+name: kaiku
+description: Seeds and a keeper group for a Kaiku event bus
+type: application
+version: 1.1.0-SNAPSHOT
+appVersion: 1.1.0-SNAPSHOT
+kubeVersion: ">=1.25.0-0"

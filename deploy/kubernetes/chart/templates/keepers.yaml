@@ -1,0 +1,58 @@
+{{- if .Values.keepers.enabled }}
+{{- /* A keeper recovers its store before it listens. */}}
+{{- $parts := dict "root" . "role" .Values.keepers "seeds" (list "kaiku:4001" "kaiku-keeper:4001") "startSeconds" 300 -}}
+{{ include "kaiku.serviceAndBudget" "kaiku-keeper" }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: kaiku-keeper
+  labels: {app.kubernetes.io/name: kaiku-keeper}
+spec:
+  serviceName: kaiku-keeper
+  replicas: 3 # as in the manifest
+  minReadySeconds: 15 # a restarted keeper grants no lease for 10 s, and consumers need it before the next one stops
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {app.kubernetes.io/name: kaiku-keeper}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: kaiku-keeper}
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9464"} # scrapes need read.token
+    spec:
+      {{- include "kaiku.pod" $parts | nindent 6 }}
+      {{- with .Values.keepers.topologyKey }}
+      affinity: # the manifest counts each keeper as a data centre, so no two may share a zone
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: {{ . }}
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: kaiku-keeper}
+      {{- end }}
+      containers:
+        - name: kaiku
+          image: {{ include "kaiku.image" . }}
+          args: [node, --key, /run/kaiku-keeper.key]
+          env:
+            {{- include "kaiku.env" $parts | nindent 12 }}
+            - {name: KAIKU_CONFIG, value: /etc/kaiku/keeper.conf}
+            {{- with .Values.keepers.topics }}
+            - {name: KAIKU_KEEP, value: {{ join " " . | quote }}}
+            {{- end }}
+          {{- include "kaiku.container" $parts | nindent 10 }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kaiku}
+            - {name: manifest, mountPath: /run/kaiku-keepers, readOnly: true}
+            - {name: keys, mountPath: /run/kaiku-keeper.key, subPathExpr: $(POD_NAME).key, readOnly: true} # only this pod's key
+            {{- include "kaiku.mounts" $parts | nindent 12 }}
+      volumes:
+        - name: keys
+          secret: {secretName: kaiku-keepers, defaultMode: 0440}
+        - name: manifest
+          configMap: {name: kaiku-keepers}
+        {{- include "kaiku.volumes" $parts | nindent 8 }}
+  volumeClaimTemplates:
+    - metadata: {name: data} # the data directory, with the events; its storage class must bind in the pod's zone
+      spec:
+        {{- include "kaiku.claim" .Values.keepers | nindent 8 }}
+{{- end }}

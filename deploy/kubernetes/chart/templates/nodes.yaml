@@ -1,0 +1,45 @@
+{{- $parts := dict "root" . "role" .Values.nodes "seeds" (list "kaiku:4001") "startSeconds" 120 -}}
+{{ include "kaiku.serviceAndBudget" "kaiku" }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: kaiku
+  labels: {app.kubernetes.io/name: kaiku}
+spec:
+  serviceName: kaiku
+  replicas: {{ .Values.nodes.replicas }}
+  minReadySeconds: 15 # services redial a restarted pod after up to 10 s, and need it before the next one stops
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {app.kubernetes.io/name: kaiku}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: kaiku}
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9464"} # scrapes need read.token
+    spec:
+      {{- include "kaiku.pod" $parts | nindent 6 }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: kaiku}
+      containers:
+        - name: kaiku
+          image: {{ include "kaiku.image" . }}
+          env:
+            {{- include "kaiku.env" $parts | nindent 12 }}
+            {{- with .Values.nodes.topics }}
+            - {name: KAIKU_TOPIC, value: {{ join " " . | quote }}}
+            {{- end }}
+          {{- include "kaiku.container" $parts | nindent 10 }}
+          volumeMounts:
+            - {name: identity, mountPath: /var/lib/kaiku}
+            {{- include "kaiku.mounts" $parts | nindent 12 }}
+      volumes:
+        {{- include "kaiku.volumes" $parts | nindent 8 }}
+  volumeClaimTemplates:
+    - metadata: {name: identity} # the data directory, with the node's key and known peers
+      spec:
+        {{- include "kaiku.claim" .Values.nodes | nindent 8 }}

@@ -1,0 +1,62 @@
+# The resources are named kaiku and kaiku-keeper, so a namespace has one installation. Create its Secrets first with
+# ../create-identities.
+
+image:
+  repository: kaiku
+  tag: "" # the chart's appVersion
+  pullSecrets: [] # names of Secrets
+
+# The name of the network, which all peers must share; empty for the default.
+network: ""
+dataCentre: eu
+
+# Whether peers need the key network.key in the Secret kaiku. It can be off only if all pods have certificates.
+networkKey: true
+
+# A ConfigMap with the signed policy.pem, for a network with service certificates.
+policyConfigMap: ""
+
+# Peers in other clusters.
+external:
+  # Their addresses, such as kaiku-0.us.example.com:4001.
+  seeds: []
+  # If set, each pod gets a Service of its own, and also announces the address POD.DOMAIN:4001. The Services have the
+  # annotation with which ExternalDNS creates these names.
+  domain: ""
+  serviceType: LoadBalancer
+  annotations: {}
+
+# The seeds, which also forward live events.
+nodes:
+  replicas: 3
+  # The live topics that they forward.
+  topics: [news]
+  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it.
+  certificateSecret: ""
+  storage: 64Mi
+  storageClass: "" # the cluster's default
+  resources:
+    requests: {cpu: 250m, memory: 512Mi}
+    limits: {memory: 512Mi}
+  env: {} # further variables, such as KAIKU_JAVA_OPTS
+  nodeSelector: {}
+  tolerations: []
+
+# A group of three keepers.
+keepers:
+  enabled: true
+  # The topics in their settings. Services can create further ones at run time.
+  topics: [orders]
+  # No two keepers share a value of this label. With fewer than three zones, use kubernetes.io/hostname, or on a single node
+  # an empty string; an event may then have all its copies in one zone.
+  topologyKey: topology.kubernetes.io/zone
+  certificateSecret: ""
+  # The group's log needs up to 2 GiB of it. The storage class must bind in the pod's zone.
+  storage: 10Gi
+  storageClass: ""
+  resources:
+    requests: {cpu: 250m, memory: 512Mi}
+    limits: {memory: 512Mi}
+  env: {}
+  nodeSelector: {}
+  tolerations: []
