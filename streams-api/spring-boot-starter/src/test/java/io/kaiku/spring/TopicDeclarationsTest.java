@@ -8,6 +8,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.testkit.Inbox;
@@ -73,6 +74,32 @@ class TopicDeclarationsTest {
                   .toCompletableFuture()
                   .join();
               assertThat(context.getBean(Billing.class).billed.take().offset()).isOne();
+            });
+  }
+
+  record Price(int cents) {}
+
+  static class Prices {
+    final Inbox<Price> changes = new Inbox<>();
+
+    @KaikuDurableListener(topic = "prices", subscription = "cache")
+    void update(Message<Price> change) {
+      changes.on(change);
+    }
+  }
+
+  @Test
+  void aListenerOfMessagesReceivesATombstone(@TempDir Path store) {
+    Sources.application()
+        .withPropertyValues(
+            "kaiku.bus.durable.keep-ordered=prices", "kaiku.bus.durable.directory=" + store)
+        .withBean(Prices.class)
+        .run(
+            context -> {
+              var prices = context.getBean(EventBus.class).topic("prices", Codec.bytes()).durable();
+              prices.publishTombstone(Meta.key("tea")).toCompletableFuture().join();
+
+              assertThat(context.getBean(Prices.class).changes.take().isTombstone()).isTrue();
             });
   }
 

@@ -90,6 +90,15 @@ public final class ConfigFile {
     }
   }
 
+  /** Parses a file like {@link #parse}, and replaces its substitutions. */
+  public static Config resolve(Path file) throws IOException {
+    try {
+      return parse(file).resolve();
+    } catch (ConfigException e) {
+      throw new IOException(describe(e));
+    }
+  }
+
   /**
    * Describes an error without any value. The library's messages quote the offending text or the
    * resolved settings, which can be secrets, so the exception must not become a cause either.

@@ -1,15 +1,19 @@
 package io.kaiku.app.peer;
 
+import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigValueFactory;
 import io.kaiku.app.cli.CommandException;
+import io.kaiku.app.cli.ConfigFile;
 import io.kaiku.app.cli.ErrorReporter;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.PasswordOptions;
+import io.kaiku.kernel.text.TextReader;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -65,6 +69,14 @@ public final class PeerOptions {
           "The private key that determines the PeerId, from `kaiku key new`, openssl or ssh-keygen"
               + " (default: a new key on each start).")
   private @Nullable Path key;
+
+  @Option(
+      names = "--settings",
+      paramLabel = "FILE",
+      description =
+          "A file with settings of the library, such as those that put a topic on Kafka. Options"
+              + " override them.")
+  private @Nullable Path settingsFile;
 
   @Mixin private final PasswordOptions password = new PasswordOptions();
 
@@ -271,7 +283,7 @@ public final class PeerOptions {
 
   /** Returns a builder with these options applied. Everything else comes from the settings. */
   public PeerBuilder builderWithoutDefaults() {
-    var builder = Peer.builder().seeds(seeds.toArray(String[]::new));
+    var builder = Peer.builder().config(settingsInFile()).seeds(seeds.toArray(String[]::new));
     if (!listen.isEmpty()) {
       builder.listen(listen.toArray(String[]::new));
     }
@@ -403,10 +415,25 @@ public final class PeerOptions {
     }
   }
 
+  private Config settingsInFile() {
+    try {
+      return settingsFile == null ? ConfigFactory.empty() : ConfigFile.resolve(settingsFile);
+    } catch (IOException e) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          "cannot load " + settingsFile + ": " + TextReader.describe(e) + " (--settings)",
+          e);
+    }
+  }
+
   /** Returns whether the peer can find keepers, or has settings that put a topic on Kafka. */
   public boolean canFindDurableTopics() {
     return canFindPeers()
-        || ConfigFactory.load().getObject("kaiku.durable.topics").values().stream()
+        || settingsInFile()
+            .withFallback(ConfigFactory.load())
+            .getObject("kaiku.durable.topics")
+            .values()
+            .stream()
             .anyMatch(topic -> topic instanceof ConfigObject own && own.containsKey("kafka"));
   }
 
