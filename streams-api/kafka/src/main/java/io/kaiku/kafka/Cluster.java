@@ -63,7 +63,7 @@ final class Cluster {
           TimeUnit.MINUTES,
           new LinkedBlockingQueue<>(),
           Cluster::newThread);
-  private final Set<CompletableFuture<?>> open = ConcurrentHashMap.newKeySet();
+  private final Set<Runnable> aborts = ConcurrentHashMap.newKeySet();
   private final CountDownLatch closed = new CountDownLatch(1);
   private @Nullable Admin admin;
   private @Nullable Producer<byte[], byte[]> producer;
@@ -151,12 +151,13 @@ final class Cluster {
   /** Runs a request that blocks. Kafka's exceptions become {@link DurableFailure}s. */
   <R> CompletableFuture<R> call(Supplier<R> request) {
     var result = new CompletableFuture<R>();
-    open.add(result);
-    var unused = result.whenComplete((value, failure) -> open.remove(result));
+    Runnable abort = () -> result.completeExceptionally(DurableFailure.stopped());
+    aborts.add(abort);
+    var unused = result.whenComplete((value, failure) -> aborts.remove(abort));
     try {
       requests.execute(() -> complete(result, request));
     } catch (RejectedExecutionException e) {
-      result.completeExceptionally(DurableFailure.stopped());
+      abort.run();
     }
     return result;
   }
@@ -259,7 +260,7 @@ final class Cluster {
     }
     requests.shutdownNow();
     threads.shutdownNow();
-    open.forEach(result -> result.completeExceptionally(DurableFailure.stopped()));
+    aborts.forEach(Runnable::run);
     if (lastProducer != null) {
       lastProducer.close(Duration.ZERO);
     }

@@ -15,7 +15,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
-import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -180,8 +179,8 @@ final class ControlLog implements AutoCloseable {
   }
 
   /** Returns the marks of a subscription by their IDs. */
-  SortedMap<String, Mark> marks(Kind kind, String name) {
-    SortedMap<String, Mark> marks = new TreeMap<>();
+  NavigableMap<String, Mark> marks(Kind kind, String name) {
+    NavigableMap<String, Mark> marks = new TreeMap<>();
     below(pathOf(kind, name)).forEach((id, entry) -> marks.put(id, markOf(entry)));
     return marks;
   }
@@ -198,8 +197,8 @@ final class ControlLog implements AutoCloseable {
         Math.max(0, entry.path("offset").asLong()));
   }
 
-  private SortedMap<String, JsonNode> below(String path) {
-    SortedMap<String, JsonNode> found = new TreeMap<>();
+  private NavigableMap<String, JsonNode> below(String path) {
+    NavigableMap<String, JsonNode> found = new TreeMap<>();
     entries
         .subMap(path, path + Character.MAX_VALUE)
         .forEach((key, entry) -> found.put(key.substring(path.length()), entry));

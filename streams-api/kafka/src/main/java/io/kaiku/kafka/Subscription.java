@@ -10,7 +10,7 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.SortedMap;
+import java.util.NavigableMap;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.GroupIdNotFoundException;
@@ -145,8 +145,8 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
   }
 
   /** Returns the retries that wait for a member, by the IDs of their dead letters. */
-  SortedMap<String, ControlLog.Mark> pendingRetries() {
-    SortedMap<String, ControlLog.Mark> retries = log.marks(ControlLog.Kind.RETRY, name);
+  NavigableMap<String, ControlLog.Mark> pendingRetries() {
+    NavigableMap<String, ControlLog.Mark> retries = log.marks(ControlLog.Kind.RETRY, name);
     retries.keySet().removeIf(id -> log.mark(ControlLog.Kind.RESOLVED, name, id) != null);
     return retries;
   }

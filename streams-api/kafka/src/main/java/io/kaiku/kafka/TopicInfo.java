@@ -73,7 +73,7 @@ record TopicInfo(String name, TopicDescription description, Config config) {
   }
 
   int minCopies() {
-    return (int) Math.clamp(number("min.insync.replicas"), 1, replicas());
+    return Math.clamp(number("min.insync.replicas"), 1, replicas());
   }
 
   TopicSpec spec() {

@@ -15,9 +15,9 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
-import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.LongUnaryOperator;
@@ -36,7 +36,7 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
   private final AttemptLog attempts;
   private final Probation probation;
   private final LongUnaryOperator clock;
-  private final SortedMap<Integer, Partition> partitions = new TreeMap<>();
+  private final NavigableMap<Integer, Partition> partitions = new TreeMap<>();
   private final Map<Integer, BucketState> buckets = new HashMap<>();
   private final long[] progressMs = new long[KeyedQueue.BUCKETS];
 
