@@ -48,6 +48,10 @@ class KafkaTopicBenchmark extends TopicFixture {
   private static final int HANDLER_MS = 10;
   private static final int CONCURRENCY = 256;
 
+  /** With {@code -Dtuned=true}, the plain producer batches as Kaiku's does. */
+  private static final Map<String, Object> PRODUCER =
+      Boolean.getBoolean("tuned") ? Map.of("batch.size", 64 << 10, "linger.ms", 0) : Map.of();
+
   private static List<KafkaBroker> brokers;
 
   private int runs;
@@ -142,7 +146,7 @@ class KafkaTopicBenchmark extends TopicFixture {
               }
             },
             task -> Thread.ofPlatform().daemon().start(task));
-    try (var producer = brokers.getFirst().producer(Map.of())) {
+    try (var producer = brokers.getFirst().producer(PRODUCER)) {
       Await.result(producer.send(recordOf(0)));
       meter.awaitFirst();
       send(producer, EVENTS);
@@ -177,7 +181,7 @@ class KafkaTopicBenchmark extends TopicFixture {
 
   /** Only the middle half counts, because the consumers join and finish at different times. */
   private Meter withBacklog(int events) {
-    try (var producer = brokers.getFirst().producer(Map.of())) {
+    try (var producer = brokers.getFirst().producer(PRODUCER)) {
       send(producer, events);
     }
     return new Meter(events / 4, events / 2);
