@@ -61,7 +61,11 @@ final class TopicAdmin {
 
   private final Map<String, Known> known = new ConcurrentHashMap<>();
 
-  private record Known(TopicInfo info, AtomicLong refreshMs) {}
+  private record Known(TopicInfo info, long foundMs, AtomicLong refreshMs) {
+    Known(TopicInfo info, long nowMs) {
+      this(info, nowMs, new AtomicLong(nowMs + REFRESH_MS));
+    }
+  }
 
   TopicAdmin(String name, KafkaSettings settings, Cluster cluster) {
     this.name = name;
@@ -86,8 +90,7 @@ final class TopicAdmin {
   Optional<TopicInfo> find(String topic) {
     Optional<TopicInfo> found = describe(topic, kafkaTopicOf(topic));
     found.ifPresentOrElse(
-        info -> known.put(topic, new Known(info, new AtomicLong(Cluster.nowMs() + REFRESH_MS))),
-        () -> known.remove(topic));
+        info -> known.put(topic, new Known(info, Cluster.nowMs())), () -> known.remove(topic));
     return found;
   }
 
@@ -128,7 +131,10 @@ final class TopicAdmin {
                 "the Kafka topic " + kafkaTopicOf(topic) + " does not exist; declare " + name));
   }
 
-  /** Returns the latest description without blocking, and renews it in the background. */
+  /**
+   * Returns the latest description without blocking, and renews it in the background. After a pause
+   * there is none, because the topic may have been replaced meanwhile.
+   */
   Optional<TopicInfo> recent(String topic) {
     Known last = known.get(topic);
     long nowMs = Cluster.nowMs();
@@ -136,7 +142,9 @@ final class TopicAdmin {
       last.refreshMs.set(nowMs + REFRESH_MS);
       var unused = cluster.call(() -> find(topic));
     }
-    return Optional.ofNullable(last).map(Known::info);
+    return Optional.ofNullable(last)
+        .filter(it -> nowMs - it.foundMs < 3 * REFRESH_MS)
+        .map(Known::info);
   }
 
   /**
