@@ -27,6 +27,7 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.kafka.core.DefaultKafkaConsumerFactory;
@@ -37,8 +38,9 @@ import org.springframework.kafka.listener.MessageListener;
 /**
  * Measures a topic on three brokers beside Kafka's plain client and Spring Kafka, all with their
  * default settings. The rivals take turns, each on a new topic with eight partitions, and the first
- * pair only warms up. It runs only when it is named.
+ * pair only warms up. No suite runs it.
  */
+@Tag("long")
 class KafkaTopicBenchmark extends TopicFixture {
   private static final int PAIRS = Integer.getInteger("pairs", 5);
   private static final int PARTITIONS = 8;
