@@ -27,7 +27,7 @@ final class Committer {
   /** How often the positions are copied to the control log. */
   private static final long COPY_INTERVAL_MS = 300_000;
 
-  private static final long PATIENCE_MS = 10_000;
+  private static final long TIMEOUT_MS = 10_000;
   private static final int MIN_METADATA_CHARS = 256;
 
   private final KafkaMember member;
@@ -108,7 +108,7 @@ final class Committer {
   private void check(long nowMs) {
     if (failure != null) {
       throw failure;
-    } else if (nowMs - Math.max(succeededMs, listedMs) >= PATIENCE_MS) {
+    } else if (nowMs - Math.max(succeededMs, listedMs) >= TIMEOUT_MS) {
       member.onOutage(new TimeoutException("it has accepted no commit for 10 s"));
     } else if (nowMs >= copyMs) {
       copyMs = nowMs + COPY_INTERVAL_MS;

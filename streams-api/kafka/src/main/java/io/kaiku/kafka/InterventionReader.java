@@ -14,8 +14,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Carries out the skips and the retries that the control log has for a member's partitions. A retry
- * reads the original record, because whoever may consume can also write a dead letter. Only the
- * member's thread uses it.
+ * reads the original record, because any consumer can also write a dead letter. Only the member's
+ * thread uses it.
  */
 final class InterventionReader implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(InterventionReader.class);

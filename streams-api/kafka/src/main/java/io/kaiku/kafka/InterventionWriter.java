@@ -15,7 +15,7 @@ import org.apache.kafka.clients.admin.OffsetSpec;
 
 /** Stores an operator's skip of an event, or retries of dead letters, in the control log. */
 final class InterventionWriter {
-  private static final long PATIENCE_MS = 10_000;
+  private static final long TIMEOUT_MS = 10_000;
 
   private final Subscription subscription;
   private final TopicAdmin admin;
@@ -109,7 +109,7 @@ final class InterventionWriter {
   private int awaitRoom() {
     log.flush();
     log.catchUp();
-    for (long deadlineMs = Cluster.nowMs() + PATIENCE_MS; Cluster.nowMs() < deadlineMs; ) {
+    for (long deadlineMs = Cluster.nowMs() + TIMEOUT_MS; Cluster.nowMs() < deadlineMs; ) {
       int room = FailureState.MAX_RETRIES - subscription.pendingRetries().size();
       if (room > 0) {
         return room;

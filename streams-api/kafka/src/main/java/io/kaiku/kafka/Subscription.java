@@ -26,8 +26,8 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
   }
 
   /**
-   * Creates the subscription unless it exists. It finds its start before the last check, so
-   * whichever of two concurrent creations wins skips nothing that follows the other.
+   * Creates the subscription unless it exists. The start offsets are read before the last existence
+   * check, so that a concurrent creation cannot skip events published after the first.
    */
   ControlLog.Definition open(List<String> subjects, StartPoint start) {
     if (log.existing(name).isEmpty()) {

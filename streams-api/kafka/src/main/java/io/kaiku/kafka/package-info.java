@@ -1,5 +1,6 @@
 /**
- * A bridge between a durable topic and a Kafka topic. Start at {@link io.kaiku.kafka.KafkaBridge}.
+ * Stores durable topics in Kafka, as the settings {@code kaiku.durable.topic.kafka} select, and
+ * bridges a topic at keepers to a Kafka topic with {@link io.kaiku.kafka.KafkaBridge}.
  *
  * <p><b>Partly API:</b> {@code KafkaBridge}, {@code KafkaBridgeBuilder}. All other types are
  * internal.

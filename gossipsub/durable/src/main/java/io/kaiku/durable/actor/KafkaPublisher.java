@@ -64,7 +64,7 @@ final class KafkaPublisher implements TopicBackend.Publisher {
     window.close();
   }
 
-  /** Signing events that nobody receives would cost more than storing them. */
+  /** Checks for live subscribers, because signing an event costs more than storing it. */
   private boolean hasAudience(PubSub live) {
     long nowNanos = System.nanoTime();
     if (nowNanos - gossipUntilNanos < 0) {

@@ -17,7 +17,7 @@ public record PartitionState(
   /** See {@link io.kaiku.durable.core.rpc.BucketState}. */
   public record Owner(long token, boolean isActive, boolean onProbation) {}
 
-  /** Returns the state of a partition that nobody has worked on since a number. */
+  /** Returns the state of a partition with no progress beyond the number {@code handled}. */
   public static PartitionState after(long handled, long token) {
     return new PartitionState(handled, Ranges.EMPTY, new Owner(token, false, false), List.of(), 0);
   }
