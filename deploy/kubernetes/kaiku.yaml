@@ -54,18 +54,23 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app.kubernetes.io/name: kaiku}
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: kaiku}
       containers:
         - name: kaiku
           image: kaiku:1.1.0-SNAPSHOT
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: KAIKU_DATA_CENTRE, value: "eu"}
-            - {name: KAIKU_SEED, value: "kaiku:4001"}
-            - {name: KAIKU_NETWORK_KEY, value: /run/kaiku/network.key}
             - {name: KAIKU_ADMIN, value: "0.0.0.0:9464"}
-            - {name: KAIKU_ADMIN_AUTH, value: all} # any pod can reach this port; only the probes work without a token
-            - {name: KAIKU_ADMIN_TOKEN_FILE, value: /run/kaiku/admin.token}
-            - {name: KAIKU_ADMIN_READ_TOKEN_FILE, value: /run/kaiku/read.token}
+            - {name: KAIKU_ADMIN_AUTH, value: "all"}
+            - {name: KAIKU_ADMIN_READ_TOKEN_FILE, value: "/run/kaiku/read.token"}
+            - {name: KAIKU_ADMIN_TOKEN_FILE, value: "/run/kaiku/admin.token"}
+            - {name: KAIKU_DATA_CENTRE, value: "eu"}
+            - {name: KAIKU_NETWORK_KEY, value: "/run/kaiku/network.key"}
+            - {name: KAIKU_SEED, value: "kaiku:4001"}
             - {name: KAIKU_TOPIC, value: "news"}
           ports:
             - {name: libp2p, containerPort: 4001}

@@ -54,21 +54,24 @@ spec:
             - topologyKey: topology.kubernetes.io/zone
               labelSelector:
                 matchLabels: {app.kubernetes.io/name: kaiku-keeper}
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: kaiku-keeper}
       containers:
         - name: kaiku
           image: kaiku:1.1.0-SNAPSHOT
           args: [node, --key, /run/kaiku-keeper.key]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: KAIKU_DATA_CENTRE, value: "eu"}
-            - {name: KAIKU_SEED, value: "kaiku:4001 kaiku-keeper:4001"}
-            - {name: KAIKU_NETWORK_KEY, value: /run/kaiku/network.key}
             - {name: KAIKU_ADMIN, value: "0.0.0.0:9464"}
-            - {name: KAIKU_ADMIN_AUTH, value: all} # any pod can reach this port; only the probes work without a token
-            - {name: KAIKU_ADMIN_TOKEN_FILE, value: /run/kaiku/admin.token}
-            - {name: KAIKU_ADMIN_READ_TOKEN_FILE, value: /run/kaiku/read.token}
-            - {name: KAIKU_CONFIG, value: /etc/kaiku/keeper.conf}
+            - {name: KAIKU_ADMIN_AUTH, value: "all"}
+            - {name: KAIKU_ADMIN_READ_TOKEN_FILE, value: "/run/kaiku/read.token"}
+            - {name: KAIKU_ADMIN_TOKEN_FILE, value: "/run/kaiku/admin.token"}
+            - {name: KAIKU_CONFIG, value: "/etc/kaiku/keeper.conf"}
+            - {name: KAIKU_DATA_CENTRE, value: "eu"}
             - {name: KAIKU_KEEP, value: "orders"}
+            - {name: KAIKU_NETWORK_KEY, value: "/run/kaiku/network.key"}
+            - {name: KAIKU_SEED, value: "kaiku:4001 kaiku-keeper:4001"}
           ports:
             - {name: libp2p, containerPort: 4001}
             - {name: admin, containerPort: 9464}

@@ -36,37 +36,45 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
-{{/* Takes the root, a role and the local seeds. */}}
+{{/* Refuses values with which the pods would be open to any host, or could not reach each other. Takes the root's values. */}}
+{{- define "kaiku.checkAccess" -}}
+{{- $hasCertificates := not (empty .nodes.certificateSecret) }}
+{{- if and .keepers.enabled (eq $hasCertificates (empty .keepers.certificateSecret)) }}
+{{- fail "pods with certificates refuse those without: set both nodes.certificateSecret and keepers.certificateSecret" }}
+{{- end }}
+{{- if not (or .networkKey $hasCertificates) }}
+{{- fail "without networkKey, any host could join: set nodes.certificateSecret and keepers.certificateSecret" }}
+{{- end }}
+{{- if and .policyConfigMap (not $hasCertificates) }}
+{{- fail "policyConfigMap needs certificates: set nodes.certificateSecret and keepers.certificateSecret" }}
+{{- end }}
+{{- end }}
+
+{{/* Takes the root, a role, the local seeds and further variables. The role's own take precedence; empty ones are omitted. */}}
 {{- define "kaiku.env" -}}
 {{- $values := .root.Values -}}
-{{- if not (or $values.networkKey .role.certificateSecret) }}
-{{- fail "without networkKey, any host could join: set nodes.certificateSecret and keepers.certificateSecret" }}
-{{- end -}}
+{{- include "kaiku.checkAccess" $values -}}
+{{- $env := deepCopy .env -}}
+{{- $_ := set $env "KAIKU_DATA_CENTRE" $values.dataCentre -}}
+{{- $_ = set $env "KAIKU_SEED" (concat .seeds $values.external.seeds | join " ") -}}
+{{- $_ = set $env "KAIKU_NETWORK" $values.network -}}
+{{- $_ = set $env "KAIKU_NETWORK_KEY" (and $values.networkKey "/run/kaiku/network.key") -}}
+{{- $_ = set $env "KAIKU_SERVICE_CERTIFICATES" (and .role.certificateSecret "/run/kaiku-certificates") -}}
+{{- $_ = set $env "KAIKU_POLICY_FILE" (and $values.policyConfigMap "/run/kaiku-policy/policy.pem") -}}
+{{- $_ = set $env "KAIKU_ADMIN" "0.0.0.0:9464" -}}
+{{- /* Any pod can reach the admin port, so only the probes work without a token. */ -}}
+{{- $_ = set $env "KAIKU_ADMIN_AUTH" "all" -}}
+{{- $_ = set $env "KAIKU_ADMIN_TOKEN_FILE" "/run/kaiku/admin.token" -}}
+{{- $_ = set $env "KAIKU_ADMIN_READ_TOKEN_FILE" "/run/kaiku/read.token" -}}
 - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-- {name: KAIKU_DATA_CENTRE, value: {{ quote $values.dataCentre }}}
-- {name: KAIKU_SEED, value: {{ concat .seeds $values.external.seeds | join " " | quote }}}
-{{- with $values.network }}
-- {name: KAIKU_NETWORK, value: {{ quote . }}}
-{{- end }}
-{{- if $values.networkKey }}
-- {name: KAIKU_NETWORK_KEY, value: /run/kaiku/network.key}
-{{- end }}
-{{- if .role.certificateSecret }}
-- {name: KAIKU_SERVICE_CERTIFICATES, value: /run/kaiku-certificates}
-{{- end }}
-{{- if $values.policyConfigMap }}
-- {name: KAIKU_POLICY_FILE, value: /run/kaiku-policy/policy.pem}
-{{- end }}
 {{- with $values.external.domain }}
 - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
-- {name: KAIKU_ANNOUNCE, value: {{ printf "/dns/$(POD_NAME).%s/tcp/4001 /dns/$(POD_IP)/tcp/4001" . | quote }}}
+{{- $_ = set $env "KAIKU_ANNOUNCE" (printf "/dns/$(POD_NAME).%s/tcp/4001 /dns/$(POD_IP)/tcp/4001" .) }}
 {{- end }}
-- {name: KAIKU_ADMIN, value: "0.0.0.0:9464"}
-- {name: KAIKU_ADMIN_AUTH, value: all} # any pod can reach this port; only the probes work without a token
-- {name: KAIKU_ADMIN_TOKEN_FILE, value: /run/kaiku/admin.token}
-- {name: KAIKU_ADMIN_READ_TOKEN_FILE, value: /run/kaiku/read.token}
-{{- range $name, $value := .role.env }}
-- {name: {{ quote $name }}, value: {{ quote $value }}}
+{{- range $name, $value := mergeOverwrite $env .role.env }}
+{{- if $value }}
+- {name: {{ $name }}, value: {{ quote $value }}}
+{{- end }}
 {{- end }}
 {{- end }}
 

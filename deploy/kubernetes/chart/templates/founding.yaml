@@ -1,5 +1,5 @@
-{{- /* It also runs after an upgrade, but only if that adds the keepers, so that a lost volume never founds a second group. */}}
-{{- if and .Values.keepers.enabled (or .Release.IsInstall (not (lookup "apps/v1" "StatefulSet" .Release.Namespace "kaiku-keeper"))) }}
+{{- /* It runs after each upgrade too, because the first installation may have failed before its hook. */}}
+{{- if .Values.keepers.enabled }}
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -22,7 +22,8 @@ spec:
             - |
               # Only a new installation has this entry, so the keepers of an earlier one keep their order.
               [ -e /run/kaiku-keepers/founding ] || exit 0
-              until kaiku group found; do sleep 5; done
+              # Founding needs all keepers to respond, and is refused if one of them has a group.
+              until kaiku group status --json 2>&1 | grep -qi '"role":"member"' || kaiku group found; do sleep 5; done
           env:
             - {name: KAIKU_ADMIN, value: "kaiku-keeper-0.kaiku-keeper:9464"}
             - {name: KAIKU_ADMIN_TOKEN_FILE, value: /run/kaiku/admin.token}

@@ -1,6 +1,7 @@
 {{- if .Values.keepers.enabled }}
 {{- /* A keeper recovers its store before it listens. */}}
 {{- $parts := dict "root" . "role" .Values.keepers "seeds" (list "kaiku:4001" "kaiku-keeper:4001") "startSeconds" 300 -}}
+{{- $_ := set $parts "env" (dict "KAIKU_CONFIG" "/etc/kaiku/keeper.conf" "KAIKU_KEEP" (join " " .Values.keepers.topics)) -}}
 {{ include "kaiku.serviceAndBudget" "kaiku-keeper" }}
 ---
 apiVersion: apps/v1
@@ -25,9 +26,12 @@ spec:
       affinity: # the manifest counts each keeper as a data centre, so no two may share a zone
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
+            {{- /* A node without the label of its zone would match no rule. */}}
+            {{- range list . "kubernetes.io/hostname" | uniq }}
             - topologyKey: {{ . }}
               labelSelector:
                 matchLabels: {app.kubernetes.io/name: kaiku-keeper}
+            {{- end }}
       {{- end }}
       containers:
         - name: kaiku
@@ -35,10 +39,6 @@ spec:
           args: [node, --key, /run/kaiku-keeper.key]
           env:
             {{- include "kaiku.env" $parts | nindent 12 }}
-            - {name: KAIKU_CONFIG, value: /etc/kaiku/keeper.conf}
-            {{- with .Values.keepers.topics }}
-            - {name: KAIKU_KEEP, value: {{ join " " . | quote }}}
-            {{- end }}
           {{- include "kaiku.container" $parts | nindent 10 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kaiku}

@@ -1,4 +1,7 @@
-{{- $parts := dict "root" . "role" .Values.nodes "seeds" (list "kaiku:4001") "startSeconds" 120 -}}
+{{- /* A node with seeds is ready only while it has a peer, so a single pod must not be its own seed. */}}
+{{- $seeds := ternary (list "kaiku:4001") list (or .Values.keepers.enabled (gt (int .Values.nodes.replicas) 1)) }}
+{{- $parts := dict "root" . "role" .Values.nodes "seeds" $seeds "startSeconds" 120 -}}
+{{- $_ := set $parts "env" (dict "KAIKU_TOPIC" (join " " .Values.nodes.topics)) -}}
 {{ include "kaiku.serviceAndBudget" "kaiku" }}
 ---
 apiVersion: apps/v1
@@ -20,19 +23,18 @@ spec:
     spec:
       {{- include "kaiku.pod" $parts | nindent 6 }}
       topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
+        {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
+        - topologyKey: {{ . }}
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app.kubernetes.io/name: kaiku}
+        {{- end }}
       containers:
         - name: kaiku
           image: {{ include "kaiku.image" . }}
           env:
             {{- include "kaiku.env" $parts | nindent 12 }}
-            {{- with .Values.nodes.topics }}
-            - {name: KAIKU_TOPIC, value: {{ join " " . | quote }}}
-            {{- end }}
           {{- include "kaiku.container" $parts | nindent 10 }}
           volumeMounts:
             - {name: identity, mountPath: /var/lib/kaiku}
