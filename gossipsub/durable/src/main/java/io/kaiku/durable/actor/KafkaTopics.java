@@ -106,7 +106,12 @@ public final class KafkaTopics implements TopicBackend {
     var host = new MemberHost(this, topic, options.name(), application, environment);
     host.observe(() -> {}, () -> members.remove(host));
     members.add(host);
-    open.join(topic, options, host);
+    try {
+      open.join(topic, options, host);
+    } catch (DurableFailure e) {
+      members.remove(host);
+      throw e;
+    }
     return host;
   }
 

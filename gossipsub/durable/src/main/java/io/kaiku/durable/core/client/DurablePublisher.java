@@ -48,6 +48,9 @@ public final class DurablePublisher
    */
   private static final long IDLE_MS = 60_000;
 
+  /** The interval of probes until then, in which the keepers just stay reachable. */
+  private static final long QUIET_PROBE_MS = 2_750;
+
   /**
    * The unacknowledged batches beyond which only full ones are sealed. The others are spread over
    * the time that an acknowledgement takes, so that no event waits for a whole round trip.
@@ -84,6 +87,7 @@ public final class DurablePublisher
   private @Nullable OpenStream stream;
   private @Nullable StreamSender sender;
   private long busyMs;
+  private long probedMs;
   private boolean ticking;
   private long sealedMs;
   private boolean isPausing;
@@ -217,7 +221,10 @@ public final class DurablePublisher
       return;
     }
     out.after(TICK_MS, Timer.TICK);
-    view.tick(nowMs, out);
+    if (nowMs - busyMs < QUIET_PROBE_MS || nowMs - probedMs >= QUIET_PROBE_MS) {
+      probedMs = nowMs;
+      view.tick(nowMs, out);
+    }
     if (view.isOrdered()
         && ((sender != null && sender.batches() > 0)
             ? sender.isWaiting(nowMs)

@@ -46,6 +46,14 @@ final class KeeperView {
   /** The interval for the keepers of other catalogues, while those of the topic serve it. */
   private static final long BYSTANDER_PROBE_MS = 30_000;
 
+  /** The interval for a keeper whose other responses show that it serves the topic. */
+  private static final long SERVING_PROBE_MS = 10_000;
+
+  /** The longest interval for a keeper that has not responded to the previous probes. */
+  private static final long MAX_PROBE_MS = 3_000;
+
+  private static final long MAX_RETRY_MS = 8_000;
+
   /** How long a keeper counts as reachable after its last response. */
   private static final long SILENCE_MS = 3_500;
 
@@ -56,6 +64,13 @@ final class KeeperView {
 
   final ClientConfig config;
   private final Map<PeerId, Contact> contacts = new LinkedHashMap<>();
+
+  /** When each keeper last showed in another response that it serves the topic. */
+  private final Map<PeerId, Long> servedMs = new HashMap<>();
+
+  /** The keepers that have not responded to their latest probe. */
+  private final Map<PeerId, OpenProbes> unanswered = new HashMap<>();
+
   private List<PeerId> seeds = List.of();
   private @Nullable Manifest manifest;
 
@@ -64,6 +79,13 @@ final class KeeperView {
 
   private long probeDueMs = Long.MIN_VALUE;
   private long replacedSinceMs = Long.MAX_VALUE;
+
+  /** When the first and the last of the probes without a timely response were sent. */
+  private record OpenProbes(long firstMs, long lastMs) {
+    boolean isOverdue(long nowMs) {
+      return nowMs - lastMs >= Math.clamp(lastMs - firstMs, PROBE_MS, MAX_PROBE_MS);
+    }
+  }
 
   private record Contact(
       long heardMs,
@@ -118,9 +140,11 @@ final class KeeperView {
     return best;
   }
 
-  /** Asks the keepers that respond for their state without waiting for the next probe. */
+  /** Probes the keepers that have responded to their latest probe, without waiting for a tick. */
   void refresh(long nowMs, Outbox<DurableMessage, ?, ?> out) {
-    reachable(nowMs).forEach(keeper -> describe(keeper, nowMs, out));
+    reachable(nowMs).stream()
+        .filter(keeper -> !unanswered.containsKey(keeper))
+        .forEach(keeper -> describe(keeper, nowMs, out));
   }
 
   Collection<PeerId> keepers() {
@@ -143,17 +167,56 @@ final class KeeperView {
             keepers().stream().filter(keeper -> !refusing.contains(keeper)).toList());
   }
 
-  /** Probes the keepers once a second, and also the seeds, which may have replaced them. */
+  /**
+   * Returns how long a request waits before it is sent again. The time grows with the round trip,
+   * so that the clients of overloaded keepers do not keep them overloaded.
+   */
+  long retryMs(long nowMs) {
+    long slowestMs = reachable(nowMs).stream().mapToLong(this::roundTripMs).max().orElse(0);
+    return Math.clamp(2 * slowestMs, PROBE_MS, MAX_RETRY_MS);
+  }
+
+  /** Records a response that a keeper sends only while it serves the topic with this manifest. */
+  void onServed(PeerId keeper, long version, long nowMs) {
+    Contact contact = contacts.get(keeper);
+    if (contact != null
+        && contact.refusal != Refusal.STORE_FAILED
+        && contact.refusal != Refusal.NOT_KEPT
+        && contact.manifest != null
+        && contact.manifest.equals(manifest)
+        && contact.manifest.version() == version
+        && config.trust().denialOf(keeper) == null) {
+      servedMs.put(keeper, nowMs);
+    }
+  }
+
+  /**
+   * Probes the keepers once a second, and also the seeds, which may have replaced them. A keeper
+   * gets fewer probes while it is slow to respond, or sends other responses.
+   */
   void tick(long nowMs, Outbox<DurableMessage, ?, ?> out) {
     if (nowMs >= probeDueMs) {
       seeds = config.seeds().get();
       contacts.keySet().removeIf(peer -> !isTrusted(peer));
+      servedMs.keySet().retainAll(contacts.keySet());
       Set<PeerId> targets = new LinkedHashSet<>(keepers());
       seeds.stream().filter(seed -> !isBystander(seed, nowMs)).forEach(targets::add);
+      unanswered.keySet().retainAll(targets);
       targets.forEach(keeper -> probe(keeper, nowMs, out));
       probeDueMs = targets.isEmpty() ? nowMs : nowMs + PROBE_MS;
       followReplacement(nowMs);
     }
+  }
+
+  private boolean needsProbe(PeerId keeper, long nowMs) {
+    Long lastMs = servedMs.get(keeper);
+    if (lastMs != null
+        && nowMs - lastMs <= KeeperVotes.RESPONSE_MS
+        && nowMs - contactOf(keeper).heardMs < SERVING_PROBE_MS) {
+      return false;
+    }
+    OpenProbes open = unanswered.get(keeper);
+    return open == null || open.isOverdue(nowMs);
   }
 
   private boolean isBystander(PeerId seed, long nowMs) {
@@ -202,6 +265,7 @@ final class KeeperView {
       describe(up.peer(), nowMs, out);
     } else if (in instanceof In.PeerDown<?, ?, ?> down) {
       contacts.remove(down.peer());
+      servedMs.remove(down.peer());
     } else if (in instanceof In.Received<?, ?, ?> received
         && received.message() instanceof Description response) {
       onDescription(received.from(), response, nowMs, out);
@@ -212,7 +276,9 @@ final class KeeperView {
     if (!isReachable(keeper, nowMs)) {
       out.dial(keeper);
     }
-    describe(keeper, nowMs, out);
+    if (needsProbe(keeper, nowMs)) {
+      describe(keeper, nowMs, out);
+    }
   }
 
   private void describe(PeerId keeper, long nowMs, Outbox<DurableMessage, ?, ?> out) {
@@ -220,6 +286,8 @@ final class KeeperView {
         manifest != null && !manifest.isOrdered() && manifest.isKeeper(keeper)
             ? manifest.version()
             : 0;
+    OpenProbes open = unanswered.get(keeper);
+    unanswered.put(keeper, new OpenProbes(open == null ? nowMs : open.firstMs, nowMs));
     out.send(keeper, new Describe(client, nowMs, version));
   }
 
@@ -232,6 +300,8 @@ final class KeeperView {
     if (response.client() != client || !isTrusted(from)) {
       return;
     }
+    unanswered.computeIfPresent(
+        from, (same, open) -> response.sentMs() < open.lastMs ? open : null);
     if (config.trust().denialOf(from) != null) { // It counts as unreachable.
       contacts.remove(from);
       return;
@@ -304,7 +374,9 @@ final class KeeperView {
 
   boolean isReachable(PeerId keeper, long nowMs) {
     Contact contact = contacts.get(keeper);
-    return contact != null && nowMs - contact.heardMs <= SILENCE_MS;
+    return contact != null
+        && nowMs - Math.max(contact.heardMs, servedMs.getOrDefault(keeper, Long.MIN_VALUE))
+            <= SILENCE_MS;
   }
 
   List<PeerId> reachable(long nowMs) {

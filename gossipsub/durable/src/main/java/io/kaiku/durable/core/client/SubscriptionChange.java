@@ -51,7 +51,6 @@ public final class SubscriptionChange
   public static final long NOW = Batch.MAX_NUMBER + 1;
 
   private static final long TICK_MS = 250;
-  private static final long RETRY_MS = 1_000;
 
   private final KeeperView view;
   private final RandomGenerator random;
@@ -252,7 +251,7 @@ public final class SubscriptionChange
     if (result != null) {
       phase = Phase.DONE;
     } else if (nowMs >= retryMs) {
-      retryMs = nowMs + RETRY_MS;
+      retryMs = nowMs + view.retryMs(nowMs);
       DurableMessage message =
           phase == Phase.DEFINE
               ? new Define(view.client, phase.request, Objects.requireNonNull(definition))

@@ -58,7 +58,10 @@ public final class SubscriptionMember
    * previous one. At a fixed rate, the members of overloaded keepers would fill the queues until
    * every grant arrived expired.
    */
-  private static final long MAX_HEARTBEAT_PAUSE_MS = 1_000;
+  private static final long HEARTBEAT_PAUSE_MS = 1_000;
+
+  /** The same while earlier heartbeats lack their responses too. The grants still stay recent. */
+  private static final long CONGESTED_PAUSE_MS = 2_000;
 
   private final Options options;
   private final KeeperView view;
@@ -424,6 +427,7 @@ public final class SubscriptionMember
     reader.onHorizon(from, grant.horizonMs());
     if (isCurrent) {
       confirmedMs = nowMs;
+      view.onServed(from, grant.version(), nowMs);
       usedMs = Math.max(usedMs, progress.usedMs());
       dispatcher.position.merge(progress.offsets());
       failures.buckets().forEach(dispatcher.attempts::merge);
@@ -520,8 +524,9 @@ public final class SubscriptionMember
 
   private boolean isHeartbeatDue(long nowMs) {
     Long lastMs = sentMs.get(lastRequest);
+    boolean isCongested = votes.answered() < lastRequest - 1 && view.nearest(nowMs) != null;
     return lastMs == null
-        || nowMs - lastMs >= MAX_HEARTBEAT_PAUSE_MS
+        || nowMs - lastMs >= (isCongested ? CONGESTED_PAUSE_MS : HEARTBEAT_PAUSE_MS)
         || (votes.answered() >= lastRequest && !(wasIdle && isIdle(nowMs)));
   }
 
