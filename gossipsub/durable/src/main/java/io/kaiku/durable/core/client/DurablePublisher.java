@@ -221,7 +221,8 @@ public final class DurablePublisher
       return;
     }
     out.after(TICK_MS, Timer.TICK);
-    if (nowMs - busyMs < QUIET_PROBE_MS || nowMs - probedMs >= QUIET_PROBE_MS) {
+    boolean isQuiet = nowMs - busyMs >= QUIET_PROBE_MS && !view.reachable(nowMs).isEmpty();
+    if (!isQuiet || nowMs - probedMs >= QUIET_PROBE_MS) {
       probedMs = nowMs;
       view.tick(nowMs, out);
     }
