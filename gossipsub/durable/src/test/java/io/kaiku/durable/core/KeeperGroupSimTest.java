@@ -8,6 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.client.Replay;
 import io.kaiku.durable.core.client.SubscriptionChange;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
+import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
@@ -78,6 +80,27 @@ class KeeperGroupSimTest {
     assertThat(world.publishers).flatMap(SimPublisher::failures).isEmpty();
     world.assertComplete(world.keeper(2));
     return pauseMs;
+  }
+
+  @Test
+  void twoChangesOfTheKeepersWithinALeaseDoNotGiveItToASecondMember() {
+    DurableWorld grown = new DurableWorld(1).startOrdered(1, DurableWorld.SPEC);
+    List.of("us", "ap").forEach(grown::addKeeper);
+    grown.addPublisher();
+    SimMember owner = grown.addMember();
+    grown.publishFor(Leases.DURATION_MS + 1_000);
+    owner.mutedTo = keeper -> true;
+    long mutedMs = grown.net.nowMs();
+    SimMember successor = grown.addMember();
+
+    grown
+        .operator()
+        .ask(grown.keeper(0), CatalogueRequest.found(SimOperator.planOf(grown.keepers, "")));
+    grown.operator().moveTo(SimOperator.planOf(grown.keepers, ""));
+    assertThat(grown.net.nowMs() - mutedMs).isLessThan(Leases.DURATION_MS * 7 / 10);
+    grown.publishFor(500).runUntil("the successor works", () -> !successor.handled.isEmpty());
+
+    assertThat(grown.net.nowMs() - mutedMs).isGreaterThan(Leases.DURATION_MS * 9 / 10);
   }
 
   @Test

@@ -88,7 +88,7 @@ public final class Keeper
   private final @Nullable ManifestGuard manifests;
 
   private final KeeperAccess lists;
-  private final SubscriptionTable subscriptions;
+  final SubscriptionTable subscriptions;
   private final RequestGuard requests;
   private final RetentionClock retentionClock;
   private final Expiry expiry;

@@ -45,6 +45,9 @@ final class LeaseTable {
   /** Until when members may hold leases that a lone keeper has lost with its store. */
   private long forgottenUntilMs = Long.MIN_VALUE;
 
+  /** Until when members may hold leases that a majority of earlier keepers has granted. */
+  private long inheritedUntilMs = Long.MIN_VALUE;
+
   private record Member(
       PeerId peer, long request, boolean available, long heardMs, SubscriptionDetails.Load load) {}
 
@@ -71,6 +74,11 @@ final class LeaseTable {
     }
     writer.accept(Bytes.wrap(saved.array()));
     changed = false;
+  }
+
+  /** Grants only renewals until a time. */
+  void delayNewLeases(long endMs) {
+    inheritedUntilMs = endMs;
   }
 
   /** Returns whether there is room for the member of a heartbeat. */
@@ -120,7 +128,7 @@ final class LeaseTable {
     if (isAlone && forgottenUntilMs == Long.MIN_VALUE && renewsUnknownLease(heartbeat)) {
       forgottenUntilMs = nowMs + Leases.DURATION_MS;
     }
-    boolean grantsNew = isCurrent && nowMs >= forgottenUntilMs;
+    boolean grantsNew = isCurrent && nowMs >= Math.max(forgottenUntilMs, inheritedUntilMs);
     long granted = 0;
     long outbid = 0;
     for (int bucket = 0; bucket < BucketOffsets.BUCKETS; bucket++) {

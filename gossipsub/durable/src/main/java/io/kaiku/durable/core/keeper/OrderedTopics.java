@@ -126,6 +126,9 @@ public final class OrderedTopics {
       keeper.halt(halt);
       keepers.put(topic, keeper);
     } else if (known.manifest().version() != manifest.version()) {
+      if (!known.manifest().keepers().keySet().equals(manifest.keepers().keySet())) {
+        begin(topic).subscriptions.delayNewLeases(configs.apply(topic, manifest).leaseDelayMs());
+      }
       known.context.manifest = manifest;
       known.replicator.restart();
     } else {

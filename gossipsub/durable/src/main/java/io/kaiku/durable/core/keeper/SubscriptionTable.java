@@ -130,6 +130,14 @@ final class SubscriptionTable {
         });
   }
 
+  /**
+   * Grants no new lease for some time, because the keepers have changed. After two changes, a
+   * majority need not include any keeper that knows of a lease which is still valid.
+   */
+  void delayNewLeases(long delayMs) {
+    entries.values().forEach(entry -> entry.leases.delayNewLeases(context.nowMs + delayMs));
+  }
+
   @Nullable Definition definitionOf(String name) {
     KeptSubscription entry = entries.get(name);
     return entry == null ? null : entry.definition;
