@@ -325,6 +325,31 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     return start(new TopicReplay(this, topic, start, follows));
   }
 
+  /**
+   * Makes this peer's members of a subscription at keepers store what they have finished. The
+   * future stays incomplete if one of them ends first, so the caller must limit its wait.
+   */
+  public CompletableFuture<Void> commit(String topic, String subscription) {
+    return CompletableFuture.allOf(
+        membersOf(topic, subscription)
+            .map(SubscriptionClient::commit)
+            .toArray(CompletableFuture<?>[]::new));
+  }
+
+  /** Sends {@link SubscriptionMember.Pause} to this peer's members of a subscription at keepers. */
+  public void pause(String topic, String subscription, boolean isPaused) {
+    membersOf(topic, subscription).forEach(member -> member.pause(isPaused));
+  }
+
+  private Stream<SubscriptionClient> membersOf(String topic, String subscription) {
+    return clients.stream()
+        .filter(client -> client.topic.equals(topic))
+        .filter(SubscriptionClient.class::isInstance)
+        .map(SubscriptionClient.class::cast)
+        .filter(member -> member.options.name().equals(subscription))
+        .filter(member -> !member.host.isStopping());
+  }
+
   @Override
   public CompletionStage<Definition> change(String topic, SubscriptionChange.Request request) {
     return start(new TopicRequest<>(this, topic, SubscriptionChange::new, request))

@@ -213,6 +213,7 @@ public final class MemberHost {
                   + " and one for "
                   + describeRole(other)
                   + ", so each gets only a part of its events; give them different subscriptions");
+      case MemberEvent.Committed(long token) -> {} // The requester's actor handles it.
       case MemberEvent.Stopped() -> end(null);
       case MemberEvent.Failed(String cause, boolean isDenied) -> {
         LOG.error("{} has ended: {}", description, cause);

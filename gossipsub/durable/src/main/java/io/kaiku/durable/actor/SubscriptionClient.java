@@ -8,6 +8,9 @@ import io.kaiku.durable.core.client.SubscriptionMember;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.node.consumer.HandlerRunner;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 
 /**
@@ -20,7 +23,12 @@ final class SubscriptionClient
 
   final MemberHost host;
 
-  private final SubscriptionMember.Options options;
+  final SubscriptionMember.Options options;
+
+  /** The callers that wait for a commit, by token. Only the actor uses them. */
+  private final NavigableMap<Long, CompletableFuture<Void>> commits = new TreeMap<>();
+
+  private long lastToken;
 
   SubscriptionClient(DurableModule module, SubscriptionMember.Options options, MemberHost host) {
     super(module, host.topic, "member");
@@ -36,6 +44,22 @@ final class SubscriptionClient
               schedule(host.acknowledgementGraceMs(), this::releaseUnacknowledged);
               command(new SubscriptionMember.Stop());
             });
+  }
+
+  /** Commits now. The future stays incomplete if the member fails first. */
+  CompletableFuture<Void> commit() {
+    var stored = new CompletableFuture<Void>();
+    actor()
+        .execute(
+            () -> {
+              commits.put(++lastToken, stored);
+              command(new SubscriptionMember.Commit(lastToken));
+            });
+    return stored;
+  }
+
+  void pause(boolean isPaused) {
+    actor().execute(() -> command(new SubscriptionMember.Pause(isPaused)));
   }
 
   @Override
@@ -76,11 +100,16 @@ final class SubscriptionClient
 
   @Override
   void onInterrupted() {
+    commits.clear();
     host.onInterrupted();
   }
 
   @Override
   void onEvent(MemberEvent event) {
+    if (event instanceof MemberEvent.Committed(long token)) {
+      commits.headMap(token, true).values().forEach(stored -> stored.complete(null));
+      commits.headMap(token, true).clear();
+    }
     host.onEvent(event);
   }
 }

@@ -311,11 +311,11 @@ final class DurableWorld {
   }
 
   SubscriptionChange.Result change(Kind kind, StartPoint start) {
-    var client =
-        new SimClient<>(
-            this,
-            SubscriptionChange::new,
-            new SubscriptionChange.Request(kind, "billing", List.of(), start));
+    return change(new SubscriptionChange.Request(kind, "billing", List.of(), start));
+  }
+
+  SubscriptionChange.Result change(SubscriptionChange.Request request) {
+    var client = new SimClient<>(this, SubscriptionChange::new, request);
     runUntil("a change has a result", () -> !client.events.isEmpty());
     client.kill();
     return client.events.getFirst();

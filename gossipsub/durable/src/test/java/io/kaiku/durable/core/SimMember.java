@@ -51,6 +51,7 @@ final class SimMember
   long missed;
   boolean ready;
   boolean stopped;
+  long committedToken;
   String failure = "";
   String waiting = "";
   long mostQueuedBytes;
@@ -129,6 +130,7 @@ final class SimMember
       case MemberEvent.Waiting(String cause) -> waiting = cause;
       case MemberEvent.Ready() -> ready = true;
       case MemberEvent.RolesDiffer roles -> failure = roles.toString();
+      case MemberEvent.Committed(long token) -> committedToken = token;
       case MemberEvent.Stopped() -> stopped = true;
       case MemberEvent.Failed failed -> failure = failed.cause();
     }

@@ -10,6 +10,7 @@ import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
+import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
@@ -219,6 +220,74 @@ class SubscriptionSimTest {
     assertThat(world.settle().repeated()).isEqualTo(total - before);
     assertThat(member.failure).isEmpty();
     assertThat(world.replay(timeMs)).hasSize((int) (total - before));
+  }
+
+  @Test
+  void optionsChangeWithoutAResetAndReachAKeeperThatHasMissedThem() {
+    world.addMember();
+    world.publishFor(2_000).settle();
+    assertThat(open("first")).isEqualTo("first");
+    world.keeper(2).kill();
+
+    assertThat(open("changed")).isEqualTo("changed");
+    world.keeper(2).start();
+    world.run(5_000).keeper(0).cutPower();
+    world.keeper(1).cutPower();
+    world.keeper(0).start();
+
+    assertThat(open("")).isEqualTo("changed");
+    world.keeper(1).start();
+    assertThat(world.settle().repeated()).isZero();
+    world.change(Kind.RESET, 0);
+    assertThat(open("")).isEqualTo("changed");
+    world.change(Kind.DELETE, 0);
+    assertThat(open("")).isEmpty();
+  }
+
+  /** Opens the subscription with options, and returns those that it then has. */
+  private String open(String options) {
+    var request =
+        new SubscriptionChange.Request(
+            Kind.OPEN, "billing", List.of(), StartPoint.atTime(0), options);
+    return ((SubscriptionChange.Done) world.change(request)).definition().options().text();
+  }
+
+  @Test
+  void aRequestedCommitIsConfirmedOnlyOnceAMajorityHasIt() {
+    SimMember member = world.addMember();
+    world
+        .publishFor(1_000)
+        .runUntil("all are handled", () -> member.handled.size() == publisher.stored);
+    member.mutedTo = keeper -> !keeper.equals(world.keeper(0).id);
+
+    member.command(new SubscriptionMember.Commit(7));
+    world.run(1_000);
+    assertThat(member.committedToken).isZero();
+    member.mutedTo = keeper -> false;
+    world.runUntil("it is confirmed", () -> member.committedToken == 7);
+    member.kill();
+
+    world.addMember();
+    assertThat(world.run(2 * Leases.DURATION_MS).settle().repeated()).isZero();
+  }
+
+  @Test
+  void aMemberSendsLessToKeepersThatRespondLate() {
+    SimMember member = world.addMember();
+    world.publishFor(1_000).run(5_000);
+    long idleBytes = sentWithin(member, 30_000);
+
+    world.running().forEach(keeper -> keeper.delayMs = message -> 4_000);
+    world.run(15_000);
+
+    assertThat(sentWithin(member, 30_000)).isLessThan(idleBytes * 2 / 3);
+    assertThat(world.publishFor(1_000).settle()).matches(Verdict::isExactlyOnce);
+  }
+
+  private long sentWithin(SimMember member, long durationMs) {
+    long before = member.sentBytes;
+    world.run(durationMs);
+    return member.sentBytes - before;
   }
 
   @Test

@@ -15,6 +15,9 @@ public sealed interface MemberEvent {
   /** Another member does something else with its share of the events. It is repeated. */
   record RolesDiffer(String own, String other) implements MemberEvent {}
 
+  /** A majority has stored what was finished before the commits with tokens up to this one. */
+  record Committed(long token) implements MemberEvent {}
+
   /** The member has ended, because it cannot work. */
   record Failed(String cause, boolean isDenied) implements MemberEvent {
     Failed(String cause) {

@@ -75,8 +75,14 @@ public final class SubscriptionChange
     DELETE
   }
 
-  /** The only command, which must be given once. */
-  public record Request(Kind kind, String name, List<String> subjects, StartPoint start) {
+  /**
+   * The only command, which must be given once.
+   *
+   * @param options for {@link Kind#OPEN}, the {@linkplain Definition.Options text} that the
+   *     subscription gets, also if it exists with the same subjects; empty to change nothing
+   */
+  public record Request(
+      Kind kind, String name, List<String> subjects, StartPoint start, String options) {
     /** Checks the limits of the messages. */
     public Request {
       if (name.isEmpty()
@@ -90,6 +96,15 @@ public final class SubscriptionChange
                 + DurableMessage.MAX_TEXT_BYTES
                 + " bytes");
       }
+      if (Bytes.utf8(options).size() > Definition.MAX_OPTIONS_BYTES) {
+        throw new IllegalArgumentException(
+            "the options of a subscription exceed " + Definition.MAX_OPTIONS_BYTES + " bytes");
+      }
+    }
+
+    /** Creates a request without options. */
+    public Request(Kind kind, String name, List<String> subjects, StartPoint start) {
+      this(kind, name, subjects, start, "");
     }
 
     /**
@@ -201,8 +216,7 @@ public final class SubscriptionChange
                 });
         Definition found = response.definition();
         generations.put(from, found == null ? Generation.NONE : found.generation());
-        if (found != null
-            && (definition == null || found.generation().replaces(definition.generation()))) {
+        if (found != null && (definition == null || found.replaces(definition))) {
           definition = found;
         }
       }
@@ -289,7 +303,16 @@ public final class SubscriptionChange
       return new Done(Objects.requireNonNull(definition));
     }
     if ((given.kind == Kind.OPEN || given.kind == Kind.FIND) && existing != null) {
-      return new Done(existing);
+      Definition.Options known = existing.options();
+      if (given.options.isEmpty()
+          || given.options.equals(known.text())
+          || !given.subjects.equals(existing.subjects())) {
+        return new Done(existing);
+      }
+      if (phase == Phase.CHECK) {
+        definition = existing.with(new Definition.Options(known.revision() + 1, given.options));
+      }
+      return null;
     }
     if (given.kind != Kind.OPEN && existing == null) {
       return new NotFound();
@@ -308,8 +331,16 @@ public final class SubscriptionChange
               deleted,
               existing == null ? given.subjects : existing.subjects(),
               deleted ? Collections.emptyMap() : start,
-              deleted ? Bytes.EMPTY : view.config.mailboxKey().get());
+              deleted ? Bytes.EMPTY : view.config.mailboxKey().get(),
+              optionsOf(given, existing));
     }
     return null;
+  }
+
+  private static Definition.Options optionsOf(Request given, @Nullable Definition existing) {
+    if (existing == null) {
+      return new Definition.Options(0, given.options);
+    }
+    return given.kind == Kind.DELETE ? Definition.Options.NONE : existing.options();
   }
 }

@@ -26,6 +26,7 @@ import io.kaiku.kernel.queue.ProgressTracker;
 import io.kaiku.kernel.queue.QueuePolicy;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.SortedSet;
@@ -78,6 +79,9 @@ public final class SubscriptionMember
   /** When each recent heartbeat was sent. */
   private final NavigableMap<Long, Long> sentMs = new TreeMap<>();
 
+  /** The tokens of the open {@link Commit}s, by the first heartbeat that follows them. */
+  private final NavigableMap<Long, Long> requestedCommits = new TreeMap<>();
+
   private @Nullable Definition definition;
 
   /** The members from which {@link #share} was computed; empty while this one is unavailable. */
@@ -109,6 +113,7 @@ public final class SubscriptionMember
   private boolean wasIdle;
 
   private boolean isStuck;
+  private boolean isPaused;
   private long finalRequest = Long.MAX_VALUE;
   private long waitingSinceMs = Long.MAX_VALUE;
   private boolean stopsWhenCaughtUp;
@@ -175,6 +180,17 @@ public final class SubscriptionMember
    * broken the application. It follows {@link Stop}.
    */
   public record Abandon() implements Command {}
+
+  /**
+   * Commits what is finished, without waiting for a tick. {@link MemberEvent.Committed} follows.
+   */
+  public record Commit(long token) implements Command {}
+
+  /**
+   * Starts no more tasks, and gives up the buckets that have none, or reverts that. The application
+   * must not control the demand of the queue itself.
+   */
+  public record Pause(boolean isPaused) implements Command {}
 
   /** Finishes the running tasks, commits, and releases the leases. */
   public record Stop() implements Command {}
@@ -244,6 +260,8 @@ public final class SubscriptionMember
                   SubscriptionChange.Kind.OPEN, options.name, options.subjects, options.start));
 
       case In.Do(Abandon abandon) -> dispatcher.attempts.abandon(dispatcher.queue.busy());
+      case In.Do(Commit(long token)) -> requestedCommits.put(lastRequest + 1, token);
+      case In.Do(Pause(boolean pauses)) -> pause(pauses, nowMs);
       case In.Do(Stop stop) -> stopping = true;
       case In.Do(StopWhenCaughtUp stop) -> stopsWhenCaughtUp = true;
       case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message, nowMs, out);
@@ -292,6 +310,16 @@ public final class SubscriptionMember
     } else if (in instanceof In.Received(PeerId from, PagePart part)) {
       reader.prepare(from, part.client(), part.request(), part.batches());
     }
+  }
+
+  private void pause(boolean pauses, long nowMs) {
+    isPaused = pauses;
+    if (pauses) {
+      dispatcher.queue.requireDemand(nowMs);
+    } else {
+      dispatcher.queue.request(Long.MAX_VALUE);
+    }
+    updateShare(nowMs);
   }
 
   private void updateStuck(long nowMs, Outbox<DurableMessage, Timer, MemberEvent> out) {
@@ -453,6 +481,9 @@ public final class SubscriptionMember
     failures.skips().forEach(event -> dispatcher.attempts.skip(event, dispatcher.queue, nowMs));
     long committed = votes.committed();
     commits.onCommitted(committed);
+    Map<Long, Long> fulfilled = requestedCommits.headMap(committed, true);
+    fulfilled.values().forEach(token -> out.emit(new MemberEvent.Committed(token)));
+    fulfilled.clear();
     dispatcher.retries.onOffered(votes.retries(nowMs), commits::isUncommitted);
     if (commits.isPositionStored() && committed >= finalRequest) {
       end(new MemberEvent.Stopped(), out);
@@ -469,7 +500,7 @@ public final class SubscriptionMember
    * getting one.
    */
   private boolean isAvailable(long nowMs) {
-    return !stopping && !isStuck && votes.hasMajority(nowMs);
+    return !stopping && !isStuck && !isPaused && votes.hasMajority(nowMs);
   }
 
   private void updateShare(long nowMs) {
@@ -495,7 +526,7 @@ public final class SubscriptionMember
     }
     // A stuck member keeps the buckets of its calls, and stores the dead letters that end them.
     long needed =
-        isStuck
+        isStuck || isPaused
             ? dispatcher.window.active() & (dispatcher.queue.busy() | dispatcher.queue.givenUp())
             : share;
     long wanted = stopping ? 0 : needed;
@@ -514,7 +545,13 @@ public final class SubscriptionMember
             && dispatcher.draining() == 0
             && finalRequest == Long.MAX_VALUE;
     boolean needsCommit = dispatcher.takeNeedsCommit();
-    if ((isTick && isHeartbeatDue(nowMs)) || released || missing != 0 || isFinal || needsCommit) {
+    boolean isRequested = requestedCommits.containsKey(lastRequest + 1);
+    if ((isTick && isHeartbeatDue(nowMs))
+        || isRequested
+        || released
+        || missing != 0
+        || isFinal
+        || needsCommit) {
       heartbeat(current, nowMs, out);
     }
     awaitedRequest = needsCommit ? lastRequest : awaitedRequest;

@@ -292,6 +292,7 @@ final class ReadServer {
                     definitions.add(Objects.requireNonNull(subscriptions.definitionOf(name)));
                     yield 1_024 * (1 + definitions.getLast().subjects().size())
                         + definitions.getLast().key().size()
+                        + 3 * definitions.getLast().options().text().length()
                         + 128 * definitions.getLast().start().size();
                   }
                   case KeeperContext.ProgressChange(String name, var stream) ->

@@ -211,13 +211,18 @@ final class SubscriptionTable {
     return context.readBy(name).and(stream -> !context.isPostbox || streams.get(stream) != null);
   }
 
-  /** Stores a generation, unless a greater one is known. */
+  /** Stores a generation or its new options, unless later ones are known. */
   void define(Definition definition) {
     String name = definition.name();
     KeptSubscription entry = entries.get(name);
-    if (entry == null
-        ? entries.size() >= 2 * MAX_NAMES
-        : !definition.generation().replaces(entry.definition.generation())) {
+    if (entry == null ? entries.size() >= 2 * MAX_NAMES : !definition.replaces(entry.definition)) {
+      return;
+    }
+    if (entry != null && definition.generation().equals(entry.definition.generation())) {
+      Definition changed = entry.definition.with(definition.options());
+      SavedState.putDefinition(context.store, changed);
+      entry.definition = changed;
+      context.changes.touch(new KeeperContext.DefinitionChange(name));
       return;
     }
     SavedState.putDefinition(context.store, definition);

@@ -12,6 +12,7 @@ import java.util.Map;
  * @param subjects the subject patterns by which all members filter, in their natural order
  * @param start the number after which each stream starts; other streams start at 1
  * @param key in a postbox, the signed key to which senders encrypt; otherwise empty
+ * @param options can change within a generation
  */
 public record Definition(
     String name,
@@ -19,10 +20,50 @@ public record Definition(
     boolean deleted,
     List<String> subjects,
     Map<StreamId, Long> start,
-    Bytes key) {
+    Bytes key,
+    Options options) {
 
   public static final int MAX_SUBJECTS = 64;
   public static final int MAX_KEY_BYTES = 4 << 10;
+  public static final int MAX_OPTIONS_BYTES = 8 << 10;
+
+  /**
+   * A text that keepers only store, from which a gateway learns how to run the consumers.
+   *
+   * @param revision rises with each change; the text decides between concurrent ones
+   */
+  public record Options(long revision, String text) {
+    public static final Options NONE = new Options(0, "");
+
+    boolean replaces(Options other) {
+      return revision == other.revision
+          ? text.compareTo(other.text) > 0
+          : revision > other.revision;
+    }
+  }
+
+  /** Creates a definition without options. */
+  public Definition(
+      String name,
+      Generation generation,
+      boolean deleted,
+      List<String> subjects,
+      Map<StreamId, Long> start,
+      Bytes key) {
+    this(name, generation, deleted, subjects, start, key, Options.NONE);
+  }
+
+  /** Returns whether it has a greater generation than another, or the same with later options. */
+  public boolean replaces(Definition other) {
+    return generation.equals(other.generation)
+        ? options.replaces(other.options)
+        : generation.replaces(other.generation);
+  }
+
+  /** Returns this generation with other options. */
+  public Definition with(Options changed) {
+    return new Definition(name, generation, deleted, subjects, start, key, changed);
+  }
 
   /** Returns what a sender may learn of a recipient's subscription. */
   public Definition withoutStart() {

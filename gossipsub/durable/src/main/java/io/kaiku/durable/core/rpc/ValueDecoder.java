@@ -102,7 +102,8 @@ public final class ValueDecoder {
         wire.getDeleted(),
         List.copyOf(wire.getSubjectsList()),
         position(wire.getStartList()),
-        ProtoBytes.fromByteString(wire.getKey()));
+        ProtoBytes.fromByteString(wire.getKey()),
+        new Definition.Options(number(wire.getOptionsRevision()), wire.getOptions()));
   }
 
   public Progress progress(Wire.Progress wire) throws MalformedException {

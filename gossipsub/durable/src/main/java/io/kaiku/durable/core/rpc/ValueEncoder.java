@@ -90,6 +90,8 @@ public final class ValueEncoder {
         .addAllSubjects(definition.subjects())
         .addAllStart(position(definition.start()))
         .setKey(ProtoBytes.toByteString(definition.key()))
+        .setOptions(definition.options().text())
+        .setOptionsRevision(definition.options().revision())
         .build();
   }
 
