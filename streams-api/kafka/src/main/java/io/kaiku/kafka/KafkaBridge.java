@@ -1,5 +1,6 @@
 package io.kaiku.kafka;
 
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.streams.bus.EventBus;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.Done;
@@ -20,7 +21,7 @@ public interface KafkaBridge extends AutoCloseable {
   String ORIGIN = "kaiku-origin";
 
   /** The header of an event that stands for a Kafka record without a value. */
-  String TOMBSTONE = "kaiku-tombstone";
+  String TOMBSTONE = TopicSpec.TOMBSTONE_HEADER;
 
   /**
    * Returns a builder.

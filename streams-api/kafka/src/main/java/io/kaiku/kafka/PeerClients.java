@@ -1,5 +1,6 @@
 package io.kaiku.kafka;
 
+import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.KafkaProvider;
 import io.kaiku.durable.actor.KafkaSettings;
 import io.kaiku.durable.actor.MemberHost;
@@ -20,11 +21,16 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
 /** The Kafka clients of one peer's durable topics. */
 final class PeerClients implements KafkaProvider.Clients {
+  /** The limit on consumers and replays, each of which has its own threads and connections. */
+  private static final int MAX_READERS = 1_024;
+
+  private final Semaphore readerPermits = new Semaphore(MAX_READERS);
   private final PeerId self;
   private final String dataCentre;
   private final Map<KafkaSettings.Cluster, Cluster> clusters = new HashMap<>();
@@ -56,14 +62,30 @@ final class PeerClients implements KafkaProvider.Clients {
   @Override
   public void join(String topic, SubscriptionMember.Options options, MemberHost host) {
     TopicAdmin admin = adminOf(topic);
-    admin.cluster.start(new KafkaMember(admin, topic, options, host, self, dataCentre)::run);
+    startReader(admin, new KafkaMember(admin, topic, options, host, self, dataCentre)::run);
   }
 
   @Override
   public TopicBackend.Reader replay(String topic, StartPoint start, boolean follows) {
     var replay = new KafkaReplay(adminOf(topic), topic, start, follows);
-    adminOf(topic).cluster.start(replay::run);
+    startReader(adminOf(topic), replay::run);
     return replay;
+  }
+
+  private void startReader(TopicAdmin admin, Runnable reader) {
+    if (!readerPermits.tryAcquire()) {
+      throw new DurableFailure(
+          DurableFailure.Kind.UNAVAILABLE,
+          "this peer already has " + MAX_READERS + " consumers and replays of topics on Kafka");
+    }
+    admin.cluster.start(
+        () -> {
+          try {
+            reader.run();
+          } finally {
+            readerPermits.release();
+          }
+        });
   }
 
   @Override

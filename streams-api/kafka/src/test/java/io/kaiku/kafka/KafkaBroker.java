@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.ChildProcess;
 import io.kaiku.harness.Jvm;
+import io.kaiku.node.trust.CertificateAuthority;
+import io.kaiku.node.trust.ServiceCertificate;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -11,6 +13,7 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -45,9 +48,11 @@ final class KafkaBroker implements AutoCloseable {
       """
       process.roles=broker,controller
       node.id=NODE
-      listeners=PLAINTEXT://BROKER,CONTROLLER://QUORUM,SASL_PLAINTEXT://SECURED
+      listeners=PLAINTEXT://BROKER,CONTROLLER://QUORUM,SASL_PLAINTEXT://SECURED,SSL://ENCRYPTED
       listener.security.protocol.map=\
-      PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT
+      PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,SSL:SSL
+      ssl.keystore.type=PEM
+      ssl.keystore.location=KEYS
       sasl.enabled.mechanisms=PLAIN
       listener.name.sasl_plaintext.plain.sasl.jaas.config=\
       org.apache.kafka.common.security.plain.PlainLoginModule required user_bridge="secret" \
@@ -70,7 +75,13 @@ final class KafkaBroker implements AutoCloseable {
 
   private static final List<String> SHORT_LIVED = Jvm.shortLived("-Xmx512m");
 
+  private static final int PORTS = 4;
+
+  /** The issuer of the certificate of {@link #tlsAddress}. */
+  static final CertificateAuthority AUTHORITY = newAuthority();
+
   final String address;
+  final String tlsAddress;
 
   /**
    * The listener for the users "bridge", "shop" and "billing", whose password is "secret". ACLs
@@ -91,34 +102,45 @@ final class KafkaBroker implements AutoCloseable {
     awaitListening();
   }
 
-  /** Starts a broker, given three ports for each one of its cluster. */
+  /** Starts a broker, given the ports of each one of its cluster. */
   private KafkaBroker(Path directory, int index, List<Integer> ports, List<String> jvmOptions)
       throws IOException {
     this.jvmOptions = jvmOptions;
-    int brokers = ports.size() / 3;
-    port = ports.get(3 * index);
+    int brokers = ports.size() / PORTS;
+    port = ports.get(PORTS * index);
     address = "127.0.0.1:" + port;
-    saslAddress = "127.0.0.1:" + ports.get(3 * index + 2);
+    saslAddress = "127.0.0.1:" + ports.get(PORTS * index + 2);
     settings = Files.createDirectories(directory).resolve("server.properties");
+    tlsAddress = "127.0.0.1:" + ports.get(PORTS * index + 3);
+    ServiceCertificate own = AUTHORITY.issue("kafka", List.of("127.0.0.1"), 0, Long.MAX_VALUE);
+    Path keys =
+        Files.writeString(
+            directory.resolve("keys.pem"), own.keyPem() + ServiceCertificate.toPem(own.chain()));
     String voters =
         IntStream.range(0, brokers)
-            .mapToObj(other -> (other + 1) + "@127.0.0.1:" + ports.get(3 * other + 1))
+            .mapToObj(other -> (other + 1) + "@127.0.0.1:" + ports.get(PORTS * other + 1))
             .collect(Collectors.joining(","));
     Files.writeString(
         settings,
         SETTINGS
                 .replace("BROKER", address)
-                .replace("QUORUM", "127.0.0.1:" + ports.get(3 * index + 1))
+                .replace("QUORUM", "127.0.0.1:" + ports.get(PORTS * index + 1))
                 .replace("SECURED", saslAddress)
                 .replace("NODE", Integer.toString(index + 1))
                 .replace("VOTERS", voters)
                 .replace("REPLICAS", Integer.toString(brokers))
+                .replace("ENCRYPTED", tlsAddress)
+                .replace("KEYS", keys.toString())
             + "log.dirs="
             + directory.resolve("log"));
     process = start();
     admin =
         Admin.create(
             clientProperties(Map.of("default.api.timeout.ms", (int) Await.TIMEOUT.toMillis())));
+  }
+
+  static CertificateAuthority newAuthority() {
+    return CertificateAuthority.create(0, Instant.now().plus(Duration.ofDays(1)).toEpochMilli());
   }
 
   /** Starts a cluster. The ID of each broker is its index plus one. */
@@ -142,7 +164,7 @@ final class KafkaBroker implements AutoCloseable {
 
   private static List<Integer> freePorts(int brokers) {
     int first = freePort(20_000 + (int) (ProcessHandle.current().pid() % 10_000));
-    return Stream.iterate(first, port -> freePort(port + 1)).limit(3L * brokers).toList();
+    return Stream.iterate(first, port -> freePort(port + 1)).limit((long) PORTS * brokers).toList();
   }
 
   /** Runs the broker with a file of settings, and formats its directory if that is new. */

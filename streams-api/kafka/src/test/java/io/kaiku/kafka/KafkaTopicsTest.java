@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.Wait;
+import io.kaiku.node.trust.CertificateAuthority;
+import io.kaiku.node.trust.ServiceCertificate;
 import io.kaiku.simkit.DurableHistoryChecker;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.DurableConsumer;
@@ -17,6 +19,7 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.testkit.Inbox;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -432,6 +435,56 @@ class KafkaTopicsTest extends TopicFixture {
           .hasMessageNotContaining("hunter2");
     }
     assertThat(valuesOf(replay(admitted, Start.beginning()))).containsExactly("1");
+  }
+
+  @Test
+  void usesTlsOnlyWithBrokersOfItsOwnCa() throws IOException {
+    DurableTopic<String> topic = declare(start("shop", trusting(KafkaBroker.AUTHORITY)));
+    Wait.value(topic.publish("1"));
+    assertThat(valuesOf(replay(topic, Start.beginning()))).containsExactly("1");
+
+    DurableTopic<String> misled = topicOf(start("misled", trusting(KafkaBroker.newAuthority())));
+
+    assertThat(Wait.failure(misled.publish("2"))).hasMessageContaining("SSL handshake failed");
+  }
+
+  private String trusting(CertificateAuthority authority) throws IOException {
+    Path file = Files.createTempFile(directory, "ca", ".crt");
+    Files.writeString(file, ServiceCertificate.toPem(authority.root().chain()));
+    String properties =
+        "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location=" + file;
+    return onKafka(kafka.tlsAddress, propertiesFile(directory, properties));
+  }
+
+  /** The samples pin version 1 of the records in the topic of the subscriptions. */
+  @Test
+  void writesAndReadsTheFirstFormatOfDefinitions() {
+    DurableTopic<String> topic = declare(start("shop", onKafka(kafka.address, "partitions = 1")));
+    String control = name + ".kaiku-subscriptions";
+    String id =
+        Await.result(kafka.admin.describeTopics(List.of(name)).topicNameValues().get(name))
+            .topicId()
+            .toString();
+    String sample =
+        """
+        {"version":1,"generation":1,"topicId":"ID","subjects":["eu.>"],"start":[1],"deleted":false}\
+        """
+            .replace("ID", id);
+    Wait.value(topic.publish("1", Meta.none().subject("eu.placed")));
+    Wait.value(topic.createSubscription("written", Start.now(), "eu.>"));
+    var written = kafka.read(control, records -> !records.isEmpty()).getFirst();
+    assertThat(new String(written.key(), UTF_8)).isEqualTo("subscription/written");
+    assertThat(new String(written.value(), UTF_8)).isEqualTo(sample);
+
+    kafka.send(
+        List.of(
+            new ProducerRecord<>(
+                control, "subscription/read".getBytes(UTF_8), sample.getBytes(UTF_8))));
+    Wait.value(topic.publish("2", Meta.none().subject("eu.placed")));
+    var inbox = new Inbox<String>();
+    topic.consumer("read").subject("eu.>").start(inbox);
+
+    assertThat(inbox.take().value()).isEqualTo("2");
   }
 
   @Test
