@@ -123,6 +123,10 @@ public final class Compat {
       if (full && release.samples().exist()) {
         report(
             release,
+            "mixed bus with a policy",
+            MixedBus.faultsWithPolicy(current, release.build()));
+        report(
+            release,
             "mixed keepers and consumers with failing events",
             MixedFailures.faults(current, release.build()));
         report(

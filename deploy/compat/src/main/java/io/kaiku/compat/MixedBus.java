@@ -1,6 +1,14 @@
 package io.kaiku.compat;
 
+import com.typesafe.config.ConfigUtil;
 import io.kaiku.compat.probe.BusMembers;
+import io.kaiku.kernel.access.Policy;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.node.trust.CertificateAuthority;
+import io.kaiku.node.trust.ServiceCertificate;
+import io.kaiku.node.trust.core.SignedPolicy;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -16,16 +24,58 @@ final class MixedBus {
   private static final String CURRENT = "current";
   private static final String RELEASED = "released";
 
+  /** The settings of the current peers, which can name the peers of the release. */
+  private interface CurrentSettings {
+    String given(List<String> releasedIds) throws Exception;
+  }
+
   private MixedBus() {}
 
   /** Returns one line for each event that was lost or duplicated. All peers use the settings. */
   static List<String> faults(Build current, Build release, String settings) throws Exception {
+    return faults(current, release, settings, releasedIds -> settings);
+  }
+
+  /**
+   * Does the same in a network that migrates to service identities. The current peers have
+   * certificates and enforce a policy, and their member list admits the peers of the release.
+   */
+  static List<String> faultsWithPolicy(Build current, Build release) throws Exception {
+    try (var work = new WorkDirectory()) {
+      return faults(current, release, "", releasedIds -> secure(work.path(), releasedIds));
+    }
+  }
+
+  private static String secure(Path directory, List<String> members) throws Exception {
+    long nowMs = System.currentTimeMillis();
+    long untilMs = nowMs + Duration.ofDays(1).toMillis();
+    var authority = CertificateAuthority.create(nowMs, untilMs);
+    ServiceCertificate shop = authority.issue("shop", List.of(), nowMs, untilMs);
+    Files.writeString(directory.resolve("tls.crt"), ServiceCertificate.toPem(shop.chain()));
+    Files.writeString(directory.resolve("tls.key"), shop.keyPem());
+    Files.writeString(
+        directory.resolve("ca.crt"), ServiceCertificate.toPem(authority.root().chain()));
+    Bytes signed =
+        SignedPolicy.sign(
+            Policy.parse(Bytes.utf8("shop, @members may publish, subscribe orders")),
+            authority.issue("admin", List.of(), nowMs, untilMs),
+            "compat",
+            nowMs);
+    Path policy = Files.writeString(directory.resolve("policy"), SignedPolicy.open(signed).toPem());
+    Path list = Files.write(directory.resolve("members"), members);
+    return String.join(
+        "\n",
+        "kaiku.trust.directory = " + ConfigUtil.quoteString(directory.toString()),
+        "kaiku.trust.policy-file = " + ConfigUtil.quoteString(policy.toString()),
+        "kaiku.node.members-file = " + ConfigUtil.quoteString(list.toString()));
+  }
+
+  private static List<String> faults(
+      Build current, Build release, String settings, CurrentSettings own) throws Exception {
     String size = String.valueOf(2 * BusMembers.DATA_CENTRES.size());
     try (ProbeProcess old =
             ProbeProcess.probe(release, BusMembers.class, RELEASED, size, settings);
-        ProbeProcess now =
-            ProbeProcess.probe(
-                current, BusMembers.class, CURRENT, size, settings, old.await("address"))) {
+        ProbeProcess now = startCurrent(current, size, old, own)) {
       old.await("ready");
       now.await("ready");
       for (int event = 0; event < EVENTS; event++) {
@@ -44,6 +94,13 @@ final class MixedBus {
       faults.addAll(differences(atNow, now.printed("event")));
       return faults;
     }
+  }
+
+  private static ProbeProcess startCurrent(
+      Build current, String size, ProbeProcess old, CurrentSettings own) throws Exception {
+    String seed = old.await("address");
+    return ProbeProcess.probe(
+        current, BusMembers.class, CURRENT, size, own.given(old.printed("id")), seed);
   }
 
   /** Compares lines of the form {@code RECEIVER PUBLISHER VALUE}. */

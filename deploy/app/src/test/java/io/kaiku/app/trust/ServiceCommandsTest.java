@@ -3,6 +3,7 @@ package io.kaiku.app.trust;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.app.testing.KaikuProcess;
+import io.kaiku.harness.Wait;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -85,6 +86,39 @@ class ServiceCommandsTest {
       assertThat(succeed("policy explain billing consume orders as billing" + seed).lines())
           .containsExactly("billing may consume orders, by line 3: billing may consume orders");
     }
+  }
+
+  @Test
+  @Tag("long")
+  void aRevocationReachesANodeThatWasCutOff() throws Exception {
+    succeed("ca new @pki node orders");
+    String policy = "node may subscribe orders\norders may publish, subscribe orders\n";
+    writePolicy(policy);
+    String node = "node --json as node --listen " + KaikuProcess.LOOPBACK + " --data-dir @";
+    try (var near = KaikuProcess.start(arguments(node + "near"));
+        var far = KaikuProcess.start(arguments(node + "far --seed " + near.address()))) {
+      String atFar = " --seed " + far.address();
+      String apply = "policy apply @shop.policy as admin --seed " + near.address();
+      succeed(apply);
+      Wait.until("the policy has spread", () -> Files.exists(directory.resolve("far/policy.pem")));
+      succeed("ping --count 1 as orders " + far.address());
+
+      signal(far, "STOP");
+      writePolicy(policy + "revoke service orders");
+      succeed(apply);
+      assertThat(succeed("policy show @far/policy.pem").lines()).hasSize(2);
+      signal(far, "CONT");
+
+      Wait.until(
+          "the revocation has arrived",
+          () -> succeed("policy show @far/policy.pem").lines().contains("revoke service orders"));
+      assertFails("pub orders late as orders" + atFar, "has revoked the service orders");
+    }
+  }
+
+  private static void signal(KaikuProcess process, String name) throws Exception {
+    String pid = Long.toString(process.handle().pid());
+    assertThat(new ProcessBuilder("kill", "-" + name, pid).start().waitFor()).isZero();
   }
 
   @Test

@@ -43,6 +43,7 @@ public final class BusMembers {
               .seeds(seeds.toArray(String[]::new))
               .startBlocking();
       buses.add(bus);
+      System.out.println("id " + bus.peer().id());
       seeds.add(bus.peer().addresses().getFirst().toString());
       EventTopic<String> topic = bus.topic("orders", Codec.utf8());
       topic.subscribe(
