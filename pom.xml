@@ -26,6 +26,7 @@
     <module>streams-api</module>
     <module>streams-api/testkit</module>
     <module>streams-api/kafka</module>
+    <module>streams-api/nats</module>
     <module>streams-api/persona</module>
     <module>streams-api/telemetry</module>
     <module>streams-api/leaf</module>

@@ -173,6 +173,11 @@
       </dependency>
       <dependency>
         <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-nats</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
         <artifactId>kaiku-leaf</artifactId>
         <version>${project.version}</version>
       </dependency>

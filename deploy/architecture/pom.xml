@@ -97,6 +97,10 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-nats</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
       <artifactId>kaiku-leaf</artifactId>
     </dependency>
     <dependency>

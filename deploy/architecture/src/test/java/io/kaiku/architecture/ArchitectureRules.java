@@ -35,6 +35,7 @@ final class ArchitectureRules {
     "io.kaiku.streams..",
     "io.kaiku.testkit..",
     "io.kaiku.kafka..",
+    "io.kaiku.nats..",
     "io.kaiku.persona..",
     "io.kaiku.app..",
     "io.kaiku.lab..",
@@ -113,6 +114,7 @@ final class ArchitectureRules {
     allowed.put("testkit", List.of("streams", "services", "durable", "node", "swarm", "kernel"));
     allowed.put("spring", List.of("streams", "node.metrics", "kernel"));
     allowed.put("kafka", List.of("streams", "durable", "gossipsub.core", "node", "kernel"));
+    allowed.put("nats", List.of("streams", "durable", "node", "kernel"));
     allowed.put("persona", List.of("streams", "nat", "node", "swarm", "kernel"));
     allowed.put(
         "telemetry",
@@ -128,6 +130,7 @@ final class ArchitectureRules {
             "persona",
             "telemetry",
             "records",
+            "nats",
             "streams",
             "node.config",
             "node.trust",
@@ -272,7 +275,11 @@ final class ArchitectureRules {
     return noClasses()
         .that()
         .resideOutsideOfPackages(
-            "io.kaiku.netty..", "io.kaiku.webtransport..", "io.kaiku.webrtc..", NETTY_BASELINE)
+            "io.kaiku.netty..",
+            "io.kaiku.webtransport..",
+            "io.kaiku.webrtc..",
+            "io.kaiku.nats.transport..",
+            NETTY_BASELINE)
         .should()
         .dependOnClassesThat()
         .resideInAnyPackage(
@@ -293,6 +300,7 @@ final class ArchitectureRules {
             "io.kaiku.webrtc..",
             "io.kaiku.node..",
             "io.kaiku.leaf.core..",
+            "io.kaiku.nats..",
             "io.kaiku.lab.bench.soak..", // reads the allocator's metrics
             NETTY_BASELINE)
         .should()

@@ -23,12 +23,13 @@ import org.yaml.snakeyaml.Yaml;
 /** Checks each code block of the manual according to its language. */
 final class Snippets {
   /**
-   * The sources that Java blocks may quote. The build, the embedding check or the shop runs each.
+   * The sources that blocks of code may quote. The build, the embedding check or the shop runs
+   * each.
    */
   private static final Pattern QUOTABLE =
       Pattern.compile(
           "(deploy/examples/src/main|deploy/embedding/\\w+/src/main|deploy/shop/\\w+/src|.*/src/test/java/.*/guide)"
-              + "/.*\\.java");
+              + "/.*\\.java|deploy/shop/(shipping/\\w+\\.py|page/\\w+\\.js)");
 
   private final Manual manual;
   private final SortedMap<Path, String> sources = new TreeMap<>();
@@ -67,6 +68,7 @@ final class Snippets {
       throws IOException, SAXException, ParserConfigurationException {
     switch (language) {
       case "java" -> sourceOf(SnippetImports.strip(code));
+      case "python", "js" -> sourceOf(code);
       case "hocon" -> settings.check(code);
       case "sh" -> commands.checkScript(page.path(), code);
       case "console" -> commands.checkSession(page.path(), code);
@@ -76,7 +78,8 @@ final class Snippets {
       case "mermaid", "text" -> {}
       default ->
           throw new IllegalArgumentException(
-              "the language must be java, hocon, sh, console, json, yaml, xml, mermaid or text");
+              "the language must be java, python, js, hocon, sh, console, json, yaml, xml, mermaid"
+                  + " or text");
     }
   }
 

@@ -195,6 +195,26 @@ public final class Authorizer {
         policy.isAudit() && !policy.revokes(service));
   }
 
+  /** Returns why a node may not use a permission for a service, which may be its own, or null. */
+  public @Nullable Denial checkActing(String node, String service, Permission wanted) {
+    Denial denial =
+        service.equals(node) ? null : checkService(node, new Permission(Right.ACT_FOR, service));
+    return denial == null ? checkService(service, wanted) : denial;
+  }
+
+  /** Returns whether {@link #checkActing} would return null. It reports nothing. */
+  public boolean allowsActing(String node, String service, Permission wanted) {
+    return (service.equals(node) || allowsService(node, new Permission(Right.ACT_FOR, service)))
+        && allowsService(service, wanted);
+  }
+
+  private boolean allowsService(String service, Permission wanted) {
+    return policy == null
+        ? observer == null
+        : ownRightsOf(policy, service).contains(wanted)
+            || (policy.isAudit() && !policy.revokes(service));
+  }
+
   /** Returns whether the policy lets a peer pass, also in audit mode. It reports nothing. */
   public boolean allows(PeerId peer, Permission wanted) {
     return grants(peer, wanted) || isAudited(peer);

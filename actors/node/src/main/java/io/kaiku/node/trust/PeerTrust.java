@@ -12,10 +12,12 @@ import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.node.storage.WatchedFile;
 import io.kaiku.node.trust.core.Authorities;
+import io.kaiku.node.trust.core.Certified;
 import io.kaiku.node.trust.core.Credential;
 import io.kaiku.node.trust.core.SignedPolicy;
 import io.kaiku.node.trust.core.TrustState;
 import java.nio.file.Path;
+import java.security.cert.X509Certificate;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -114,6 +116,21 @@ public final class PeerTrust {
   /** Returns the valid credential of a peer. */
   public Optional<Credential> credentialOf(PeerId peer) {
     return update((current, encoded) -> Optional.ofNullable(current.credentialOf(peer)));
+  }
+
+  /**
+   * Returns the service of a certificate whose key a TLS client has proved to hold.
+   *
+   * @throws MalformedException if the certificate is invalid or revoked
+   */
+  public String serviceOf(List<X509Certificate> chain) throws MalformedException {
+    Certified.checkLimits(chain);
+    String service = files.rules(network).authorities().validate(chain, timeMs()).service();
+    Policy current = authorizer.policy();
+    if (current != null && current.revokes(chain.getFirst().getSerialNumber().abs())) {
+      throw new MalformedException("the policy has revoked this certificate of " + service);
+    }
+    return service;
   }
 
   /** Runs a listener after each change of the {@link #authorizer}. It must not block. */

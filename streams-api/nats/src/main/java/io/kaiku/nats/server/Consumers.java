@@ -1,0 +1,380 @@
+package io.kaiku.nats.server;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.nats.core.AckSubject;
+import io.kaiku.nats.core.Command;
+import io.kaiku.nats.core.Delivery;
+import io.kaiku.nats.core.HeaderBlock;
+import io.kaiku.nats.core.PullQueue;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.bus.DurableTopic;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The JetStream consumers that run at this gateway, and the routing of pulls and acknowledgements.
+ */
+final class Consumers {
+  /** Half of the consumers and replays that a peer can have are left for other uses. */
+  private static final int MAX_CONSUMERS = 2_048;
+
+  private static final int MAX_ORDERED_PER_CLIENT = 256;
+
+  /** A replay that is behind holds a few MiB, so one is allowed for each 8 MiB of the heap. */
+  private static final int MAX_READING_AHEAD =
+      Math.clamp(Runtime.getRuntime().maxMemory() >> 23, 16, MAX_CONSUMERS);
+
+  private static final long STALE_MS = 2_000;
+
+  /** How long a pull waits after a temporary failure, because clients repeat it at once. */
+  private static final long RETRY_MS = 1_000;
+
+  private final Gateway gateway;
+  private final ConsumerApi api;
+  private final Map<Key, JetStreamConsumer> running = new HashMap<>();
+
+  /** The push consumers whose client has yet to subscribe to their subject. */
+  private final Set<OrderedConsumer> unbound = new HashSet<>();
+
+  private boolean isStopping;
+
+  /**
+   * The name of a consumer.
+   *
+   * @param service the only service that knows an ordered consumer; null for a durable one
+   */
+  record Key(String topic, String name, @Nullable String service) {
+    static Key durable(String topic, String name) {
+      return new Key(topic, name, null);
+    }
+
+    Permission permission() {
+      return service == null
+          ? Permission.consume(topic, name)
+          : new Permission(Right.SUBSCRIBE, topic);
+    }
+  }
+
+  Consumers(Gateway gateway, ConsumerApi api) {
+    this.gateway = gateway;
+    this.api = api;
+  }
+
+  OrderedConsumer addOrdered(
+      Client client,
+      String stream,
+      DurableTopic<Bytes> topic,
+      ConsumerConfig config,
+      long lastOffset) {
+    var key = new Key(topic.name(), config.name(), client.service());
+    var unused = onDeleted(key::equals);
+    if (running.values().stream()
+            .filter(one -> one instanceof OrderedConsumer ordered && ordered.owner.equals(client))
+            .count()
+        >= MAX_ORDERED_PER_CLIENT) {
+      throw new ApiError(
+          400,
+          10_026,
+          "a connection can have at most " + MAX_ORDERED_PER_CLIENT + " ordered consumers");
+    }
+    requireRoom();
+    if (limitReadAhead() >= MAX_READING_AHEAD) {
+      throw ApiError.unavailable(
+          MAX_READING_AHEAD
+              + " ordered consumers are catching up, which is the most for this heap");
+    }
+    var consumer = new OrderedConsumer(gateway, key, stream, config, client, topic, lastOffset);
+    running.put(key, consumer);
+    if (config.isPush() && !consumer.bind()) {
+      unbound.add(consumer);
+    }
+    return consumer;
+  }
+
+  /**
+   * Ends the ordered consumers beyond the limit that read ahead, first those that have waited
+   * longest for their client. That loses nothing, because clients create them again. Returns how
+   * many stay.
+   */
+  int limitReadAhead() {
+    List<OrderedConsumer> reading =
+        running.values().stream()
+            .filter(OrderedConsumer.class::isInstance)
+            .map(OrderedConsumer.class::cast)
+            .filter(OrderedConsumer::readsAhead)
+            .sorted(Comparator.comparingLong(OrderedConsumer::takenMs))
+            .toList();
+    int count = reading.size();
+    for (OrderedConsumer consumer : reading) {
+      boolean isStale = Gateway.nowMs() - consumer.takenMs() >= STALE_MS;
+      if (count > MAX_READING_AHEAD || (count == MAX_READING_AHEAD && isStale)) {
+        consumer.end(JetStreamConsumer.DELETED);
+        count--;
+      }
+    }
+    return count;
+  }
+
+  /** Makes room by ending an ordered consumer whose client has gone, or throws {@link ApiError}. */
+  private void requireRoom() {
+    if (isStopping) {
+      throw ApiError.unavailable("the gateway is stopping");
+    } else if (running.size() >= MAX_CONSUMERS) {
+      running.values().stream()
+          .filter(one -> one instanceof OrderedConsumer ordered && ordered.isAbandoned())
+          .findAny()
+          .orElseThrow(
+              () ->
+                  ApiError.unavailable("the gateway already runs " + MAX_CONSUMERS + " consumers"))
+          .end(JetStreamConsumer.DELETED);
+    }
+  }
+
+  Optional<OrderedConsumer> ordered(Client client, String topic, String name) {
+    return Optional.ofNullable(
+        (OrderedConsumer) running.get(new Key(topic, name, client.service())));
+  }
+
+  void onSubscribed(Client client) {
+    unbound.removeIf(consumer -> consumer.owner.equals(client) && consumer.bind());
+  }
+
+  void onEnded(JetStreamConsumer consumer) {
+    running.remove(consumer.key, consumer);
+    if (consumer instanceof OrderedConsumer ordered) {
+      unbound.remove(ordered);
+    }
+  }
+
+  /** Ends some consumers, and returns whether there were any. */
+  boolean onDeleted(Predicate<Key> isDeleted) {
+    List<JetStreamConsumer> deleted =
+        running.values().stream().filter(one -> isDeleted.test(one.key)).toList();
+    deleted.forEach(consumer -> consumer.end(JetStreamConsumer.DELETED));
+    return !deleted.isEmpty();
+  }
+
+  /**
+   * Passes a report of the keepers to a durable consumer if it runs here, and returns its progress.
+   */
+  JetStreamConsumer.Progress progressOf(Key key, ConsumerApi.Durable reported) {
+    if (running.get(key) instanceof DurablePullConsumer consumer) {
+      consumer.onReport(reported);
+      return consumer.progress();
+    }
+    return new JetStreamConsumer.Progress(0, 0, 0, 0, 0);
+  }
+
+  private @Nullable JetStreamConsumer find(Client client, String stream, String name) {
+    String topic = gateway.topics.knownTopicOf(stream);
+    if (topic == null) {
+      return null;
+    }
+    JetStreamConsumer ordered = running.get(new Key(topic, name, client.service()));
+    return ordered != null ? ordered : running.get(Key.durable(topic, name));
+  }
+
+  void onPull(Client client, String stream, String name, Command.Publish request) {
+    PullQueue.Limits limits;
+    try {
+      limits = limitsOf(request.payload());
+    } catch (ApiError e) {
+      sendStatus(client, request, "400 Bad Request - " + e.getMessage());
+      return;
+    }
+    JetStreamConsumer known = find(client, stream, name);
+    if (known != null) {
+      pull(client, known.key, request, () -> known, limits);
+      return;
+    }
+    client.track(
+        Gateway.inBackground(() -> api.load(client, stream, name)),
+        JetStream.REQUEST_WEIGHT,
+        (found, failure) -> {
+          if (failure == null) {
+            var key = Key.durable(found.topic().name(), name);
+            pull(client, key, request, () -> start(key, stream, found), limits);
+          } else {
+            onPullFailed(client, request, ApiError.of(failure));
+          }
+        });
+  }
+
+  private void pull(
+      Client client,
+      Key key,
+      Command.Publish request,
+      Supplier<JetStreamConsumer> consumer,
+      PullQueue.Limits limits) {
+    try {
+      requireRight(client, key);
+      consumer.get().pull(client, request.reply(), limits);
+    } catch (ApiError | KaikuException e) {
+      onPullFailed(client, request, ApiError.of(e));
+    }
+  }
+
+  private void requireRight(Client client, Key key) {
+    String denial = gateway.access.denial(client.service(), key.permission());
+    if (denial != null) {
+      throw ApiError.denied(denial);
+    }
+  }
+
+  private JetStreamConsumer start(Key key, String stream, ConsumerApi.Durable found) {
+    JetStreamConsumer consumer = running.get(key);
+    if (consumer == null) {
+      requireRoom();
+      consumer = new DurablePullConsumer(gateway, api, key, stream, found);
+      running.put(key, consumer);
+    }
+    return consumer;
+  }
+
+  private void onPullFailed(Client client, Command.Publish request, ApiError error) {
+    if (error.isNotFound()) {
+      client.replyNoResponders(request.reply());
+    } else if (error.isTemporary()) {
+      gateway.report(
+          "pull.delayed", 1, () -> "a pull of " + client + " must wait: " + error.getMessage());
+      client.track(
+          new CompletableFuture<Boolean>().completeOnTimeout(true, RETRY_MS, TimeUnit.MILLISECONDS),
+          JetStream.REQUEST_WEIGHT,
+          (done, failure) -> sendStatus(client, request, JetStreamConsumer.PULL_AGAIN));
+    } else {
+      client.refuse(request.subject(), error.getMessage());
+      sendStatus(client, request, "409 " + error.getMessage());
+    }
+  }
+
+  private static void sendStatus(Client client, Command.Publish request, String status) {
+    client.reply(Delivery.of(request.reply(), HeaderBlock.ofStatus(status)));
+  }
+
+  /** Parses the body of a pull, which older clients leave empty or make a number. */
+  private static PullQueue.Limits limitsOf(Bytes body) {
+    String text = body.size() < 10 ? body.utf8().strip() : "";
+    JsonNode given =
+        text.matches("\\d+") ? Json.object().put("batch", Long.parseLong(text)) : Json.parse(body);
+    Json.refuseAny(
+        given, "pull", List.of("group", "min_pending", "min_ack_pending", "id", "priority"));
+    return new PullQueue.Limits(
+        Math.max(1, Json.positive(given, "batch")),
+        Json.positive(given, "max_bytes"),
+        Json.millis(given, "expires"),
+        ConsumerConfig.limitHeartbeat(Json.millis(given, "idle_heartbeat")),
+        given.path("no_wait").asBoolean());
+  }
+
+  void onAcknowledgement(Client client, Command.Publish message) {
+    AckSubject subject = AckSubject.parse(message.subject());
+    if (subject == null) {
+      client.refuse(message.subject(), "no message has had this reply subject");
+      return;
+    }
+    JetStreamConsumer known = find(client, subject.stream(), subject.consumer());
+    if (known != null) {
+      acknowledge(client, message, subject, known.key, () -> known);
+      return;
+    }
+    // The consumer has ended while the message was handled. A new one will receive it again.
+    client.track(
+        Gateway.inBackground(() -> api.load(client, subject.stream(), subject.consumer())),
+        JetStream.REQUEST_WEIGHT,
+        (found, failure) -> {
+          if (failure != null) {
+            client.replyNoResponders(message.reply());
+          } else {
+            var key = Key.durable(found.topic().name(), subject.consumer());
+            acknowledge(client, message, subject, key, () -> start(key, subject.stream(), found));
+          }
+        });
+  }
+
+  private void acknowledge(
+      Client client,
+      Command.Publish message,
+      AckSubject subject,
+      Key key,
+      Supplier<JetStreamConsumer> source) {
+    JetStreamConsumer consumer;
+    try {
+      requireRight(client, key);
+      consumer = source.get();
+    } catch (ApiError | KaikuException e) {
+      client.refuse(message.subject(), e.getMessage());
+      return;
+    }
+    String body =
+        message.payload().slice(0, Math.min(message.payload().size(), 1_024)).utf8().strip();
+    boolean pulls = body.startsWith("+NXT");
+    CompletionStage<?> stored = null;
+    if (consumer.settle(subject, pulls ? "+ACK" : body)) {
+      stored = pulls || message.reply().isEmpty() ? null : consumer.commit();
+    } else if (!pulls) {
+      // The message may be delivered again, so its acknowledgement must not be confirmed.
+      gateway.counters.count("acknowledgement.late");
+      client.replyNoResponders(message.reply());
+    }
+    if (stored != null) {
+      client.track(
+          stored,
+          Client.weightOf(message),
+          (done, failure) -> {
+            if (failure == null) {
+              client.reply(Delivery.of(message.reply(), Bytes.EMPTY));
+            } else {
+              client.replyNoResponders(message.reply());
+            }
+          });
+    } else if (pulls && !message.reply().isEmpty()) {
+      Bytes next = Bytes.utf8(body.substring("+NXT".length()));
+      onPull(
+          client,
+          subject.stream(),
+          subject.consumer(),
+          new Command.Publish(message.subject(), message.reply(), Bytes.EMPTY, next));
+    }
+  }
+
+  void onFlowControl(Client client, String stream, String name, String subject) {
+    if (find(client, stream, name) instanceof OrderedConsumer consumer) {
+      consumer.onFlowControl(subject);
+    }
+  }
+
+  /** Returns whether consumers may deliver, which they do not while the gateway stops. */
+  boolean mayDeliver() {
+    return !isStopping;
+  }
+
+  void stopDelivering() {
+    isStopping = true;
+  }
+
+  boolean awaitAcknowledgements() {
+    return running.values().stream().anyMatch(consumer -> consumer.progress().unacknowledged() > 0);
+  }
+
+  /** Ends all consumers. The future completes when they have passed their share on. */
+  CompletableFuture<Void> endAll() {
+    List<JetStreamConsumer> all = List.copyOf(running.values());
+    all.forEach(consumer -> consumer.end("409 Server Shutdown"));
+    return CompletableFuture.allOf(
+        all.stream().map(consumer -> consumer.stopped).toArray(CompletableFuture<?>[]::new));
+  }
+}

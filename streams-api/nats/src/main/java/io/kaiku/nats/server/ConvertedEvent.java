@@ -1,0 +1,34 @@
+package io.kaiku.nats.server;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.nats.core.Delivery;
+import io.kaiku.nats.core.HeaderBlock;
+import io.kaiku.nats.core.Subjects;
+import io.kaiku.streams.bus.Message;
+
+/** A live event in the form in which clients get it. */
+record ConvertedEvent(Delivery message, HeaderBlock headers) {
+
+  static ConvertedEvent of(Message<Bytes> event) {
+    return of(subjectOf(event), HeaderMapping.of(event).toBlock(event.service()), event.value());
+  }
+
+  static ConvertedEvent of(String subject, HeaderBlock headers, Bytes payload) {
+    return new ConvertedEvent(new Delivery(subject, "", headers.encode(), payload), headers);
+  }
+
+  /**
+   * Returns the NATS subject of an event. Only its publisher has checked its subject, so one that
+   * would break the frame is omitted.
+   */
+  static String subjectOf(Message<?> event) {
+    return event.subject().isEmpty() || !Subjects.isLiteral(event.subject())
+        ? event.topic()
+        : event.topic() + "." + event.subject();
+  }
+
+  /** Sends it, and returns false if the subscriber takes no more. */
+  boolean sendTo(Subscriber subscriber) {
+    return subscriber.sendEvent(message, headers);
+  }
+}

@@ -1,0 +1,359 @@
+package io.kaiku.nats.server;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.nats.core.AckSubject;
+import io.kaiku.nats.core.PullQueue;
+import io.kaiku.streams.bus.AcknowledgeableMessage;
+import io.kaiku.streams.bus.DurableConsumer;
+import io.kaiku.streams.bus.DurableConsumerBuilder;
+import io.kaiku.streams.bus.Message;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.SequencedSet;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The gateway's member of a named subscription. Without pulls, it keeps only the buckets of the
+ * unacknowledged messages, and ends after those, so that other consumers get the keys.
+ *
+ * <p>It holds the next events ready. Their deadline begins when they are sent, and they are
+ * returned after a short time, so waiting for a pull neither costs an attempt nor delays a
+ * hand-over for long.
+ */
+final class DurablePullConsumer extends JetStreamConsumer {
+  private static final long MAX_HOLD_MS = 2_000;
+  private static final long IDLE_MS = 3_000;
+
+  /** The time after its start in which it may not have its leases and first events yet. */
+  private static final long START_MS = 700;
+
+  /** How soon it follows a configuration that was changed at another gateway. */
+  private static final long REPORT_MS = 10_000;
+
+  private static final long COMMIT_TIMEOUT_MS = 10_000;
+
+  /** The settled messages whose repeated acknowledgement is still confirmed. */
+  private static final int MAX_SETTLED = 1_024;
+
+  private static final int MAX_LATE = 4_096;
+
+  /** It covers the leases of a gateway that has crashed. */
+  private static final long LATE_MS = 15_000;
+
+  private final ConsumerApi api;
+  private final DurableConsumer member;
+  private final Deque<Held> held = new ArrayDeque<>();
+  private final Map<MessageId, Sent> unacknowledged = new HashMap<>();
+  private final SequencedSet<MessageId> settled = new LinkedHashSet<>();
+  private final Map<MessageId, Late> late = new HashMap<>();
+  private long startMs = Gateway.nowMs();
+  private boolean isPaused;
+  private long lastOffset;
+  private long reportedMs = startMs;
+  private long sweptMs = startMs;
+
+  /** The commit that is under way, and the one that follows it for later acknowledgements. */
+  private @Nullable CompletableFuture<Void> commit;
+
+  private @Nullable CompletableFuture<Void> nextCommit;
+
+  private record Held(AcknowledgeableMessage<Bytes> message, long sinceMs) {}
+
+  /** An acknowledgement that waits for its event to arrive again. */
+  private record Late(String body, long sinceMs) {}
+
+  private record Sent(AcknowledgeableMessage<Bytes> message, Client client, long deadlineMs) {}
+
+  /** Names an event, so that the late acknowledgement of one attempt settles the next. */
+  private record MessageId(long sequence, long timeNanos) {
+    /** Returns the ID of an event that has an offset. That of any other matches no delivery. */
+    static MessageId of(Message<?> event) {
+      return new MessageId(event.offset(), timeNanosOf(event));
+    }
+
+    static MessageId of(AckSubject subject) {
+      return new MessageId(
+          subject.streamSequence() > 0 ? subject.streamSequence() : -subject.consumerSequence(),
+          subject.timeNanos());
+    }
+  }
+
+  DurablePullConsumer(
+      Gateway gateway,
+      ConsumerApi api,
+      Consumers.Key key,
+      String stream,
+      ConsumerApi.Durable found) {
+    super(gateway, key, stream, found.config());
+    this.api = api;
+    this.lastOffset = found.lastOffset();
+    DurableConsumerBuilder<Bytes> builder =
+        found
+            .topic()
+            .consumer(key.name())
+            .retry(config.maxAttempts(), Duration.ZERO)
+            .maxUnacknowledged(config.maxAckPending())
+            .onMissed(count -> gateway.execute(() -> onMissed(count)));
+    found.definition().subjects().forEach(builder::subject);
+    this.member = builder.startAcknowledging(message -> gateway.execute(() -> onMessage(message)));
+    gateway.after(member.ended(), (done, failure) -> refresh(true));
+  }
+
+  private void onMessage(AcknowledgeableMessage<Bytes> message) {
+    lastOffset = Math.max(lastOffset, message.offset());
+    Late acknowledgement = late.isEmpty() ? null : late.remove(MessageId.of(message));
+    if (acknowledgement != null) {
+      var unused = apply(MessageId.of(message), message, acknowledgement.body);
+    } else if (hasEnded() || isPaused) {
+      message.release();
+    } else if (!config.accepts(ConvertedEvent.subjectOf(message))) {
+      message.acknowledge();
+    } else {
+      held.add(new Held(message, Gateway.nowMs()));
+      wake();
+    }
+  }
+
+  @Override
+  @Nullable Message<Bytes> peek() {
+    return held.isEmpty() ? null : held.getFirst().message;
+  }
+
+  @Override
+  long pendingAfter(Message<Bytes> event) {
+    long unread =
+        config.isSelective() ? 0 : lastOffset - Math.max(streamSequence(), event.offset());
+    return Math.max(held.size() - 1, unread);
+  }
+
+  @Override
+  boolean take(Receiver receiver, AckSubject subject, long nowMs) {
+    AcknowledgeableMessage<Bytes> message = held.remove().message;
+    return config.isAcknowledged()
+        ? startDeadline(MessageId.of(subject), message, receiver.subscriber().client, nowMs)
+        : message.acknowledge();
+  }
+
+  private boolean startDeadline(
+      MessageId id, AcknowledgeableMessage<Bytes> message, Client client, long nowMs) {
+    long waitMs = config.ackWaitMs(message.attempt());
+    boolean isOpen = message.extendDeadline(Duration.ofMillis(waitMs));
+    if (isOpen) {
+      settled.remove(id);
+      unacknowledged.put(id, new Sent(message, client, nowMs + waitMs));
+    }
+    return isOpen;
+  }
+
+  @Override
+  boolean settle(AckSubject subject, String body) {
+    var id = MessageId.of(subject);
+    Sent sent = unacknowledged.get(id);
+    long nowMs = Gateway.nowMs();
+    if (sent == null || nowMs > sent.deadlineMs) {
+      unacknowledged.remove(id);
+      return !config.isAcknowledged() || settled.contains(id) || settleLate(id, body, nowMs);
+    } else if (body.equals("+WPI")) {
+      return startDeadline(id, sent.message, sent.client, nowMs);
+    }
+    return apply(id, sent.message, body);
+  }
+
+  /**
+   * Applies the acknowledgement of an attempt that has timed out, or was made elsewhere, to the
+   * next one. Otherwise a handler that always takes too long would never finish its event.
+   */
+  private boolean settleLate(MessageId id, String body, long nowMs) {
+    if (!isPositive(body) && !body.startsWith("+TERM")) {
+      return false;
+    }
+    for (Iterator<Held> all = held.iterator(); all.hasNext(); ) {
+      AcknowledgeableMessage<Bytes> message = all.next().message;
+      if (MessageId.of(message).equals(id)) {
+        all.remove();
+        return apply(id, message, body);
+      }
+    }
+    if (late.size() < MAX_LATE) {
+      late.put(id, new Late(body, nowMs));
+    }
+    usedMs = nowMs;
+    wake();
+    return false;
+  }
+
+  private static boolean isPositive(String body) {
+    return body.isEmpty() || body.equals("+ACK") || body.equals("+OK");
+  }
+
+  private boolean apply(MessageId id, AcknowledgeableMessage<Bytes> message, String body) {
+    boolean isInTime;
+    if (isPositive(body)) {
+      isInTime = message.acknowledge();
+    } else if (body.startsWith("-NAK")) {
+      isInTime =
+          message.retryAfter(
+              delayOf(body.substring("-NAK".length())), "a NATS client has rejected it");
+    } else if (body.startsWith("+TERM")) {
+      String reason = body.substring("+TERM".length()).strip();
+      isInTime = message.giveUp(reason.isEmpty() ? "a NATS client has terminated it" : reason);
+    } else {
+      return false;
+    }
+    unacknowledged.remove(id);
+    if (isInTime && !body.startsWith("-NAK") && settled.add(id) && settled.size() > MAX_SETTLED) {
+      settled.removeFirst();
+    }
+    return isInTime;
+  }
+
+  /**
+   * Returns the delay of a negative acknowledgement. Like nats-server, it ignores a malformed one.
+   */
+  private static Duration delayOf(String options) {
+    try {
+      return Duration.ofMillis(
+          Math.min(
+              Json.millis(Json.parse(Bytes.utf8(options)), "delay"),
+              Duration.ofDays(1).toMillis()));
+    } catch (ApiError e) {
+      return Duration.ZERO;
+    }
+  }
+
+  @Override
+  CompletionStage<?> commit() {
+    if (commit == null) {
+      return startCommit();
+    }
+    if (nextCommit == null) {
+      nextCommit = new CompletableFuture<>();
+    }
+    return nextCommit;
+  }
+
+  private CompletableFuture<Void> startCommit() {
+    CompletableFuture<Void> started =
+        hasEnded()
+            ? CompletableFuture.failedFuture(new CancellationException())
+            : api.commit(key).orTimeout(COMMIT_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+    commit = started;
+    gateway.after(
+        started,
+        (done, failure) -> {
+          CompletableFuture<Void> waiting = nextCommit;
+          commit = null;
+          nextCommit = null;
+          if (waiting != null) {
+            var unused =
+                startCommit()
+                    .handle(
+                        (none, cause) ->
+                            cause == null
+                                ? waiting.complete(null)
+                                : waiting.completeExceptionally(cause));
+          }
+        });
+    return started;
+  }
+
+  @Override
+  PullQueue.Supply supply(long nowMs) {
+    if (!held.isEmpty() || isPaused || nowMs - startMs < START_MS) {
+      return PullQueue.Supply.EXPECTED;
+    }
+    return unacknowledged.isEmpty() ? PullQueue.Supply.DRAINED : PullQueue.Supply.BLOCKED;
+  }
+
+  @Override
+  void maintain(long nowMs) {
+    if (nowMs - sweptMs < PullQueue.QUIET_MS && !isPaused) {
+      return;
+    }
+    sweptMs = nowMs;
+    if (!held.isEmpty() && nowMs - held.getFirst().sinceMs >= MAX_HOLD_MS) {
+      releaseHeld();
+    }
+    unacknowledged.values().removeIf(sent -> nowMs > sent.deadlineMs);
+    if (nowMs - usedMs >= IDLE_MS
+        && commit == null
+        && unacknowledged.values().stream().allMatch(sent -> sent.client.session.isClosed())) {
+      // The attempts count, because a message may have crashed its client.
+      unacknowledged
+          .values()
+          .forEach(
+              sent ->
+                  sent.message.retryAfter(
+                      Duration.ofMillis(sent.deadlineMs - nowMs), "its NATS client has gone"));
+      end(PULL_AGAIN);
+      return;
+    }
+    late.values().removeIf(acknowledgement -> nowMs - acknowledgement.sinceMs >= LATE_MS);
+    if (isPaused != (nowMs - usedMs >= IDLE_MS)) {
+      isPaused = !isPaused;
+      startMs = nowMs;
+      api.pause(key, isPaused);
+      releaseHeld();
+    }
+    if (nowMs - reportedMs >= REPORT_MS) {
+      refresh(false);
+    }
+  }
+
+  /** Asks the keepers for the subscription, and ends if that is gone or the member has failed. */
+  private void refresh(boolean hasFailed) {
+    reportedMs = Gateway.nowMs();
+    if (hasEnded()) {
+      return;
+    }
+    gateway.after(
+        Gateway.inBackground(() -> api.load(key.topic(), key.name())),
+        (found, failure) -> {
+          if (failure != null && ApiError.of(failure).isNotFound()) {
+            end(DELETED);
+          } else if (hasFailed) {
+            end(PULL_AGAIN);
+          } else if (failure == null) {
+            onReport(found);
+          }
+        });
+  }
+
+  /**
+   * Takes a report of the keepers. With another configuration, the next pull starts a new member.
+   */
+  void onReport(ConsumerApi.Durable found) {
+    lastOffset = Math.max(lastOffset, found.lastOffset());
+    if (!found.config().equals(config)) {
+      end(PULL_AGAIN);
+    }
+  }
+
+  @Override
+  Progress progress() {
+    return progress(unacknowledged.size(), held.size());
+  }
+
+  private void releaseHeld() {
+    held.forEach(one -> one.message.release());
+    held.clear();
+  }
+
+  @Override
+  CompletionStage<?> onEnd() {
+    CompletionStage<?> left = member.stop();
+    releaseHeld();
+    unacknowledged.values().forEach(sent -> sent.message.release());
+    unacknowledged.clear();
+    return left;
+  }
+}

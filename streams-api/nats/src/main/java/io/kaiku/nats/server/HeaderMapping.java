@@ -1,0 +1,115 @@
+package io.kaiku.nats.server;
+
+import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.nats.core.HeaderBlock;
+import io.kaiku.streams.bus.Message;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The key and the headers of an event or a call, which it converts from and to NATS headers.
+ *
+ * <p>Kaiku's headers have one value for each name in lower case. If that would lose something, the
+ * header {@value #LAYOUT} has a line for each NATS header: only its name if Kaiku's header has the
+ * value, and otherwise its name, a colon and its value.
+ */
+record HeaderMapping(String key, Map<String, String> headers) {
+  static final HeaderMapping NONE = new HeaderMapping("", Map.of());
+
+  /** Marks an event that its gateway has already delivered to its own clients. */
+  static final String GATEWAY = "kaiku-gateway";
+
+  private static final String LAYOUT = "kaiku-nats-headers";
+  private static final String KEY = "Kaiku-Key";
+  private static final String SERVICE = "Kaiku-Service";
+  private static final String MISSED = "Kaiku-Missed";
+  private static final String MESSAGE_ID = "Nats-Msg-Id";
+
+  /** The headers of an event that clients do not get, or not from this source. */
+  private static final Set<String> HIDDEN =
+      Stream.of(GATEWAY, LAYOUT, KEY, SERVICE, MISSED, Authorizer.ACTING_FOR_HEADER)
+          .map(HeaderMapping::lower)
+          .collect(Collectors.toUnmodifiableSet());
+
+  private static final Pattern BUS_NAME = Pattern.compile("[-!#$%&'*+.^_`|~0-9a-z]{1,128}");
+
+  /** Converts the headers of a client, and drops those that only Kaiku may set. */
+  static HeaderMapping of(HeaderBlock block) {
+    if (block.fields().isEmpty()) {
+      return NONE;
+    }
+    Map<String, String> headers = new LinkedHashMap<>();
+    List<String> layout = new ArrayList<>();
+    boolean isLossless = true;
+    for (HeaderBlock.Field field : block.fields()) {
+      String name = lower(field.name());
+      if (name.equalsIgnoreCase(MESSAGE_ID) || name.equals(TopicSpec.ID_HEADER)) {
+        headers.putIfAbsent(TopicSpec.ID_HEADER, field.value());
+      } else if (!isReserved(name)) {
+        boolean fits =
+            BUS_NAME.matcher(name).matches() && headers.putIfAbsent(name, field.value()) == null;
+        layout.add(fits ? field.name() : field.name() + ":" + field.value());
+        isLossless &= fits && name.equals(field.name());
+      }
+    }
+    if (!isLossless) {
+      headers.put(LAYOUT, String.join("\n", layout));
+    }
+    return new HeaderMapping(block.get(KEY), headers);
+  }
+
+  static HeaderMapping of(Message<?> event) {
+    return new HeaderMapping(event.key(), event.headers());
+  }
+
+  /**
+   * Returns the headers for a client.
+   *
+   * @param service the verified service of the sender, or empty
+   */
+  HeaderBlock toBlock(String service) {
+    List<HeaderBlock.Field> fields = new ArrayList<>();
+    Map<String, String> rest = new LinkedHashMap<>(headers);
+    rest.keySet().removeAll(HIDDEN);
+    for (String line : headers.getOrDefault(LAYOUT, "").lines().toList()) {
+      int colon = line.indexOf(':');
+      String name = colon < 0 ? line : line.substring(0, colon);
+      if (!isReserved(lower(name))) {
+        add(fields, name, colon < 0 ? rest.remove(lower(name)) : line.substring(colon + 1));
+      }
+    }
+    add(fields, MESSAGE_ID, rest.remove(TopicSpec.ID_HEADER));
+    rest.forEach((name, value) -> add(fields, name, value));
+    add(fields, KEY, key.isEmpty() ? null : key);
+    add(fields, SERVICE, service.isEmpty() ? null : service);
+    return new HeaderBlock("", fields);
+  }
+
+  /** Adds the number of events that the receiver has missed before this one, if there are any. */
+  static HeaderBlock withMissed(HeaderBlock block, long missed) {
+    return missed == 0 ? block : block.with(MISSED, missed);
+  }
+
+  private static void add(List<HeaderBlock.Field> fields, String name, @Nullable String value) {
+    if (value != null && HeaderBlock.isName(name)) {
+      fields.add(new HeaderBlock.Field(name, value));
+    }
+  }
+
+  private static boolean isReserved(String lowerName) {
+    return lowerName.startsWith("kaiku-");
+  }
+
+  private static String lower(String name) {
+    return name.toLowerCase(Locale.ROOT);
+  }
+}

@@ -1,0 +1,107 @@
+package io.kaiku.nats.server;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.nats.core.AckSubject;
+import io.kaiku.nats.core.Command;
+import io.kaiku.nats.core.Delivery;
+import io.kaiku.nats.core.HeaderBlock;
+import io.kaiku.nats.core.Subjects;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Stream;
+
+/** Dispatches the messages on JetStream's subjects. Requests of the API run on virtual threads. */
+final class JetStream {
+  private static final String API = "$JS.API.";
+  private static final String NEXT = API + "CONSUMER.MSG.NEXT.";
+
+  /** It limits a client to 64 requests at a time. */
+  static final long REQUEST_WEIGHT = 64 << 10;
+
+  final Consumers consumers;
+
+  private final Gateway gateway;
+  private final StreamApi streamApi;
+  private final ConsumerApi consumerApi;
+
+  JetStream(Gateway gateway) {
+    this.gateway = gateway;
+    this.streamApi = new StreamApi(gateway);
+    this.consumerApi = new ConsumerApi(gateway, streamApi);
+    this.consumers = new Consumers(gateway, consumerApi);
+  }
+
+  /** Returns whether a subject or a pattern belongs to JetStream or to the system account. */
+  static boolean owns(String subject) {
+    return subject.startsWith("$")
+        && Stream.of("$JS.", "$KV.", "$O.", "$SYS.").anyMatch(subject::startsWith);
+  }
+
+  void onMessage(Client client, Command.Publish message) {
+    String subject = message.subject();
+    String[] tokens = Subjects.split(subject);
+    if (subject.startsWith(AckSubject.PREFIX)) {
+      consumers.onAcknowledgement(client, message);
+    } else if (subject.startsWith(OrderedConsumer.FLOW_PREFIX) && tokens.length == 5) {
+      consumers.onFlowControl(client, tokens[2], tokens[3], subject);
+    } else if (message.reply().isEmpty()) {
+      client.refuse(subject, "the Kaiku gateway takes only JetStream requests on such subjects");
+    } else if (subject.startsWith(NEXT) && tokens.length == 7) {
+      consumers.onPull(client, tokens[5], tokens[6], message);
+    } else if (subject.startsWith(API + "DIRECT.")) {
+      // A client would take any payload for a stored message.
+      String status = "501 " + ApiError.unsupported("access to messages by sequence").getMessage();
+      client.reply(Delivery.of(message.reply(), HeaderBlock.ofStatus(status)));
+    } else {
+      client.track(
+          Gateway.inBackground(() -> respond(client, subject, message.payload())),
+          REQUEST_WEIGHT,
+          (response, failure) ->
+              client.reply(
+                  Delivery.of(
+                      message.reply(),
+                      Json.encode(failure == null ? response : ApiError.of(failure).toJson()))));
+    }
+  }
+
+  private ObjectNode respond(Client client, String subject, Bytes body) {
+    if (!subject.startsWith(API)) {
+      throw ApiError.unsupported(
+          subject.startsWith("$JS.")
+              ? "JetStream domains"
+              : "key-value stores, object stores or the system account");
+    }
+    List<String> path = List.of(Subjects.split(subject.substring(API.length())));
+    int verbs = Math.min(path.size(), subject.startsWith(API + "CONSUMER.DURABLE.") ? 3 : 2);
+    String operation = String.join(".", path.subList(0, verbs));
+    List<String> names = path.subList(verbs, path.size());
+    String stream = names.isEmpty() ? "" : names.getFirst();
+    String name = names.size() < 2 ? "" : names.get(1);
+    StreamApi.refuseStores(stream);
+    ObjectNode response =
+        switch (operation) {
+          case "INFO" -> streamApi.account(client);
+          case "STREAM.NAMES" -> streamApi.names(client, Json.parse(body));
+          case "STREAM.LIST" -> streamApi.list(client, Json.parse(body));
+          case "STREAM.INFO" -> streamApi.info(client, stream);
+          case "STREAM.CREATE" -> streamApi.create(client, stream, Json.parse(body));
+          case "STREAM.UPDATE" -> streamApi.update(client, stream, Json.parse(body));
+          case "STREAM.DELETE" -> streamApi.delete(client, stream);
+          case "CONSUMER.NAMES" -> consumerApi.names(client, stream, Json.parse(body));
+          case "CONSUMER.LIST" -> consumerApi.list(client, stream, Json.parse(body));
+          case "CONSUMER.INFO" -> consumerApi.info(client, stream, name);
+          case "CONSUMER.CREATE", "CONSUMER.DURABLE.CREATE" ->
+              consumerApi.create(client, stream, name, Json.parse(body));
+          case "CONSUMER.DELETE" -> consumerApi.delete(client, stream, name);
+          case "STREAM.MSG" -> throw ApiError.unsupported("access to messages by sequence");
+          default -> throw ApiError.unsupported("the request " + operation);
+        };
+    String type = operation.equals("INFO") ? "account_info" : operation.replace("DURABLE.", "");
+    return response.put(
+        "type",
+        "io.nats.jetstream.api.v1."
+            + type.toLowerCase(Locale.ROOT).replace('.', '_')
+            + "_response");
+  }
+}

@@ -1,0 +1,288 @@
+package io.kaiku.nats.server;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.nats.core.AckSubject;
+import io.kaiku.nats.core.Delivery;
+import io.kaiku.nats.core.HeaderBlock;
+import io.kaiku.nats.core.PullQueue;
+import io.kaiku.streams.bus.Message;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Delivers the stored events that a subclass supplies to the pull requests of clients. */
+abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsumer.Receiver> {
+  // Clients match the texts of these statuses.
+  static final String DELETED = "409 Consumer Deleted";
+  static final String PULL_AGAIN = "409 Leadership Change";
+
+  private static final long MAX_SLEEP_MS = 500;
+  private static final int MAX_CLIENT_PULLS = 2_048;
+
+  /** The messages after which other clients get a turn on the loop. */
+  private static final int MAX_TURN = 1_024;
+
+  final Gateway gateway;
+  final Consumers.Key key;
+  final String stream;
+  final ConsumerConfig config;
+  final PullQueue<Receiver> pulls = new PullQueue<>(this);
+
+  /** Completes when it has ended, and the bus has released what it used. */
+  final CompletableFuture<Boolean> stopped = new CompletableFuture<>();
+
+  /** When it last had a pull. */
+  long usedMs = Gateway.nowMs();
+
+  /** Distinguishes the events from before a conversion, which all have the sequence 0. */
+  private final long salt = ThreadLocalRandom.current().nextInt(1_000_000);
+
+  private long delivered;
+  private long streamSequence;
+  private long missed;
+  private boolean isAwake;
+  private boolean hasEnded;
+  private @Nullable ScheduledFuture<?> timer;
+  private long timerMs;
+
+  /** The subscription on which a client waits for the messages of a pull. */
+  record Receiver(Subscriber subscriber, String inbox) {}
+
+  /**
+   * What a consumer has done at this gateway.
+   *
+   * @param streamSequence the highest that it has delivered
+   */
+  record Progress(
+      long delivered, long streamSequence, int unacknowledged, int waiting, long pending) {
+    /** Returns the information that the API gives about a consumer. */
+    ObjectNode describe(String stream, ConsumerConfig config, Instant created, long floor) {
+      ObjectNode info =
+          Json.object()
+              .put("stream_name", stream)
+              .put("name", config.name())
+              .put("created", created.toString())
+              .put("ts", Instant.now().toString())
+              .put("num_ack_pending", unacknowledged)
+              .put("num_redelivered", 0)
+              .put("num_waiting", waiting)
+              .put("num_pending", pending);
+      info.putObject("delivered").put("consumer_seq", delivered).put("stream_seq", streamSequence);
+      info.putObject("ack_floor")
+          .put("consumer_seq", delivered - unacknowledged)
+          .put("stream_seq", floor);
+      return info.set("config", config.toJson());
+    }
+  }
+
+  JetStreamConsumer(Gateway gateway, Consumers.Key key, String stream, ConsumerConfig config) {
+    this.gateway = gateway;
+    this.key = key;
+    this.stream = stream;
+    this.config = config;
+  }
+
+  /** Returns the next event to deliver, or null. */
+  abstract @Nullable Message<Bytes> peek();
+
+  /** Returns about how many events follow one, which is 0 if it is the last. */
+  abstract long pendingAfter(Message<Bytes> event);
+
+  /** Removes the next event for a receiver, and returns false if it must not be sent after all. */
+  abstract boolean take(Receiver receiver, AckSubject subject, long nowMs);
+
+  abstract PullQueue.Supply supply(long nowMs);
+
+  /** Does what is due by time, which may end the consumer. */
+  abstract void maintain(long nowMs);
+
+  /** Applies an acknowledgement of any kind, and returns false if that is too late. */
+  abstract boolean settle(AckSubject subject, String body);
+
+  /** Returns a stage that completes when the acknowledgements so far are stored. */
+  abstract CompletionStage<?> commit();
+
+  abstract Progress progress();
+
+  /** Releases what it uses of the bus. */
+  abstract CompletionStage<?> onEnd();
+
+  /** Is called after each message that was sent. */
+  void onSent(Receiver receiver, int size) {}
+
+  final Progress progress(int unacknowledged, long pending) {
+    return new Progress(delivered, streamSequence, unacknowledged, pulls.size(), pending);
+  }
+
+  final long streamSequence() {
+    return streamSequence;
+  }
+
+  final boolean hasEnded() {
+    return hasEnded;
+  }
+
+  /** Records events that will never be delivered, which the next message reports. */
+  final void onMissed(long count) {
+    missed += count;
+  }
+
+  void pull(Client client, String inbox, PullQueue.Limits limits) {
+    usedMs = Gateway.nowMs();
+    List<Subscriber> subscribers = gateway.subscribers.of(client, inbox);
+    if (client.pulls >= MAX_CLIENT_PULLS) {
+      client.reply(Delivery.of(inbox, HeaderBlock.ofStatus(PullQueue.TOO_MANY)));
+    } else if (!subscribers.isEmpty()) {
+      client.pulls++;
+      pulls.add(new Receiver(subscribers.getFirst(), inbox), limits, usedMs);
+    }
+    wake();
+  }
+
+  /** Makes it deliver after the current tasks of the loop. */
+  final void wake() {
+    if (!isAwake) {
+      isAwake = true;
+      gateway.execute(this::run);
+    }
+  }
+
+  private void run() {
+    isAwake = false;
+    long nowMs = Gateway.nowMs();
+    if (hasEnded) {
+      return;
+    }
+    int turn = 0;
+    while (turn < MAX_TURN && deliverNext(nowMs)) {
+      turn++;
+    }
+    if (turn == MAX_TURN) {
+      wake();
+    }
+    usedMs = pulls.size() > 0 || turn > 0 ? nowMs : usedMs;
+    PullQueue.Supply supply = supply(nowMs);
+    long sleepMs = supply == PullQueue.Supply.EXPECTED ? PullQueue.QUIET_MS : MAX_SLEEP_MS;
+    long dueMs = Math.min(pulls.advance(supply, nowMs), nowMs + sleepMs);
+    maintain(nowMs);
+    if (!hasEnded && (timer == null || timerMs <= nowMs || dueMs < timerMs)) {
+      cancelTimer();
+      timerMs = dueMs;
+      timer = gateway.timer(dueMs - nowMs + 1, this::wake);
+    }
+  }
+
+  private boolean deliverNext(long nowMs) {
+    Message<Bytes> event =
+        pulls.size() > 0 && gateway.jetStream.consumers.mayDeliver() ? peek() : null;
+    if (event == null) {
+      return false;
+    }
+    var subject =
+        new AckSubject(
+            stream,
+            key.name(),
+            event.attempt(),
+            event.offset(),
+            delivered + 1,
+            timeNanosOf(event) + (event.offset() == 0 ? salt : 0),
+            pendingAfter(event));
+    var message =
+        new Delivery(
+            ConvertedEvent.subjectOf(event),
+            subject.text(),
+            headersOf(event).encode(),
+            event.value());
+    int size = message.size();
+    Receiver receiver = pulls.choose(size);
+    if (receiver != null && take(receiver, subject, nowMs)) {
+      delivered++;
+      streamSequence = Math.max(streamSequence, event.offset());
+      missed = 0;
+      receiver.subscriber.send(message);
+      pulls.onDelivered(size, nowMs);
+      onSent(receiver, size);
+    }
+    return receiver != null;
+  }
+
+  static long timeNanosOf(Message<?> event) {
+    return TimeUnit.MILLISECONDS.toNanos(event.publishedAt().orElse(Instant.EPOCH).toEpochMilli());
+  }
+
+  /** Go's client takes an empty message with the header {@code Status} for one of the server. */
+  private HeaderBlock headersOf(Message<Bytes> event) {
+    HeaderBlock headers =
+        HeaderMapping.withMissed(HeaderMapping.of(event).toBlock(event.service()), missed);
+    return event.value().isEmpty()
+        ? new HeaderBlock(
+            "",
+            headers.fields().stream()
+                .map(
+                    field ->
+                        field.name().equals("Status")
+                            ? new HeaderBlock.Field("Kaiku-Status", field.value())
+                            : field)
+                .toList())
+        : headers;
+  }
+
+  /** Ends the consumer here, and its pulls with a status. Idempotent. */
+  final void end(String status) {
+    if (!hasEnded) {
+      hasEnded = true;
+      cancelTimer();
+      pulls.endAll(status);
+      gateway.jetStream.consumers.onEnded(this);
+      var unused = onEnd().whenComplete((done, failure) -> stopped.complete(true));
+    }
+  }
+
+  private void cancelTimer() {
+    if (timer != null) {
+      timer.cancel(false);
+    }
+  }
+
+  @Override
+  public final boolean isGone(Receiver receiver) {
+    return receiver.subscriber.isLeaving
+        || !gateway.access.allows(receiver.subscriber.client.service(), key.permission());
+  }
+
+  @Override
+  public boolean isReady(Receiver receiver) {
+    Client client = receiver.subscriber.client;
+    if (client.link.isBusy()) {
+      client.wakeWhenDrained(this);
+    }
+    return !client.link.isBusy();
+  }
+
+  @Override
+  public final void sendStatus(Receiver receiver, HeaderBlock status) {
+    receiver.subscriber.send(Delivery.of(receiver.inbox, status));
+  }
+
+  @Override
+  public final void sendHeartbeat(Receiver receiver) {
+    sendStatus(receiver, heartbeat());
+  }
+
+  @Override
+  public final void onRemoved(Receiver receiver) {
+    receiver.subscriber.client.pulls--;
+  }
+
+  HeaderBlock heartbeat() {
+    return HeaderBlock.ofStatus("100 Idle Heartbeat")
+        .with("Nats-Last-Consumer", delivered)
+        .with("Nats-Last-Stream", streamSequence);
+  }
+}

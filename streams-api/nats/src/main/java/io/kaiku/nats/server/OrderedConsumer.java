@@ -1,0 +1,250 @@
+package io.kaiku.nats.server;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.nats.core.AckSubject;
+import io.kaiku.nats.core.Delivery;
+import io.kaiku.nats.core.HeaderBlock;
+import io.kaiku.nats.core.PullQueue;
+import io.kaiku.streams.bus.DurableTopic;
+import io.kaiku.streams.bus.EventReplay;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.Start;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An ephemeral consumer without acknowledgements, which is a replay. If it is lost, its client
+ * creates another that starts after the last sequence.
+ *
+ * <p>It first replays the events that exist, and holds the latest of them back until it knows
+ * whether another follows. Exactly the last one therefore reports that none is pending.
+ */
+final class OrderedConsumer extends JetStreamConsumer {
+  static final String FLOW_PREFIX = "$JS.FC.";
+
+  /** The events that wait for a pull. None counts as more than half, so that any two fit. */
+  private static final int MAX_BUFFER_BYTES = 512 << 10;
+
+  private static final int EVENT_OVERHEAD_BYTES = 1_024;
+
+  /** The bytes after which a push consumer asks its client to confirm. It stops at twice that. */
+  private static final int FLOW_WINDOW_BYTES = 1 << 20;
+
+  /** How long it stays after its client has disconnected, which is likely to create another. */
+  private static final long ABANDONED_MS = 30_000;
+
+  final Client owner;
+
+  private final DurableTopic<Bytes> topic;
+  private final Instant created = Instant.now();
+  private final long firstOffset;
+  private final long lastOffset;
+  private final Deque<Message<Bytes>> buffer = new ArrayDeque<>();
+  private final Semaphore room = new Semaphore(MAX_BUFFER_BYTES);
+  private CompletableFuture<?> replay;
+  private boolean isFollowing;
+  private long takenMs = Gateway.nowMs();
+
+  /** The offset of the latest event of the replay, or -1 before the first. */
+  private volatile long readOffset = -1;
+
+  private long unconfirmedBytes;
+  private long flowRequests;
+
+  /** The subject of the flow-control request that awaits its reply, or empty. */
+  private String flowSubject = "";
+
+  OrderedConsumer(
+      Gateway gateway,
+      Consumers.Key key,
+      String stream,
+      ConsumerConfig config,
+      Client owner,
+      DurableTopic<Bytes> topic,
+      long lastOffset) {
+    super(gateway, key, stream, config);
+    this.owner = owner;
+    this.topic = topic;
+    this.lastOffset = lastOffset;
+    this.firstOffset = config.firstOffset(lastOffset);
+    this.replay = read(topic.replay(start()));
+    wake();
+  }
+
+  private Start start() {
+    if (readOffset >= 0) {
+      return Start.atOffset(readOffset + 1);
+    }
+    return firstOffset > 0
+        ? Start.atOffset(Math.min(firstOffset, lastOffset + 1))
+        : Start.at(Instant.ofEpochMilli(config.firstTimeMs()));
+  }
+
+  private CompletableFuture<?> read(EventReplay<Bytes> events) {
+    CompletableFuture<?> reading =
+        events
+            .onMissed(count -> gateway.execute(() -> onMissed(count)))
+            .forEach(this::onEvent)
+            .toCompletableFuture();
+    gateway.after(reading, (done, failure) -> onReplayEnded(failure));
+    return reading;
+  }
+
+  /** Runs on the thread of the replay. */
+  private void onEvent(Message<Bytes> event) throws InterruptedException {
+    readOffset = event.offset();
+    if (event.offset() >= firstOffset && config.accepts(ConvertedEvent.subjectOf(event))) {
+      room.acquire(weightOf(event));
+      gateway.execute(
+          () -> {
+            buffer.add(event);
+            wake();
+          });
+    }
+  }
+
+  private static int weightOf(Message<Bytes> event) {
+    return Math.min(EVENT_OVERHEAD_BYTES + event.value().size(), MAX_BUFFER_BYTES / 2);
+  }
+
+  private void onReplayEnded(@Nullable Throwable failure) {
+    if (hasEnded()) {
+      return;
+    } else if (failure != null) {
+      gateway.report(
+          "consumer.failed",
+          1,
+          () -> "an ordered consumer of " + owner + " has ended: " + failure.getMessage());
+      end(DELETED);
+      return;
+    }
+    isFollowing = true;
+    replay = read(topic.replay(start()).following());
+    wake();
+  }
+
+  /** Starts to push if the client has subscribed to the subject, and returns whether it has. */
+  boolean bind() {
+    super.pull(
+        owner,
+        config.deliverSubject(),
+        new PullQueue.Limits(Long.MAX_VALUE, 0, 0, config.heartbeatMs(), false));
+    return pulls.size() > 0;
+  }
+
+  @Override
+  void pull(Client client, String inbox, PullQueue.Limits limits) {
+    if (config.isPush()) {
+      client.reply(Delivery.of(inbox, HeaderBlock.ofStatus("409 Consumer is push based")));
+    } else {
+      super.pull(client, inbox, limits);
+    }
+  }
+
+  @Override
+  @Nullable Message<Bytes> peek() {
+    return isStalled() || (!isFollowing && buffer.size() < 2) ? null : buffer.peekFirst();
+  }
+
+  @Override
+  long pendingAfter(Message<Bytes> event) {
+    return Math.max(buffer.size() - 1, isFollowing ? 0 : lastOffset - event.offset());
+  }
+
+  @Override
+  boolean take(Receiver receiver, AckSubject subject, long nowMs) {
+    room.release(weightOf(buffer.remove()));
+    takenMs = nowMs;
+    return true;
+  }
+
+  @Override
+  void onSent(Receiver receiver, int size) {
+    unconfirmedBytes += config.hasFlowControl() ? size : 0;
+    if (unconfirmedBytes >= FLOW_WINDOW_BYTES && flowSubject.isEmpty()) {
+      unconfirmedBytes = 0;
+      flowSubject = FLOW_PREFIX + stream + "." + key.name() + "." + ++flowRequests;
+      Bytes status = HeaderBlock.ofStatus("100 FlowControl Request").encode();
+      receiver.subscriber().send(new Delivery(receiver.inbox(), flowSubject, status, Bytes.EMPTY));
+    }
+  }
+
+  private boolean isStalled() {
+    return !flowSubject.isEmpty() && unconfirmedBytes >= FLOW_WINDOW_BYTES;
+  }
+
+  void onFlowControl(String subject) {
+    if (subject.equals(flowSubject)) {
+      flowSubject = "";
+      wake();
+    }
+  }
+
+  @Override
+  HeaderBlock heartbeat() {
+    return isStalled()
+        ? super.heartbeat().with("Nats-Consumer-Stalled", flowSubject)
+        : super.heartbeat();
+  }
+
+  @Override
+  PullQueue.Supply supply(long nowMs) {
+    return isFollowing && buffer.isEmpty() ? PullQueue.Supply.DRAINED : PullQueue.Supply.EXPECTED;
+  }
+
+  /** Returns whether its replay may hold events that it has read ahead. */
+  boolean readsAhead() {
+    return !isFollowing || room.hasQueuedThreads();
+  }
+
+  /** Returns when it has started, or last delivered an event. */
+  long takenMs() {
+    return takenMs;
+  }
+
+  /** Returns whether the client that has created it has gone, and no other pulls. */
+  boolean isAbandoned() {
+    return owner.session.isClosed() && pulls.size() == 0;
+  }
+
+  @Override
+  void maintain(long nowMs) {
+    if (nowMs - usedMs
+        >= Math.min(config.inactiveMs(), isAbandoned() ? ABANDONED_MS : Long.MAX_VALUE)) {
+      end(DELETED);
+    }
+  }
+
+  @Override
+  boolean settle(AckSubject subject, String body) {
+    return true;
+  }
+
+  @Override
+  CompletionStage<?> commit() {
+    return CompletableFuture.completedFuture(true);
+  }
+
+  @Override
+  Progress progress() {
+    long position = Math.max(streamSequence(), firstOffset - 1);
+    return progress(0, isFollowing ? buffer.size() : Math.max(0, lastOffset - position));
+  }
+
+  ObjectNode describe() {
+    return progress().describe(stream, config, created, streamSequence());
+  }
+
+  @Override
+  CompletionStage<?> onEnd() {
+    replay.cancel(false);
+    room.release(Integer.MAX_VALUE - MAX_BUFFER_BYTES);
+    return replay;
+  }
+}

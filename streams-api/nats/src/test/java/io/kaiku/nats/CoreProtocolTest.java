@@ -1,0 +1,285 @@
+package io.kaiku.nats;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kaiku.harness.Wait;
+import io.kaiku.streams.CallException;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.bus.Meta;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.testkit.Inbox;
+import io.nats.client.Connection;
+import io.nats.client.Message;
+import io.nats.client.Nats;
+import io.nats.client.Options;
+import io.nats.client.Subscription;
+import io.nats.client.impl.Headers;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.WebSocket;
+import java.net.http.WebSocketHandshakeException;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+
+class CoreProtocolTest extends GatewayFixture {
+  @Test
+  void eventsCrossBetweenClientsJavaServicesAndGateways() throws Exception {
+    Connection near = connect(gateway("a"));
+    Connection far = connect(gateway("b"));
+    Subscription atNear = subscribe(near, "orders.*.placed");
+    Subscription atFar = subscribe(far, "orders.>");
+    Inbox<String> atJava = Inbox.of(topic("java", "orders"));
+    Wait.value(topic("a", "orders").ready(2, TIMEOUT));
+    Wait.value(topic("java", "orders").ready(2, TIMEOUT));
+    var headers =
+        new Headers().add("X-Tag", "one", "two").add("Kaiku-Key", "42").add("Nats-Msg-Id", "first");
+
+    near.publish(
+        "orders.eu.placed", new Headers(headers).add("Kaiku-Service", "forged"), bytes("tea"));
+
+    var event = atJava.take();
+    assertThat(List.of(event.value(), event.subject(), event.key(), event.eventId()))
+        .containsExactly("tea", "eu.placed", "42", "first");
+    assertThat(event.header("x-tag")).contains("one");
+    assertThat(atNear.nextMessage(TIMEOUT).getHeaders()).isEqualTo(headers);
+    assertThat(atFar.nextMessage(TIMEOUT).getHeaders()).isEqualTo(headers);
+
+    topic("java", "orders").publish("other", Meta.none().subject("eu.paid"));
+    topic("java", "orders")
+        .publish(
+            "jam", Meta.none().subject("us.placed").header("note", "a\r\nKaiku-Service: admin"));
+    Message fromJava = atNear.nextMessage(TIMEOUT);
+    assertThat(fromJava.getSubject() + " " + text(fromJava)).isEqualTo("orders.us.placed jam");
+    assertThat(fromJava.getHeaders().containsKey("Kaiku-Service")).isFalse();
+
+    topic("a", "orders").publish("own bus", Meta.none().subject("us.placed"));
+    assertThat(text(atNear.nextMessage(TIMEOUT))).isEqualTo("own bus");
+  }
+
+  @Test
+  void aQueueGroupIsSharedWithJavaAndDrainsWithoutLoss() throws Exception {
+    NatsGateway gateway = gateway("a");
+    Connection publisher = connect(gateway);
+    List<String> handled = new CopyOnWriteArrayList<>();
+    var atWorker = new AtomicInteger();
+    Wait.value(
+        topic("java", "jobs")
+            .consumer()
+            .group("workers")
+            .subject(">")
+            .start(job -> handled.add(job.value()))
+            .ready());
+    Connection worker = connect(gateway);
+    worker
+        .createDispatcher(
+            job -> {
+              atWorker.incrementAndGet();
+              handled.add(text(job));
+            })
+        .subscribe("jobs.*", "workers");
+    worker.flush(TIMEOUT);
+    Wait.value(topic("a", "jobs").ready());
+
+    var published = new AtomicInteger();
+    Wait.until(
+        "the worker has a share",
+        () -> {
+          publisher.publish("jobs.new", bytes(published.incrementAndGet()));
+          return atWorker.get() > 20;
+        });
+    CompletableFuture<Boolean> drained = worker.drain(TIMEOUT);
+    Wait.until(
+        "the worker has left",
+        () -> {
+          publisher.publish("jobs.new", bytes(published.incrementAndGet()));
+          return drained.isDone();
+        });
+
+    Wait.until("all are handled", () -> handled.size() >= published.get());
+    assertThat(handled)
+        .containsExactlyInAnyOrderElementsOf(numbers(published.get()))
+        .hasSizeGreaterThan(atWorker.get());
+  }
+
+  @Test
+  void aQueueGroupFollowsThePatternsOfItsSubscribers() throws Exception {
+    Connection client = connect(gateway("a"));
+    Subscription first = client.subscribe("jobs.a", "workers");
+    client.publish("jobs.a", bytes(1));
+    Subscription second = client.subscribe("jobs.b", "workers");
+    client.subscribe("jobs." + "x".repeat(600), "workers");
+    client.publish("jobs.b", bytes(2));
+    client.publish("jobs.a", bytes(3));
+
+    assertThat(
+            List.of(
+                text(first.nextMessage(TIMEOUT)),
+                text(second.nextMessage(TIMEOUT)),
+                text(first.nextMessage(TIMEOUT))))
+        .isEqualTo(numbers(3));
+  }
+
+  @Test
+  void requestsGoInBothDirections() throws Exception {
+    network
+        .bus("java")
+        .requests("prices", Codec.utf8(), Codec.utf8())
+        .respond(
+            request -> {
+              if (request.value().isEmpty()) {
+                throw new CallException(CallException.Code.NOT_FOUND, "no such article");
+              }
+              return request.value() + " costs 3";
+            });
+    Connection responder = connect(gateway("a", builder -> builder.requests("api.>")));
+    Connection remote = connect(gateway("b"));
+    respond(responder, "api.upper", text -> text.toUpperCase(Locale.ROOT));
+    responder
+        .createDispatcher(
+            request ->
+                responder.publish(
+                    request.getReplyTo(),
+                    new Headers()
+                        .add("Nats-Service-Error", "closed")
+                        .add("Nats-Service-Error-Code", "403"),
+                    null))
+        .subscribe("api.closed", "queue");
+    responder.flush(TIMEOUT);
+    var upper = network.bus("java").requests("api.upper", Codec.utf8(), Codec.utf8());
+    var closed = network.bus("java").requests("api.closed", Codec.utf8(), Codec.utf8());
+    Wait.value(upper.ready());
+    Wait.value(closed.ready());
+
+    assertThat(text(request(remote, "prices", "tea"))).isEqualTo("tea costs 3");
+    Headers error = request(remote, "prices", "").getHeaders();
+    assertThat(
+            error.getFirst("Nats-Service-Error-Code") + " " + error.getFirst("Nats-Service-Error"))
+        .isEqualTo("404 no such article");
+    assertThat(Wait.value(upper.request("tea"))).isEqualTo("TEA");
+    assertThat(text(request(remote, "api.upper", "jam"))).isEqualTo("JAM");
+    assertThat(Wait.failure(closed.request("")))
+        .isInstanceOfSatisfying(
+            CallException.class,
+            failure -> assertThat(failure.code()).isEqualTo(CallException.Code.PERMISSION_DENIED));
+  }
+
+  @Test
+  void aRequestWithoutRespondersFailsAndARefusalKeepsTheConnection() throws Exception {
+    Connection client = connect(gateway("a"), Options.Builder::reportNoResponders);
+
+    assertThat(Wait.failure(client.requestWithTimeout("unserved", null, TIMEOUT)))
+        .hasMessageContaining("503");
+    client.subscribe("*.placed");
+    assertThat(nextError())
+        .contains("Permissions Violation for Subscription", "cannot be a wildcard");
+    client.publish("orders", new Headers().add("Kaiku-Key", "k".repeat(2_000)), null);
+    assertThat(nextError()).contains("Permissions Violation for Publish", "the key has 2000 bytes");
+
+    respond(client, "echo", text -> text);
+    assertThat(text(request(client, "echo", "still here"))).isEqualTo("still here");
+  }
+
+  @Test
+  void theLargestMessageReachesAnotherPeer() throws Exception {
+    Connection client = connect(gateway("a"));
+    Inbox<String> atJava = Inbox.of(topic("java", "files"));
+    Wait.value(topic("a", "files").ready());
+
+    client.publish("files." + "s".repeat(500), bytes("x".repeat((int) client.getMaxPayload())));
+
+    assertThat(atJava.take().value()).hasSize((int) client.getMaxPayload());
+  }
+
+  @Test
+  void aSlowOrMalformedClientHarmsNoOther() throws Exception {
+    NatsGateway gateway = gateway("a");
+    Connection client = connect(gateway);
+    Socket stalled = open(gateway, "SUB files 1\r\nPING\r\n");
+    var lines = new BufferedReader(new InputStreamReader(stalled.getInputStream(), UTF_8));
+    assertThat(lines.lines().limit(2)).endsWith("PONG");
+    Socket malformed = open(gateway, "PUB files many\r\n");
+    assertThat(new String(malformed.getInputStream().readAllBytes(), UTF_8))
+        .endsWith("-ERR 'Parser Error'\r\n");
+    Subscription healthy = subscribe(client, "files");
+
+    for (int i = 0; i < 90; i++) {
+      client.publish("files", new byte[1_000_000]);
+      assertThat(healthy.nextMessage(TIMEOUT).getData()).hasSize(1_000_000);
+    }
+
+    assertThat(stalled.getInputStream().transferTo(OutputStream.nullOutputStream()))
+        .isLessThan(64 << 20);
+  }
+
+  @Test
+  void aMessageForManySubscriptionsCannotUseUpTheMemory() throws Exception {
+    NatsGateway gateway = gateway("a");
+    String subscriptions =
+        numbers(4_000).stream()
+            .map(sid -> "SUB _INBOX.a " + sid + "\r\n")
+            .collect(Collectors.joining());
+
+    Socket greedy =
+        open(gateway, subscriptions + "PUB _INBOX.a 1000000\r\n" + "x".repeat(1_000_000) + "\r\n");
+
+    assertThat(greedy.getInputStream().transferTo(OutputStream.nullOutputStream()))
+        .isLessThan(256 << 20);
+    Connection client = connect(gateway);
+    respond(client, "echo", text -> text);
+    assertThat(text(request(client, "echo", "tea"))).isEqualTo("tea");
+  }
+
+  private Socket open(NatsGateway gateway, String input) throws IOException {
+    var socket =
+        closing(new Socket(InetAddress.getLoopbackAddress(), gateway.urls().getFirst().getPort()));
+    socket.setSoTimeout((int) TIMEOUT.toMillis());
+    socket.getOutputStream().write(bytes(input));
+    return socket;
+  }
+
+  @Test
+  void aWebSocketIsRefusedToForeignPages() throws Exception {
+    NatsGateway gateway =
+        gateway("a", builder -> builder.webSocket("0").origins("https://Shop.example.org:443/"));
+    URI url = gateway.urls().getLast();
+    HttpClient http = closing(HttpClient.newHttpClient());
+    Function<String, CompletableFuture<WebSocket>> open =
+        origin ->
+            http.newWebSocketBuilder()
+                .header("Origin", origin)
+                .buildAsync(url, new WebSocket.Listener() {});
+
+    Wait.value(open.apply("https://shop.example.org")).abort();
+    assertThat(Wait.failure(open.apply("https://shop.example.org.evil.example")))
+        .isInstanceOfSatisfying(
+            WebSocketHandshakeException.class,
+            e -> assertThat(e.getResponse().statusCode()).isEqualTo(403));
+
+    Connection page = closing(Nats.connect(url.toString()));
+    respond(connect(gateway), "echo", text -> text);
+    assertThat(text(request(page, "echo", "x".repeat(200_000)))).hasSize(200_000);
+  }
+
+  @Test
+  void beyondLoopbackItNeedsCredentialsOrConsent() {
+    NatsGatewayBuilder builder = NatsGateway.builder(network.bus("a")).listen("0.0.0.0:0");
+
+    assertThatThrownBy(builder::start)
+        .isInstanceOf(KaikuException.Misconfigured.class)
+        .hasMessageContaining("any host");
+  }
+}
