@@ -109,7 +109,8 @@ public final class AdminService implements AutoCloseable {
       String host = AdminAddress.parse(address).host();
       policy().validate();
       serviceTokens =
-          ServiceTokens.parse(serviceTokenFiles, policy().adminToken(), policy().readToken());
+          ServiceTokens.parse(
+              ServiceTokens.OPTION, serviceTokenFiles, policy().adminToken(), policy().readToken());
       if (certificate != null) {
         tls = new AdminTls(certificate, certificateKey == null ? certificate : certificateKey);
       } else if (certificateKey != null) {

@@ -5,7 +5,6 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
-import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.access.ServiceNames;
 import io.kaiku.node.trust.PeerTrust;
 import io.kaiku.streams.Peer;
@@ -29,7 +28,7 @@ final class ServiceTokens {
   /** No token stands for a service. */
   static final ServiceTokens NONE = new ServiceTokens(List.of(), "", () -> Authorizer.LISTS_ONLY);
 
-  private static final String OPTION = "--admin-service-token";
+  static final String OPTION = "--admin-service-token";
 
   private final List<Token> tokens;
   private final String ownService;
@@ -48,18 +47,18 @@ final class ServiceTokens {
   }
 
   /**
-   * Parses the values of the option, and checks their files.
+   * Parses the values of an option, and checks their files.
    *
    * @param others the node's own tokens, which no service may share
    */
-  static List<Token> parse(List<String> values, TokenFile... others) {
+  static List<Token> parse(String option, List<String> values, TokenFile... others) {
     List<Token> tokens = new ArrayList<>();
     for (String value : values) {
       String[] parts = value.split("=", 2);
       if (parts.length < 2 || !ServiceNames.isValid(parts[0]) || parts[1].isEmpty()) {
-        throw usage(OPTION + " takes SERVICE=FILE, such as billing=billing.token");
+        throw usage(option + " takes SERVICE=FILE, such as billing=billing.token");
       }
-      var file = new TokenFile(Path.of(parts[1]), OPTION);
+      var file = new TokenFile(Path.of(parts[1]), option);
       file.validate();
       String presented = file.authorization();
       if (List.of(others).stream().anyMatch(other -> other.matches(presented))
@@ -119,17 +118,10 @@ final class ServiceTokens {
 
   private Optional<Denial> denialOf(String service, List<Permission> needed) {
     Authorizer current = authorizer.get();
-    Denial denial =
-        service.equals(ownService)
-            ? null
-            : current.checkService(ownService, new Permission(Right.ACT_FOR, service));
-    return Optional.ofNullable(denial)
-        .or(
-            () ->
-                needed.stream()
-                    .map(wanted -> current.checkService(service, wanted))
-                    .filter(Objects::nonNull)
-                    .findFirst());
+    return needed.stream()
+        .map(wanted -> current.checkActing(ownService, service, wanted))
+        .filter(Objects::nonNull)
+        .findFirst();
   }
 
   private void closeDeniedStreams() {

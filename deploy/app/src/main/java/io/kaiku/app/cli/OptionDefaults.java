@@ -42,7 +42,7 @@ public final class OptionDefaults implements IDefaultValueProvider {
   /**
    * Options whose variables resemble names that deployments may already use, such as KAIKU_KEEPERS.
    */
-  private static final Set<String> COMMON_WORDS = Set.of("keeper");
+  private static final Pattern COMMON_WORDS = Pattern.compile("keeper|nats.*");
 
   private final Map<String, String> environment;
   private final Predicate<String> isReadElsewhere;
@@ -226,7 +226,7 @@ public final class OptionDefaults implements IDefaultValueProvider {
   private void checkSpelling(OptionSpec option, String originalName) {
     var suggestion = "; did you mean " + variable(option) + "?";
     var misspelt = similarUnknownVariable(option.command(), variable(originalName));
-    if (misspelt.isPresent() && !COMMON_WORDS.contains(originalName)) {
+    if (misspelt.isPresent() && !COMMON_WORDS.matcher(originalName).matches()) {
       throw new ParameterException(
           option.command().commandLine(),
           "unknown environment variable " + misspelt.get() + suggestion);

@@ -1,6 +1,7 @@
 package io.kaiku.app.command;
 
 import io.kaiku.app.admin.AdminService;
+import io.kaiku.app.admin.NatsService;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
@@ -79,6 +80,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
   @Mixin private final UplinkOptions uplink = new UplinkOptions();
   @Mixin private final TelemetryOptions telemetry = new TelemetryOptions();
   @Mixin private final AdminService admin = new AdminService();
+  @Mixin private final NatsService nats = new NatsService();
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
@@ -92,6 +94,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
     }
     var output = outputOptions.output();
     boolean newKey = options.createKeyIfMissing();
+    nats.prepare();
     admin.prepare();
     try (admin;
         var live = CommandPeer.start(builder())) {
@@ -106,6 +109,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       Logging.setOrigin(peer.id().toString(), peer.dataCentre(peer.id()));
       var reload = new ConfigReloader(peer, spec);
       telemetry.start(peer, admin);
+      nats.start(live);
       admin.start(live, reload::hasSeeds, reload, reload::settings);
       if (config != null) {
         reload.reloadOnSighup(output); // before announcing readiness: an unhandled SIGHUP is fatal
@@ -119,6 +123,7 @@ public sealed class NodeCommand implements Callable<Integer> permits RelayComman
       keeper.announce(options, output);
       telemetry.announce(peer, output);
       admin.announce(output);
+      nats.announce(output);
       return EventPrinter.print(
           live, topicOptions, new EventPrinter.Options(topics, List.of(), 0, false, ""), output);
     }

@@ -3,6 +3,8 @@ package io.kaiku.app.command;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.OutputOptions;
+import io.kaiku.app.cli.TypedOnly;
+import io.kaiku.app.durable.EventCommand;
 import io.kaiku.app.durable.KeeperClientCommand;
 import io.kaiku.app.durable.StartConverter;
 import io.kaiku.app.durable.SubscriptionPrinter;
@@ -11,6 +13,7 @@ import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.app.peer.PrintOptions;
 import io.kaiku.app.peer.TopicOptions;
 import io.kaiku.streams.bus.Start;
+import io.kaiku.streams.internal.ConsumerDefaults;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -53,6 +56,23 @@ public final class SubscribeCommand implements Callable<Integer> {
           "Where a new --subscription starts (default: beginning). " + StartConverter.HELP)
   private @Nullable Start from;
 
+  @TypedOnly
+  @Option(
+      names = "--exec",
+      paramLabel = "COMMAND",
+      description =
+          "Run this shell command for each event of the --subscription, with the payload on stdin"
+              + " and variables such as EVENT_KEY. Only its success acknowledges the event.")
+  private @Nullable String command;
+
+  @TypedOnly
+  @Option(
+      names = "--attempts",
+      paramLabel = "N",
+      description =
+          "How often --exec runs for an event before that becomes a dead letter (default: 5).")
+  private @Nullable Integer attempts;
+
   @Mixin private final TopicOptions topicOptions = new TopicOptions();
   @Mixin private final PeerOptions options = new PeerOptions();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
@@ -70,11 +90,12 @@ public final class SubscribeCommand implements Callable<Integer> {
     }
     print.validate();
     checkSubscription();
+    EventCommand eventCommand = eventCommand();
     var output = outputOptions.output();
     try (var live = CommandPeer.start(options.builder(CommandPeer.ALL_INTERFACES))) {
       live.announce(output, output.isJson());
       if (subscription != null) {
-        return new SubscriptionPrinter(live, output, print.count(), print.metadata())
+        return new SubscriptionPrinter(live, output, print.count(), print.metadata(), eventCommand)
             .run(
                 topicOptions.topic(live, topics.getFirst()).durable(),
                 subscription,
@@ -88,6 +109,19 @@ public final class SubscribeCommand implements Callable<Integer> {
               topics, print.subjects(), print.count(), print.metadata(), group),
           output);
     }
+  }
+
+  private @Nullable EventCommand eventCommand() {
+    if (command == null && attempts == null) {
+      return null;
+    } else if (command == null || command.isBlank()) {
+      throw new CommandException(ExitCode.USAGE, "specify a command with --exec");
+    } else if (subscription == null) {
+      throw new CommandException(ExitCode.USAGE, "--exec needs --subscription NAME");
+    } else if (attempts != null && attempts < 1) {
+      throw new CommandException(ExitCode.USAGE, "--attempts must be at least 1");
+    }
+    return new EventCommand(command, attempts == null ? ConsumerDefaults.ATTEMPTS : attempts);
   }
 
   private void checkSubscription() {

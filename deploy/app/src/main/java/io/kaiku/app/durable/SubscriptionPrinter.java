@@ -12,13 +12,17 @@ import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.Start;
 import io.kaiku.streams.internal.flow.Blocking;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** Prints the events of a named subscription, and acknowledges only those that have left stdout. */
+/**
+ * Prints the events of a named subscription, or runs a command for each. It acknowledges only those
+ * that have left stdout, or whose command has succeeded.
+ */
 public final class SubscriptionPrinter {
   /** The longest timeout and back-off. A slow reader must not make an event fail. */
   private static final Duration FOREVER = Duration.ofDays(1);
@@ -27,6 +31,7 @@ public final class SubscriptionPrinter {
   private final Output output;
   private final long limit;
   private final boolean metadata;
+  private final @Nullable EventCommand command;
   private final StdoutPipe pipe = new StdoutPipe();
 
   /** Completes once the start has been announced. */
@@ -43,8 +48,15 @@ public final class SubscriptionPrinter {
    *
    * @param limit the number of events to print, or 0 for no limit
    * @param metadata whether text output includes the metadata
+   * @param command handles the events, or is null to print them
    */
-  public SubscriptionPrinter(CommandPeer live, Output output, long limit, boolean metadata) {
+  public SubscriptionPrinter(
+      CommandPeer live,
+      Output output,
+      long limit,
+      boolean metadata,
+      @Nullable EventCommand command) {
+    this.command = command;
     this.live = live;
     this.output = output;
     this.limit = limit;
@@ -66,8 +78,11 @@ public final class SubscriptionPrinter {
             .retry(Integer.MAX_VALUE, FOREVER)
             .timeout(FOREVER)
             .onMissed(count -> printGap(topic.name(), count));
+    if (command != null) {
+      builder.retry(command.attempts(), Duration.ofSeconds(1));
+    }
     subjects.forEach(builder::subject);
-    try (var consumer = builder.start(this::print)) {
+    try (var consumer = builder.start(this::handle)) {
       var unused = Blocking.join(consumer.ready());
       output.notice(
           JsonFields.event("consuming").put("topic", topic.name()).put("subscription", name),
@@ -89,14 +104,18 @@ public final class SubscriptionPrinter {
     return missed ? ExitCode.FAILED : ExitCode.OK;
   }
 
-  private void print(Message<Bytes> message) {
+  private void handle(Message<Bytes> message) throws IOException, InterruptedException {
     DurableConsumer consumer = started.join();
     requireRunning();
-    EventFormat.printStored(message, metadata, output);
-    if (output.isBroken() || !pipe.awaitRead(live::isStopping)) {
-      finish(consumer);
+    if (command != null) {
+      command.run(message);
+    } else {
+      EventFormat.printStored(message, metadata, output);
+      if (output.isBroken() || !pipe.awaitRead(live::isStopping)) {
+        finish(consumer);
+      }
+      requireRunning();
     }
-    requireRunning();
     if (++printed == limit) {
       finish(consumer);
     }

@@ -37,6 +37,7 @@ public final class CommandPeer implements AutoCloseable {
   private final Peer peer;
   private final Thread hook = new Thread(this::stop, "kaiku-shutdown");
 
+  private volatile Runnable beforeStop = () -> {};
   private volatile boolean stopping;
 
   private CommandPeer(Peer peer) {
@@ -55,6 +56,11 @@ public final class CommandPeer implements AutoCloseable {
 
   public Peer peer() {
     return peer;
+  }
+
+  /** Sets an action that precedes the stop of the peer, and may block for a few seconds. */
+  public void beforeStop(Runnable action) {
+    beforeStop = action;
   }
 
   /** Returns whether shutdown has begun. */
@@ -153,6 +159,7 @@ public final class CommandPeer implements AutoCloseable {
 
   private void stop() {
     stopping = true;
+    beforeStop.run();
     try {
       peer.stop().toCompletableFuture().get(STOP_TIMEOUT_S, TimeUnit.SECONDS);
     } catch (ExecutionException | TimeoutException e) {
