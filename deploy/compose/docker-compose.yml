@@ -122,6 +122,21 @@ services:
     networks: [ap, wan-eu-ap, wan-us-ap]
     ports: ["127.0.0.1:${AP_2_PORT}:9464"]
 
+  gateway:
+    <<: *node
+    profiles: [nats]
+    hostname: gateway
+    environment:
+      <<: *environment
+      KAIKU_DATA_CENTRE: eu
+      KAIKU_TOPIC: ""
+      KAIKU_NATS: 0.0.0.0:4222
+      KAIKU_NATS_WEBSOCKET: 0.0.0.0:8222
+      KAIKU_NATS_TOKEN_FILE: /run/kaiku/nats.token
+      KAIKU_NATS_REQUESTS: ${KAIKU_NATS_REQUESTS}
+    networks: [eu, wan-eu-us, wan-eu-ap]
+    ports: ["127.0.0.1:${NATS_PORT}:4222", "127.0.0.1:${NATS_WEBSOCKET_PORT}:8222"]
+
   relay:
     <<: *nat-node
     command: [relay, --unlimited]
@@ -182,6 +197,7 @@ services:
         umask 077
         [ -s network.key ] || printf '/key/swarm/psk/1.0.0/\n/base16/\n%s\n' "$$(random)" > network.key
         [ -s admin.token ] || random > admin.token
+        [ -s nats.token ] || random > nats.token
 
   # On the first run, creates the keepers' keys and their manifest, and founds their group in the volume of eu-1.
   keeper-keys:

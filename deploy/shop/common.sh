@@ -26,6 +26,18 @@ use_kafka() {
   export COMPOSE_FILE=docker-compose.yml:docker-compose.kafka.yml
 }
 
+use_nats() {
+  export COMPOSE_PROFILES=nats
+  if [[ -n ${local_image:-} ]]; then
+    docker image inspect kaiku-python > /dev/null 2>&1 || "$root/deploy/images/base" python
+    export SHOP_PYTHON=kaiku-python
+  fi
+}
+
+page_url() {
+  echo "http://$(compose port page 8080)/#gateway=ws://$(compose port gateway 8222)&token=$(compose exec -T gateway cat /tokens/page/token)"
+}
+
 maven() {
   mvn -B -Dmaven.repo.local="$repository" "$@"
 }
@@ -44,7 +56,7 @@ up() {
 
 await_ready() {
   local containers
-  mapfile -t containers < <(compose ps -a -q | grep -vxF "$(compose ps -a -q keeper-keys certificates)")
+  mapfile -t containers < <(compose ps -a -q | grep -vxF "$(compose ps -a -q keeper-keys certificates shipping page)")
   await "the services to be ready" are_healthy "${containers[@]}"
 }
 

@@ -45,6 +45,14 @@ x-keeper-environment: &keeper-environment
   SHOP_KEYS: /keys
   SHOP_KEEPERS: eu,us,ap
 
+x-python: &python
+  <<: *service
+  profiles: [nats]
+  image: ${SHOP_PYTHON}
+  user: "65532:65532"
+  stop_signal: SIGINT
+  depends_on: {gateway: {condition: service_healthy}}
+
 services:
   orders:
     <<: *service
@@ -100,6 +108,43 @@ services:
     environment: {<<: *keeper-environment, KAIKU_BUS_DATA_CENTRE: ap}
     volumes: ["keeper-ap:/data", "keeper-keys:/keys", "certificates-keeper:/certificates:ro", "policy:/policy:ro"]
 
+  # The profile nats has a Python service and a web page, which use the bus through a gateway. They need the keepers.
+  gateway:
+    <<: *service
+    profiles: [nats]
+    image: kaiku:${KAIKU_VERSION}
+    environment:
+      KAIKU_JAVA_OPTS: -XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1
+      KAIKU_NETWORK: shop
+      KAIKU_DATA_CENTRE: eu
+      KAIKU_SEED: orders:4001
+      KAIKU_SERVICE_CERTIFICATES: /certificates
+      KAIKU_POLICY_FILE: /policy/policy.pem
+      KAIKU_NATS: 0.0.0.0:4222
+      KAIKU_NATS_WEBSOCKET: 0.0.0.0:8222
+      KAIKU_NATS_SERVICE_TOKEN: shipping=/tokens/shipping/token page=/tokens/page/token
+    volumes:
+      - certificates-gateway:/certificates:ro
+      - policy:/policy:ro
+      - token-shipping:/tokens/shipping:ro
+      - token-page:/tokens/page:ro
+    networks: [wan, public]
+    ports: ["127.0.0.1:${GATEWAY_PORT}:8222"]
+
+  shipping:
+    <<: *python
+    restart: on-failure # it starts before the keepers have a leader
+    environment: {PYTHONPATH: /app/target/lib, NATS_URL: "nats://gateway:4222", NATS_TOKEN_FILE: /token/token}
+    volumes: ["./shipping:/app:ro", "token-shipping:/token:ro"]
+    command: [python3, /app/shipping.py]
+
+  page:
+    <<: *python
+    volumes: ["./page/public:/app:ro"]
+    command: [python3, -m, http.server, --directory, /app, "8080"]
+    networks: [public]
+    ports: ["127.0.0.1:${PAGE_PORT}:8080"]
+
   # On the first run, creates the keepers' keys and founds their group in the volume of keeper-eu. Keys that this job has not
   # created belong to keepers without a group, which keep their order and their directory.
   keeper-keys:
@@ -139,12 +184,18 @@ services:
       - certificates-inventory:/pki/inventory
       - certificates-audit:/pki/audit
       - certificates-keeper:/pki/keeper
+      - certificates-gateway:/pki/gateway
+      - token-shipping:/tokens/shipping
+      - token-page:/tokens/page
     entrypoint: [bash, -euc]
     command:
       - |
         [ -e /pki/ca.key ] && action=issue || action=new
-        kaiku ca $$action /pki admin orders billing inventory audit keeper
-        chown 65532 /pki/{orders,billing,inventory,audit,keeper}/tls.key
+        kaiku ca $$action /pki admin orders billing inventory audit keeper gateway
+        chown 65532 /pki/{orders,billing,inventory,audit,keeper,gateway}/tls.key
+        for token in /tokens/{shipping,page}/token; do
+          [ -s $$token ] || od -vAn -N32 -tx1 /dev/urandom | tr -d ' \n' > $$token
+        done
         kaiku policy sign /shop.policy /policy/policy.pem --network shop --service-certificates /pki/admin
 
 networks:
@@ -158,6 +209,9 @@ volumes:
   certificates-inventory:
   certificates-audit:
   certificates-keeper:
+  certificates-gateway:
+  token-shipping:
+  token-page:
   policy:
   audit:
   # Each keeper needs room for its events, and 2 GiB for its group's log.

@@ -42,6 +42,20 @@ nodes:
   nodeSelector: {}
   tolerations: []
 
+# Makes the seeds NATS gateways, behind the Service kaiku-gateway on the ports 4222 and 8222.
+nats:
+  enabled: false
+  # A Secret with the token of all clients as `token`, or with a file named after each of the services.
+  tokenSecret: kaiku-nats
+  # With service certificates, the services that have a token. The policy must let the seeds act for them.
+  services: []
+  # A Secret with tls.crt and tls.key, with which the gateways require TLS.
+  certificateSecret: ""
+  # The pages that may open a WebSocket, such as https://shop.example.org.
+  origins: []
+  # The subjects on which clients answer the requests of other peers and gateways.
+  requests: []
+
 # A group of three keepers.
 keepers:
   enabled: true

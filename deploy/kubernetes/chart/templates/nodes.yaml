@@ -2,6 +2,8 @@
 {{- $seeds := ternary (list "kaiku:4001") list (or .Values.keepers.enabled (gt (int .Values.nodes.replicas) 1)) }}
 {{- $parts := dict "root" . "role" .Values.nodes "seeds" $seeds "startSeconds" 120 -}}
 {{- $_ := set $parts "env" (dict "KAIKU_TOPIC" (join " " .Values.nodes.topics)) -}}
+{{- $nats := .Values.nats | default dict -}}
+{{- if $nats.enabled }}{{ $_ = merge $parts.env (include "kaiku.natsEnv" .Values | fromYaml) }}{{ end -}}
 {{ include "kaiku.serviceAndBudget" "kaiku" }}
 ---
 apiVersion: apps/v1
@@ -39,8 +41,20 @@ spec:
           volumeMounts:
             - {name: identity, mountPath: /var/lib/kaiku}
             {{- include "kaiku.mounts" $parts | nindent 12 }}
+            {{- if $nats.enabled }}
+            - {name: nats, mountPath: /run/kaiku-nats, readOnly: true}
+            {{- end }}
       volumes:
         {{- include "kaiku.volumes" $parts | nindent 8 }}
+        {{- if $nats.enabled }}
+        - name: nats
+          projected:
+            defaultMode: 0440
+            sources:
+              {{- range list $nats.tokenSecret $nats.certificateSecret | compact | uniq }}
+              - secret: {name: {{ quote . }}}
+              {{- end }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: {name: identity} # the data directory, with the node's key and known peers
       spec:
