@@ -61,6 +61,10 @@ final class EventDecoder<T> {
   private OrderedEvent.@Nullable Origin origin;
   private Publisher publisher = new Publisher("", "", Instant.EPOCH);
 
+  // Consecutive events often have the same subject and headers.
+  private Bytes encodedAttributes = Bytes.EMPTY;
+  private EventAttributes lastAttributes = EventAttributes.NONE;
+
   private record Publisher(String id, String dataCentre, Instant receivedAt) {}
 
   EventDecoder(String topic, Codec<T> codec, Peer peer, Counters counters) {
@@ -188,6 +192,15 @@ final class EventDecoder<T> {
     String actingFor = attributes.headers().get(Authorizer.ACTING_FOR_HEADER);
     return Objects.requireNonNullElse(
         authorizer.attribute(publisher, actingFor, new Permission(Right.PUBLISH, topic)), "");
+  }
+
+  EventAttributes attributesOf(Element element) {
+    Bytes encoded = element.attributes();
+    if (!encoded.equals(encodedAttributes)) {
+      encodedAttributes = encoded.compact();
+      lastAttributes = EventAttributes.decode(encoded);
+    }
+    return lastAttributes;
   }
 
   /** Only warns, because a class that was renamed or registered last does no harm. */

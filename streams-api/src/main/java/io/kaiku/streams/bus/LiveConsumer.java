@@ -105,7 +105,7 @@ final class LiveConsumer<T> {
 
   /** Returns null for an element that is filtered out, or that goes to a callback. */
   private @Nullable Message<T> toMessage(EventDecoder<T> decoder, Element element) {
-    EventAttributes attributes = EventAttributes.decode(element.attributes());
+    EventAttributes attributes = decoder.attributesOf(element);
     if (element instanceof Element.Gap || options.matches(attributes.subject())) {
       switch (decoder.decode(element)) {
         case Event<T> event -> {

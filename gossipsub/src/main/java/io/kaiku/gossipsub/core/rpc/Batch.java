@@ -117,6 +117,7 @@ public final class Batch {
     int count = 0;
     int largest = 0;
     int total = 0;
+    Bytes checked = Bytes.EMPTY;
     for (int at = 0; at < events.size(); at = starts[++count]) {
       if (count == MAX_EVENTS) {
         throw new MalformedException("a batch has more than " + MAX_EVENTS + " events");
@@ -127,7 +128,11 @@ public final class Batch {
       int attributesBytes = lengthAt(at);
       int payloadAt = at + Varint.size(attributesBytes) + attributesBytes;
       if (attributesBytes > 0) {
-        EventAttributes.check(events.slice(payloadAt - attributesBytes, payloadAt));
+        Bytes attributes = events.slice(payloadAt - attributesBytes, payloadAt);
+        if (!attributes.equals(checked)) {
+          EventAttributes.check(attributes);
+          checked = attributes;
+        }
       }
       int payloadBytes = lengthAt(payloadAt);
       starts[count + 1] = payloadAt + Varint.size(payloadBytes) + payloadBytes;
