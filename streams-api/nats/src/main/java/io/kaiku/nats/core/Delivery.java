@@ -1,6 +1,6 @@
 package io.kaiku.nats.core;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.netty.buffer.ByteBuf;
@@ -33,27 +33,38 @@ public record Delivery(String subject, String reply, Bytes headers, Bytes payloa
         + payload.size();
   }
 
-  /** Writes the frame {@code MSG} or {@code HMSG}. */
-  void write(ByteBuf out, String sid, boolean withHeaders) {
-    int headerBytes = withHeaders ? headers.size() : 0;
-    out.writeCharSequence(headerBytes == 0 ? "MSG " : "HMSG ", US_ASCII);
-    writeWord(out, subject);
-    writeWord(out, sid);
-    if (!reply.isEmpty()) {
-      writeWord(out, reply);
-    }
-    if (headerBytes > 0) {
-      writeWord(out, Integer.toString(headerBytes));
-    }
-    out.writeCharSequence(Integer.toString(headerBytes + payload.size()), US_ASCII);
-    out.writeShort(CRLF)
-        .writeBytes(headers.array(), headers.offset(), headerBytes)
-        .writeBytes(payload.array(), payload.offset(), payload.size())
-        .writeShort(CRLF);
+  /** Returns the start of the frame, which is the same for most messages of a subscription. */
+  byte[] startOf(String sid) {
+    return ("MSG " + subject + " " + sid + " ").getBytes(UTF_8);
   }
 
-  private static void writeWord(ByteBuf out, String word) {
-    ByteBufUtil.writeUtf8(out, word);
-    out.writeByte(' ');
+  /** Writes the frame {@code MSG} or {@code HMSG}, given its {@linkplain #startOf start}. */
+  void write(ByteBuf out, byte[] start, boolean withHeaders) {
+    int headerBytes = withHeaders ? headers.size() : 0;
+    if (headerBytes > 0) {
+      out.writeByte('H');
+    }
+    out.writeBytes(start);
+    if (!reply.isEmpty()) {
+      ByteBufUtil.writeUtf8(out, reply);
+      out.writeByte(' ');
+    }
+    if (headerBytes > 0) {
+      writeNumber(out, headerBytes);
+      out.writeByte(' ');
+    }
+    writeNumber(out, headerBytes + payload.size());
+    out.writeShort(CRLF);
+    if (headerBytes > 0) {
+      out.writeBytes(headers.array(), headers.offset(), headerBytes);
+    }
+    out.writeBytes(payload.array(), payload.offset(), payload.size()).writeShort(CRLF);
+  }
+
+  private static void writeNumber(ByteBuf out, int number) {
+    if (number >= 10) {
+      writeNumber(out, number / 10);
+    }
+    out.writeByte('0' + number % 10);
   }
 }

@@ -83,6 +83,8 @@ public final class Session {
     private final Command.Subscribe request;
     private long delivered;
     private long limit = Long.MAX_VALUE;
+    private @Nullable String lastSubject;
+    private byte[] frameStart = {};
 
     private Interest(Command.Subscribe request) {
       this.request = request;
@@ -196,7 +198,11 @@ public final class Session {
     if (state != State.OPEN || interest.delivered >= interest.limit) {
       return false;
     }
-    message.write(host.output(), interest.request.sid(), options.acceptsHeaders);
+    if (!message.subject().equals(interest.lastSubject)) {
+      interest.lastSubject = message.subject();
+      interest.frameStart = message.startOf(interest.request.sid());
+    }
+    message.write(host.output(), interest.frameStart, options.acceptsHeaders);
     if (++interest.delivered == interest.limit) {
       end(interest);
     }

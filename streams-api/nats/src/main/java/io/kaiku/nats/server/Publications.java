@@ -47,6 +47,7 @@ final class Publications {
   /** What follows from a subject. */
   private static final class Route {
     final TopicNames.Address address;
+    final Topics.Handle topic;
     final Permission permission;
     List<Subscriber> subscribers = List.of();
     long revision = -1;
@@ -56,8 +57,9 @@ final class Publications {
 
     @Nullable String plainService;
 
-    Route(TopicNames.Address address) {
+    Route(TopicNames.Address address, Topics.Handle topic) {
       this.address = address;
+      this.topic = topic;
       this.permission = new Permission(Right.PUBLISH, address.topic());
     }
   }
@@ -80,16 +82,19 @@ final class Publications {
 
   void publish(Client client, Command.Publish message) {
     String subject = message.subject();
-    if (!message.reply().isEmpty() && !Subjects.isLiteral(message.reply())) {
+    Route known = routes.get(subject);
+    if (known != null && message.reply().isEmpty() && gateway.topics.isListedFor(client)) {
+      guard(client, message, headers -> route(client, message, headers, known));
+    } else if (!message.reply().isEmpty() && !Subjects.isLiteral(message.reply())) {
       client.refuse(subject, "the reply subject is invalid");
     } else if (JetStream.owns(subject)) {
       gateway.jetStream.onMessage(client, message);
-    } else if (!routes.containsKey(subject) && !Subjects.isLiteral(subject)) {
+    } else if (known == null && !Subjects.isLiteral(subject)) {
       client.refuse(subject, "the subject is invalid, or has a wildcard");
     } else if (Requests.isInbox(subject) || Requests.isReplyToken(subject)) {
       guard(client, message, headers -> gateway.requests.onReply(client, message, headers));
     } else if (gateway.topics.isListedFor(client)) {
-      guard(client, message, headers -> route(client, message, headers));
+      guard(client, message, headers -> route(client, message, headers, routeOf(subject)));
     } else {
       client.holdUntil(gateway.topics.refresh(), () -> publish(client, message));
     }
@@ -104,48 +109,48 @@ final class Publications {
     }
   }
 
-  private void route(Client client, Command.Publish message, HeaderBlock headers) {
+  private Route routeOf(String subject) {
     if (routes.size() >= MAX_ROUTES) {
       routes.clear();
     }
-    Route route =
-        routes.computeIfAbsent(
-            message.subject(), subject -> new Route(gateway.names.addressOf(subject)));
-    Topics.Handle topic = gateway.topics.get(route.address.topic());
+    return routes.computeIfAbsent(
+        subject,
+        same -> {
+          TopicNames.Address address = gateway.names.addressOf(subject);
+          return new Route(address, gateway.topics.get(address.topic()));
+        });
+  }
+
+  private void route(Client client, Command.Publish message, HeaderBlock headers, Route route) {
     if (message.reply().isEmpty()) {
       String denial = gateway.access.denial(client.service(), route.permission);
       if (denial != null) {
         client.refuse(message.subject(), denial);
-      } else if (topic.isDurable()) {
-        store(client, message, headers, route, topic);
+      } else if (route.topic.isDurable()) {
+        store(client, message, headers, route);
       } else {
-        publishLive(client, message, headers, route, topic);
+        publishLive(client, message, headers, route);
       }
     } else if (gateway.requests.isService(message.subject())) {
       gateway.requests.send(client, message, headers);
-    } else if (topic.isStream()) {
-      storeAndAcknowledge(client, message, headers, route, topic);
-    } else if (!topic.isDurable() && gateway.requests.hasResponder(message.subject())) {
+    } else if (route.topic.isStream()) {
+      storeAndAcknowledge(client, message, headers, route);
+    } else if (!route.topic.isDurable() && gateway.requests.hasResponder(message.subject())) {
       gateway.requests.send(client, message, headers);
     } else {
       // The stream may be new. Later messages wait, because they may belong to it too.
       client.holdUntil(
           Gateway.inBackground(() -> gateway.topics.find(route.address.topic()))
               .orTimeout(Topics.MAX_WAIT_MS, TimeUnit.MILLISECONDS),
-          () ->
-              guard(client, message, same -> routeRequest(client, message, headers, route, topic)));
+          () -> guard(client, message, same -> routeRequest(client, message, headers, route)));
     }
   }
 
   private void routeRequest(
-      Client client,
-      Command.Publish message,
-      HeaderBlock headers,
-      Route route,
-      Topics.Handle topic) {
-    if (topic.isStream()) {
-      storeAndAcknowledge(client, message, headers, route, topic);
-    } else if (topic.isDurable()) {
+      Client client, Command.Publish message, HeaderBlock headers, Route route) {
+    if (route.topic.isStream()) {
+      storeAndAcknowledge(client, message, headers, route);
+    } else if (route.topic.isDurable()) {
       reply(client, message, ApiError.unordered(route.address.topic()).toJson());
     } else {
       gateway.requests.send(client, message, headers);
@@ -153,14 +158,11 @@ final class Publications {
   }
 
   private void publishLive(
-      Client client,
-      Command.Publish message,
-      HeaderBlock headers,
-      Route route,
-      Topics.Handle topic) {
+      Client client, Command.Publish message, HeaderBlock headers, Route route) {
     HeaderMapping mapping = HeaderMapping.of(headers);
     CompletableFuture<?> result =
-        topic
+        route
+            .topic
             .live
             .publishInTurn(message.payload(), liveMetaOf(client, mapping, route))
             .toCompletableFuture();
@@ -168,7 +170,7 @@ final class Publications {
       client.refuse(message.subject(), ApiFutures.cause(result.exceptionNow()).getMessage());
       return;
     }
-    addToBurst(client, topic, result, Client.weightOf(message));
+    addToBurst(client, route.topic, result, Client.weightOf(message));
     List<Subscriber> subscribers = subscribersOf(route, message.subject());
     if (subscribers.isEmpty()) {
       return;
@@ -205,7 +207,7 @@ final class Publications {
   }
 
   private Meta liveMetaOf(Client client, HeaderMapping mapping, Route route) {
-    if (!mapping.equals(HeaderMapping.NONE)) {
+    if (!mapping.key().isEmpty() || !mapping.headers().isEmpty()) {
       return metaOf(client, mapping, route).header(HeaderMapping.GATEWAY, gateway.id);
     }
     if (!client.service().equals(route.plainService)) {
@@ -261,14 +263,10 @@ final class Publications {
   }
 
   /** Stores an event. Subscribers get it from the bus once it is stored. */
-  private void store(
-      Client client,
-      Command.Publish message,
-      HeaderBlock headers,
-      Route route,
-      Topics.Handle topic) {
+  private void store(Client client, Command.Publish message, HeaderBlock headers, Route route) {
     client.track(
-        topic
+        route
+            .topic
             .durable()
             .publishInTurn(message.payload(), metaOf(client, HeaderMapping.of(headers), route)),
         Client.weightOf(message),
@@ -288,11 +286,7 @@ final class Publications {
   }
 
   private void storeAndAcknowledge(
-      Client client,
-      Command.Publish message,
-      HeaderBlock headers,
-      Route route,
-      Topics.Handle topic) {
+      Client client, Command.Publish message, HeaderBlock headers, Route route) {
     String denial = gateway.access.denial(client.service(), route.permission);
     String expected = headers.get("Nats-Expected-Stream");
     try {
@@ -307,7 +301,7 @@ final class Publications {
           throw ApiError.unsupported("the header " + field.name());
         }
       }
-      store(client, message, headers, route, topic);
+      store(client, message, headers, route);
     } catch (ApiError | KaikuException e) {
       reply(client, message, ApiError.of(e).toJson());
     }
