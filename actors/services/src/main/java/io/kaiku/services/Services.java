@@ -246,6 +246,16 @@ public final class Services {
     return service;
   }
 
+  /** Returns whether another peer is known to be a member of a queue group. */
+  public boolean hasOtherMembers(String topic, String group) {
+    return environment
+        .directory()
+        .index()
+        .providersOf(ServiceProtocols.group(topic, group))
+        .stream()
+        .anyMatch(offer -> !offer.peer().equals(peer.id()));
+  }
+
   /** Returns the client of a protocol. Do not keep it, because an unused one is discarded. */
   public ServiceClient client(String protocol) {
     return client(protocol, settings.limits());

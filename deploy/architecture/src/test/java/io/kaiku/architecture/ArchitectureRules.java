@@ -114,7 +114,7 @@ final class ArchitectureRules {
     allowed.put("testkit", List.of("streams", "services", "durable", "node", "swarm", "kernel"));
     allowed.put("spring", List.of("streams", "node.metrics", "kernel"));
     allowed.put("kafka", List.of("streams", "durable", "gossipsub.core", "node", "kernel"));
-    allowed.put("nats", List.of("streams", "durable", "node", "kernel"));
+    allowed.put("nats", List.of("streams", "services", "durable", "node", "kernel"));
     allowed.put("persona", List.of("streams", "nat", "node", "swarm", "kernel"));
     allowed.put(
         "telemetry",

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kaiku.harness.Wait;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.testkit.Inbox;
@@ -26,10 +27,13 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.WebSocket;
 import java.net.http.WebSocketHandshakeException;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -131,6 +135,36 @@ class CoreProtocolTest extends GatewayFixture {
                 text(second.nextMessage(TIMEOUT)),
                 text(first.nextMessage(TIMEOUT))))
         .isEqualTo(numbers(3));
+  }
+
+  @Test
+  void theOnlyMemberOfAQueueGroupMissesNothingWhileItsPatternsChange() throws Exception {
+    Connection client = connect(gateway("a"));
+    List<String> handled = Collections.synchronizedList(new ArrayList<>());
+    client.createDispatcher(job -> handled.add(text(job))).subscribe("jobs.a", "workers");
+    client.flush(TIMEOUT);
+    EventTopic<String> jobs = topic("java", "jobs");
+    Wait.value(jobs.ready());
+    var isDone = new AtomicBoolean();
+    CompletableFuture<Integer> published =
+        CompletableFuture.supplyAsync(
+            () -> {
+              int count = 0;
+              while (!isDone.get()) {
+                Wait.value(jobs.publish(Integer.toString(++count), Meta.key("k").subject("a")));
+              }
+              return count;
+            });
+
+    Subscription other = client.subscribe("jobs.b", "workers");
+    client.flush(TIMEOUT);
+    other.unsubscribe();
+    client.flush(TIMEOUT);
+    isDone.set(true);
+
+    List<String> all = numbers(Wait.value(published));
+    Wait.until("the last is handled", () -> handled.contains(all.getLast()));
+    assertThat(handled).isEqualTo(all);
   }
 
   @Test

@@ -5,6 +5,8 @@ import io.kaiku.nats.core.Subjects;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.ConsumerBuilder;
 import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.topic.Subscription;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,7 +14,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
-import org.apache.pekko.Done;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +36,12 @@ final class GroupFeed {
 
   /** Completes when the member has the patterns of the subscribers, and is null if it has them. */
   private @Nullable CompletableFuture<Void> change;
+
+  /** Covers the change of a member that has no other beside it. */
+  private @Nullable GroupBridge bridge;
+
+  /** The events that the last bridge has delivered, which the new member may receive too. */
+  private Set<Bytes> bridged = Set.of();
 
   GroupFeed(Gateway gateway, EventTopic<Bytes> topic, String name, Runnable onUnused) {
     this.gateway = gateway;
@@ -76,55 +83,103 @@ final class GroupFeed {
       change = new CompletableFuture<>();
       Subscription old = member;
       member = null;
+      if (old == null) {
+        gateway.execute(this::join);
+        return settled();
+      }
+      if (!wanted().isEmpty()
+          && !PeerAccess.servicesOf(gateway.bus.peer()).hasOtherMembers(topic.name(), name)) {
+        bridge = new GroupBridge(gateway, consumerOf(patterns));
+      }
       // The old member takes its share of what the clients have already published.
       gateway.after(
-          old == null
-              ? CompletableFuture.completedFuture(Done.getInstance())
-              : gateway
-                  .topics
-                  .get(topic.name())
-                  .published
-                  .handle((result, failure) -> old)
-                  .thenCompose(Subscription::stop),
+          gateway
+              .topics
+              .get(topic.name())
+              .published
+              .handle((result, failure) -> old)
+              .thenCompose(Subscription::stop),
           (done, failure) -> join());
     }
     return settled();
   }
 
   private void join() {
-    CompletableFuture<Void> finished = Objects.requireNonNull(change);
+    CompletableFuture<Void> current = Objects.requireNonNull(change);
+    var bridgeEnded = new CompletableFuture<Boolean>();
     try {
-      member = wanted().isEmpty() ? null : start(wanted());
+      member = wanted().isEmpty() ? null : start(wanted(), bridgeEnded);
     } catch (KaikuException e) {
       List.copyOf(subscribers).stream()
           .filter(subscriber -> !subscriber.isLeaving)
           .forEach(subscriber -> gateway.subscribers.refuse(subscriber, e.getMessage()));
     }
     patterns = wanted();
+    GroupBridge used = bridge;
+    if (used == null) {
+      bridgeEnded.complete(true);
+      finish(current);
+      return;
+    }
+    gateway.after(
+        used.stop(),
+        (done, failure) -> {
+          bridge = null;
+          bridged = used.remaining().stream().map(Message::id).collect(Collectors.toSet());
+          used.remaining().forEach(event -> deliver(ConvertedEvent.of(event)));
+          onMissed(used.dropped());
+          bridgeEnded.complete(true);
+          finish(current);
+        });
+  }
+
+  private void finish(CompletableFuture<Void> finished) {
     change = null;
-    if (member == null) {
+    if (!wanted().equals(patterns)) {
+      // The subscribers have changed again meanwhile.
+      var unused = adjust().thenRun(() -> finished.complete(null));
+      return;
+    } else if (member == null) {
       onUnused.run();
     }
     finished.complete(null);
   }
 
-  private Subscription start(Set<String> wanted) {
-    ConsumerBuilder<Bytes> builder =
-        topic
-            .consumer()
-            .group(name)
-            .onMissed(
-                count -> gateway.execute(() -> subscribers.forEach(one -> one.missed += count)));
+  private ConsumerBuilder<Bytes> consumerOf(Set<String> wanted) {
+    ConsumerBuilder<Bytes> builder = topic.consumer();
     // No filter of the bus matches an event without a subject.
     if (!wanted.contains("")) {
       wanted.forEach(builder::subject);
     }
-    return builder.startBatch(
-        MAX_BATCH,
-        events -> {
-          List<ConvertedEvent> converted = events.stream().map(ConvertedEvent::of).toList();
-          gateway.run(() -> converted.forEach(this::deliver));
-        });
+    return builder;
+  }
+
+  /** Starts a member, whose events follow those of the bridge. */
+  private Subscription start(Set<String> wanted, CompletableFuture<Boolean> bridgeEnded) {
+    return consumerOf(wanted)
+        .group(name)
+        .onMissed(count -> gateway.execute(() -> onMissed(count)))
+        .startBatch(
+            MAX_BATCH,
+            events -> {
+              bridgeEnded.join();
+              gateway.run(() -> onEvents(events));
+            });
+  }
+
+  private void onEvents(List<Message<Bytes>> events) {
+    for (Message<Bytes> event : events) {
+      if (bridge != null) {
+        bridge.onDelivered(event);
+      }
+      if (bridged.isEmpty() || !bridged.remove(event.id())) {
+        deliver(ConvertedEvent.of(event));
+      }
+    }
+  }
+
+  private void onMissed(long count) {
+    subscribers.forEach(subscriber -> subscriber.missed += count);
   }
 
   private void deliver(ConvertedEvent event) {

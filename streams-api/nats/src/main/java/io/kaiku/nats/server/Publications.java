@@ -139,19 +139,31 @@ final class Publications {
       gateway.requests.send(client, message, headers);
     } else {
       // The stream may be new. Later messages wait, because they may belong to it too.
-      client.holdUntil(
+      CompletableFuture<?> lookup =
           Gateway.inBackground(() -> gateway.topics.find(route.address.topic()))
-              .orTimeout(Topics.MAX_WAIT_MS, TimeUnit.MILLISECONDS),
-          () -> guard(client, message, same -> routeRequest(client, message, headers, route)));
+              .orTimeout(Topics.MAX_WAIT_MS, TimeUnit.MILLISECONDS);
+      client.holdUntil(
+          lookup,
+          () ->
+              guard(
+                  client, message, same -> routeRequest(client, message, headers, route, lookup)));
     }
   }
 
   private void routeRequest(
-      Client client, Command.Publish message, HeaderBlock headers, Route route) {
+      Client client,
+      Command.Publish message,
+      HeaderBlock headers,
+      Route route,
+      CompletableFuture<?> lookup) {
     if (route.topic.isStream()) {
       storeAndAcknowledge(client, message, headers, route);
-    } else if (route.topic.isDurable()) {
-      reply(client, message, ApiError.unordered(route.address.topic()).toJson());
+    } else if (route.topic.isDurable() && lookup.isCompletedExceptionally()) {
+      ApiError error =
+          lookup.exceptionNow() instanceof ApiError known
+              ? known
+              : ApiError.unavailable("the keepers of " + route.address.topic() + " do not respond");
+      reply(client, message, error.toJson());
     } else {
       gateway.requests.send(client, message, headers);
     }

@@ -1,0 +1,78 @@
+package io.kaiku.nats.server;
+
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.bus.ConsumerBuilder;
+import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.topic.Subscription;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Collects the events of a queue group while its only member leaves and joins again, which no
+ * member would otherwise receive. It overlaps with both members, and so recognizes their events by
+ * ID.
+ */
+final class GroupBridge {
+  private static final int MAX_BATCH = 256;
+  private static final long MAX_BYTES = 16 << 20;
+  private static final int EVENT_OVERHEAD_BYTES = 512;
+
+  private final Subscription subscription;
+  private final Map<Bytes, Message<Bytes>> collected = new LinkedHashMap<>();
+
+  /** The events that the old member has delivered before they were collected. */
+  private final Set<Bytes> delivered = new HashSet<>();
+
+  private long bytes;
+  private long dropped;
+
+  /** Starts to collect the events that a consumer's filter accepts. */
+  GroupBridge(Gateway gateway, ConsumerBuilder<Bytes> consumer) {
+    this.subscription =
+        consumer.startBatch(MAX_BATCH, events -> gateway.run(() -> events.forEach(this::collect)));
+  }
+
+  private void collect(Message<Bytes> event) {
+    // A group ignores the events that have no position.
+    if (!event.ordered() || delivered.remove(event.id())) {
+      return;
+    } else if (bytes > MAX_BYTES) {
+      dropped++;
+      return;
+    }
+    collected.put(event.id(), event);
+    bytes += weightOf(event);
+  }
+
+  private static long weightOf(Message<Bytes> event) {
+    return EVENT_OVERHEAD_BYTES + event.value().size();
+  }
+
+  /** Records an event that the old member has delivered. */
+  void onDelivered(Message<Bytes> event) {
+    if (collected.remove(event.id()) == null) {
+      delivered.add(event.id());
+    } else {
+      bytes -= weightOf(event);
+    }
+  }
+
+  /** Stops collecting. Call it once the new member has subscribed. */
+  CompletionStage<?> stop() {
+    return subscription.stop();
+  }
+
+  /** Returns the events that the old member has not delivered, in their order. */
+  Collection<Message<Bytes>> remaining() {
+    return collected.values();
+  }
+
+  /** Returns the number of events for which it has had no room. */
+  long dropped() {
+    return dropped;
+  }
+}
