@@ -65,7 +65,7 @@ async def acknowledge(js):
         await again.ack_sync(TIMEOUT)
     try:
         await consumer.fetch(10, 1)
-    except asyncio.TimeoutError:
+    except TimeoutError:
         print("empty", (await consumer.consumer_info()).num_pending)
 
 

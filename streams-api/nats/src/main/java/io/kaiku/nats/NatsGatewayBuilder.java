@@ -218,16 +218,15 @@ public final class NatsGatewayBuilder {
           "listen", "the gateway has no address", "call listen or webSocket");
     }
     for (InetSocketAddress address : Stream.of(tcp, webSocket).filter(Objects::nonNull).toList()) {
-      if (address.getAddress().isLoopbackAddress() || allowsAnonymous) {
-        continue;
-      } else if (!authenticates) {
+      boolean isExposed = !address.getAddress().isLoopbackAddress() && !allowsAnonymous;
+      if (isExposed && !authenticates) {
         throw new KaikuException.Misconfigured(
             "tokens",
             "any host that reaches "
                 + address.getHostString()
                 + " could use the bus through the NATS gateway",
             "give it tokens, listen on loopback, or allow anonymous clients");
-      } else if (tls == null) {
+      } else if (isExposed && tls == null) {
         LoggerFactory.getLogger(NatsGateway.class)
             .warn(
                 "the NATS gateway at {} has no TLS, so tokens and messages cross the network"

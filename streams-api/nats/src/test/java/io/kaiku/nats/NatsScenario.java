@@ -32,6 +32,7 @@ import java.util.stream.Stream;
  * The scenario of {@code deploy/interop/nats} on the official Java client. It prints what it
  * observes, which must not depend on the server at the URL in its argument.
  */
+@SuppressWarnings("try") // The client's resources can be interrupted while they close.
 public final class NatsScenario {
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
