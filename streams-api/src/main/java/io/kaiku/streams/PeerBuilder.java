@@ -347,8 +347,8 @@ public final class PeerBuilder {
    * the subscribers. A publish completes when a neighbour of the relay has the message. If the
    * relay fails, the unconfirmed messages go to the next one.
    *
-   * <p>A device joins no mesh, so it cannot subscribe. It publishes plain signed messages, without
-   * keys, subjects, headers or repair.
+   * <p>A device joins no mesh, so it cannot subscribe. Its events reach queue groups too, and on a
+   * durable topic the relay confirms them when they are stored.
    *
    * @param relays the relay and its standbys, as multiaddrs or {@code host:port}. They need {@link
    *     #uplinkRelay}.

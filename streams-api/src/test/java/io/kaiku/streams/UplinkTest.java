@@ -163,16 +163,16 @@ class UplinkTest {
   }
 
   @Test
-  void theEventBusPublishesPlainEventsAndClosingFlushesThem() {
+  void theEventBusPublishesEventsAndClosingFlushesThem() {
     Peer relay = start(relay());
     List<Received> inbox = subscriber(relay);
     EventBus bus = EventBus.of(start(device(relay)));
     EventTopic<String> topic = bus.topic(TOPIC, Codec.json(String.class));
 
     assertFails(
-        topic.publish("a", Meta.none().subject("s")),
+        topic.publish("a", Meta.none().header("kaiku-device", "x")),
         KaikuException.PublishRefused.class,
-        "no keys");
+        "reserved");
     var published = topic.publish("b");
     bus.close();
 
@@ -325,7 +325,7 @@ class UplinkTest {
     Poll.done(raw.seeded());
     PeerSubstream substream = Poll.done(raw.open(relay.id(), UplinkResponse.PROTOCOL));
     var stream = new RawUplink(substream);
-    assertThat(stream.read()).isEqualTo(new UplinkResponse.Accept(64 << 10));
+    assertThat(stream.read()).isEqualTo(new UplinkResponse.Accept(64 << 10, true));
     byte[] altered = signed(identity, DATA).toArray();
     altered[43]++; // a byte of the payload
 

@@ -5,6 +5,7 @@ import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.ordering.SealScheduler;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
@@ -103,7 +104,14 @@ public final class BatchPublisher {
     }
     if (!config.publishesBatches()) {
       return pubSub.publishQueue.publish(
-          pubSub.createMessage(topic, event.payload(), trace), maxBlockMs);
+          event.attributes().isEmpty()
+              ? pubSub.createMessage(topic, event.payload(), trace)
+              : author.createForRelay(
+                  topic,
+                  EventAttributes.decode(
+                      withOptional(config.withOrdered(true), event, optional).attributes()),
+                  event.payload()),
+          maxBlockMs);
     }
     PublishException refusal = window.acquire(topic, event.size(), maxBlockMs);
     if (refusal != null) {
@@ -209,7 +217,9 @@ public final class BatchPublisher {
     String refusal = refusalOf(topic, config, event.size());
     if (refusal == null && !config.publishesBatches() && !event.attributes().isEmpty()) {
       if (pubSub.outlet().isPresent()) {
-        return "an uplink carries no keys, subjects or headers: put them into the payload";
+        return config.policy() == SignaturePolicy.STRICT_SIGN
+            ? DeviceEvents.refusalOf(event.attributes())
+            : Rebroadcaster.ONLY_SIGNED;
       }
       return "the topic is not ordered, so its events cannot have a key, a subject or headers:"
           + " publish without them, or use the default signature policy, message id and"

@@ -96,7 +96,11 @@ final class CopyPublisher {
     }
     CompletionStage<PublishResult> both =
         copies.thenApply(
-            plain -> union(batch, plain, concat(batch.acknowledged(), plain.acknowledged())));
+            plain -> {
+              PublishResult all =
+                  union(batch, plain, concat(batch.acknowledged(), plain.acknowledged()));
+              return plain.sent().isEmpty() ? all : all.copied();
+            });
     return batch.acknowledged().isEmpty() && batch.sent().isEmpty()
         ? both
         : both.exceptionally(failure -> batch);

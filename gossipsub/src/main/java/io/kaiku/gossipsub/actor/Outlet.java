@@ -3,6 +3,7 @@ package io.kaiku.gossipsub.actor;
 import io.kaiku.gossipsub.core.GossipsubCommand.Publish;
 import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.PublishResult;
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
@@ -25,7 +26,7 @@ public final class Outlet {
   private volatile String problem = "the uplink is starting";
 
   /** A signed message in its wire encoding, and the token (request id) of its publish. */
-  public record Outgoing(long token, Bytes message) {}
+  public record Outgoing(long token, Bytes message, boolean hasAttributes) {}
 
   Outlet(PubSub pubSub) {
     this.pubSub = pubSub;
@@ -124,7 +125,7 @@ public final class Outlet {
                 pubSub.authorizer(), pubSub.publishConfig(message.topic()), pubSub.self, message);
         if (refusal == null) {
           taken.put(token, message);
-          outgoing.add(new Outgoing(token, message.encoded()));
+          outgoing.add(new Outgoing(token, message.encoded(), DeviceEvents.hasAttributes(message)));
         } else {
           reject(token, refusal);
         }

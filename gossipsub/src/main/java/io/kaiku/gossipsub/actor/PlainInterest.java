@@ -8,7 +8,9 @@ public enum PlainInterest {
   NONE,
   /** All subscribers discard them, as queue groups and subject filters do. */
   IGNORED,
-  /** At least one subscriber handles them. */
+  /** Some subscribers discard them, and some handle them. */
+  MIXED,
+  /** All subscribers handle them. */
   WANTED;
 
   /** Returns the current interest of a peer. */

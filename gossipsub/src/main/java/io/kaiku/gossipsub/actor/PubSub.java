@@ -369,6 +369,10 @@ public final class PubSub {
     wakeRouter();
   }
 
+  public boolean isExpectingPeers() {
+    return expectingPeers;
+  }
+
   /** Returns the data centre of a neighbour if it is another than the local one, or else null. */
   public @Nullable String remoteDataCentreOf(PeerId peer) {
     return remoteDataCentres.get(peer);

@@ -1,6 +1,9 @@
 package io.kaiku.gossipsub.actor;
 
-/** The failure of a publish. It completes the publish's future and is never thrown directly. */
+/**
+ * The failure of a publish. It completes the publish's future, and is thrown only by {@link
+ * Rebroadcaster#check}.
+ */
 public abstract sealed class PublishException extends Exception {
   private PublishException(String message) {
     super(message, null, false, false);

@@ -4,6 +4,8 @@ import io.kaiku.gossipsub.core.GossipsubCommand.ValidationResult;
 import io.kaiku.gossipsub.core.GossipsubEvent;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
@@ -19,16 +21,18 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Validates the signed messages of one remote author, and publishes them unchanged. Calls must not
- * overlap.
+ * Validates the signed messages of one remote author, and publishes them. Calls must not overlap.
  */
 public final class Rebroadcaster {
   /** The limit for the validator, and for the wait for room in the publish queue. */
   private static final long TIMEOUT_MS = 10_000;
+
+  static final String ONLY_SIGNED =
+      "an uplink carries only signed messages: use the signature policy strict-sign for this topic";
 
   private final PubSub pubSub;
 
@@ -51,71 +55,103 @@ public final class Rebroadcaster {
     this.author = author;
   }
 
-  /**
-   * Publishes an encoded message. Blocks until it has been validated and queued, so consecutive
-   * messages keep their order.
-   *
-   * @param mayPublish receives the topic of a valid message, and returns false to withhold it
-   * @return fails with {@link PublishException}
-   */
-  public CompletionStage<PublishResult> publish(
-      Bytes encoded, Predicate<String> mayPublish, CopyObserver observer) {
+  /** Returns a message that its author may publish. Blocks while the topic's validator runs. */
+  public GossipMessage check(Bytes encoded) throws PublishException {
     GossipMessage message;
+    Bytes attributes;
     try {
       message = GossipMessage.decode(encoded).detached();
+      attributes = DeviceEvents.attributesOf(message);
     } catch (MalformedException e) {
-      return reject("", "it is not a pubsub message");
+      throw new PublishException.Rejected("", "it is not a pubsub message: " + e.getMessage());
     }
     String topic = message.topic();
     if (!pubSub.settings().router().limits().peer().isTopicName(topic)) {
-      return reject("", "the name of the topic is empty or too long");
+      throw new PublishException.Rejected("", "the name of the topic is empty or too long");
     }
     TopicConfig config = pubSub.publishConfig(topic);
     String refusal = refusalOf(pubSub.authorizer(), config, author, message);
+    refusal = refusal == null ? DeviceEvents.refusalOf(attributes) : refusal;
     if (refusal != null) {
-      return reject(topic, refusal);
+      throw new PublishException.Rejected(topic, refusal);
     }
     Bytes id = config.idOf(message);
     if (id == null || !verifier.verify(message)) {
-      return reject(topic, "its id or signature is invalid");
+      throw new PublishException.Rejected(topic, "its id or signature is invalid");
     }
     if (!pubSub.rebroadcasts.useTopic(author, topic, pubSub.tools.clock().nowMs())) {
-      return reject(
+      throw new PublishException.Rejected(
           topic,
           "a device may use at most " + Rebroadcasts.MAX_TOPICS_PER_AUTHOR + " topics per minute");
     }
     ValidationResult validated = validate(id, message);
     if (validated == null) {
-      return unconfirmed("the topic's validator failed");
+      throw new PublishException.Unconfirmed("the topic's validator failed");
     }
     if (validated != ValidationResult.ACCEPT) {
-      return reject(topic, "the topic's validator has not accepted it");
+      throw new PublishException.Rejected(topic, "the topic's validator has not accepted it");
     }
-    if (!mayPublish.test(topic)) {
-      return unconfirmed("the relay has withheld it");
-    }
-    if (!pubSub.rebroadcasts.observe(id, Objects.requireNonNull(message.signature()), observer)) {
-      return reject(topic, "another message has the same sequence number");
-    }
-    return isSubscribed(topic) ? enqueue(message).thenApply(this::withSelf) : enqueue(message);
+    return message;
   }
 
-  /** Returns whether the router passes the messages of a topic to a subscriber of this peer. */
-  private boolean isSubscribed(String topic) {
-    return pubSub.state(topic).joined() && PlainInterest.of(pubSub, topic) == PlainInterest.WANTED;
+  /**
+   * Publishes a {@linkplain #check checked} message unchanged. Blocks until it is queued, so
+   * consecutive messages keep their order.
+   *
+   * @return fails with {@link PublishException}
+   */
+  public CompletionStage<PublishResult> publish(GossipMessage message, CopyObserver observer) {
+    String topic = message.topic();
+    Bytes id = message.id(MessageIdFunction.ORIGIN);
+    if (!pubSub.rebroadcasts.observe(id, Objects.requireNonNull(message.signature()), observer)) {
+      return CompletableFuture.failedFuture(
+          new PublishException.Rejected(topic, "another message has the same sequence number"));
+    }
+    CompletionStage<PublishResult> result =
+        enqueue(() -> pubSub.publishQueue.publish(message, TIMEOUT_MS));
+    return isSubscribed(topic, true)
+        ? result.thenApply(published -> withSelf(published, true))
+        : result;
+  }
+
+  /**
+   * Publishes the event that {@linkplain DeviceEvents#carry carries} a message in this peer's
+   * stream, like {@link #publish}.
+   */
+  public CompletionStage<PublishResult> publishCarried(String topic, Batch.Entry event) {
+    boolean isSubscribed = isSubscribed(topic, false);
+    if (!isSubscribed && pubSub.state(topic).peers().isEmpty()) {
+      // The device keeps the event, so holding it for a first subscriber would only repeat it.
+      return CompletableFuture.completedFuture(
+          new PublishResult(topic, Bytes.EMPTY, List.of(), List.of(), List.of()));
+    }
+    CompletionStage<PublishResult> result =
+        enqueue(() -> pubSub.batches().publish(topic, event, Bytes.EMPTY, TIMEOUT_MS, false));
+    return isSubscribed ? result.thenApply(published -> withSelf(published, false)) : result;
+  }
+
+  /**
+   * Returns whether the router passes the plain messages, or else the events, of a topic to a
+   * subscriber of this peer.
+   */
+  private boolean isSubscribed(String topic, boolean isPlain) {
+    PlainInterest interest = PlainInterest.of(pubSub, topic);
+    return pubSub.state(topic).joined()
+        && interest != PlainInterest.NONE
+        && !(isPlain && interest == PlainInterest.IGNORED);
   }
 
   /** Counts this peer as the recipient if it is the only subscriber. */
-  private PublishResult withSelf(PublishResult result) {
+  private PublishResult withSelf(PublishResult result, boolean isPlain) {
     return result.acknowledged().isEmpty()
             && result.sent().isEmpty()
-            && isSubscribed(result.topic())
+            && isSubscribed(result.topic(), isPlain)
         ? new PublishResult(result.topic(), result.id(), List.of(pubSub.self), List.of(), List.of())
         : result;
   }
 
   /** What the router rejects depends on this peer's state, so another relay may still accept it. */
-  private CompletionStage<PublishResult> enqueue(GossipMessage message) {
+  private CompletionStage<PublishResult> enqueue(Supplier<CompletionStage<PublishResult>> publish) {
     Semaphore permits = pubSub.rebroadcasts.queuePermits;
     try {
       if (!permits.tryAcquire(TIMEOUT_MS, TimeUnit.MILLISECONDS)) {
@@ -125,9 +161,8 @@ public final class Rebroadcaster {
       Thread.currentThread().interrupt();
       return unconfirmed("the relay was interrupted");
     }
-    return pubSub
-        .publishQueue
-        .publish(message, TIMEOUT_MS)
+    return publish
+        .get()
         .whenComplete((result, failure) -> permits.release())
         .exceptionallyCompose(
             failure ->
@@ -143,8 +178,7 @@ public final class Rebroadcaster {
   static @Nullable String refusalOf(
       Authorizer authorizer, TopicConfig config, PeerId sender, GossipMessage message) {
     if (config.policy() != SignaturePolicy.STRICT_SIGN || !config.policy().allows(message)) {
-      return "an uplink carries only signed messages: use the signature policy strict-sign for this"
-          + " topic";
+      return ONLY_SIGNED;
     }
     if (!config.messageId().equals(MessageIdFunction.ORIGIN)) {
       return "an uplink identifies messages by author and sequence number: use the default message"
@@ -189,9 +223,5 @@ public final class Rebroadcaster {
 
   private static CompletionStage<PublishResult> unconfirmed(String reason) {
     return CompletableFuture.failedFuture(new PublishException.Unconfirmed(reason));
-  }
-
-  private static CompletionStage<PublishResult> reject(String topic, String reason) {
-    return CompletableFuture.failedFuture(new PublishException.Rejected(topic, reason));
   }
 }

@@ -171,9 +171,10 @@ final class TopicTable {
     if (sinks.isEmpty()) {
       return PlainInterest.NONE;
     }
-    return sinks.stream().allMatch(Sink::ignoresPlainMessages)
-        ? PlainInterest.IGNORED
-        : PlainInterest.WANTED;
+    long ignoring = sinks.stream().filter(Sink::ignoresPlainMessages).count();
+    return ignoring == 0
+        ? PlainInterest.WANTED
+        : ignoring < sinks.size() ? PlainInterest.MIXED : PlainInterest.IGNORED;
   }
 
   synchronized void observe(BiConsumer<String, PlainInterest> observer) {

@@ -45,8 +45,8 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <p>Delivery is at least once in both directions, also across power cuts. This class is
- * thread-safe.
+ * <p>Delivery is at least once in both directions, also across power cuts. An ordered durable topic
+ * stores each event once. This class is thread-safe.
  */
 public final class Leaf implements AutoCloseable {
   private static final String OUTBOX = "sending the outbox";
@@ -102,7 +102,7 @@ public final class Leaf implements AutoCloseable {
     Identity identity = LeafDirectory.identity(disk, settings.directory, random);
     var author = MessageAuthor.of(identity, SequenceNumbers.first(disk, random));
     this.id = identity.peerId();
-    this.outbox = new OutboxStore(disk, settings.outboxBytes);
+    this.outbox = new OutboxStore(disk, settings.outboxBytes, random);
     this.noise = new NoiseProtocol(identity, network, new ChaChaPoly(), random);
     this.sending =
         new OutboxSender.Context(
@@ -136,7 +136,8 @@ public final class Leaf implements AutoCloseable {
 
   /**
    * Stores an event in the outbox, without sending a packet. Once this method has returned, the
-   * event survives a power cut, and stays until a {@link #sync} has passed it to a subscriber.
+   * event survives a power cut, and stays until a {@link #sync} has passed it to a subscriber, or
+   * to the keepers if the topic is durable.
    *
    * @param payload at most 63 KiB
    * @throws IOException if the outbox is full or the disk fails. Call {@link #sync} all the same,
@@ -145,14 +146,31 @@ public final class Leaf implements AutoCloseable {
    * @throws IllegalStateException if the leaf is closed
    */
   public void publish(String topic, byte[] payload) throws IOException {
-    requireOpen();
-    outbox.add(topic, Bytes.wrap(payload));
+    publish(topic, "", payload);
   }
 
   /** Stores a text in UTF-8, like {@link #publish(String, byte[])}. */
   public void publish(String topic, String text) throws IOException {
+    publish(topic, "", text);
+  }
+
+  /**
+   * Stores an event with a key, like {@link #publish(String, byte[])}. Consumers that share the
+   * topic's events handle those of one key in order. A gateway of release 1.0 cannot take the
+   * event, which then stays in the outbox.
+   *
+   * @param key up to 1,024 bytes of UTF-8, which count towards the limit of the payload; empty for
+   *     none
+   */
+  public void publish(String topic, String key, byte[] payload) throws IOException {
     requireOpen();
-    outbox.add(topic, Bytes.utf8(text));
+    outbox.add(topic, key, Bytes.wrap(payload));
+  }
+
+  /** Stores a text in UTF-8, like {@link #publish(String, String, byte[])}. */
+  public void publish(String topic, String key, String text) throws IOException {
+    requireOpen();
+    outbox.add(topic, key, Bytes.utf8(text));
   }
 
   /** Returns the number of events in the outbox. */

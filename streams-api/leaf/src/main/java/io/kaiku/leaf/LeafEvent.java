@@ -2,12 +2,14 @@ package io.kaiku.leaf;
 
 import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.time.Instant;
 import java.util.Map;
+import java.util.Objects;
 
 /** An event of a durable topic, or a message of a postbox, whose signature is valid. Immutable. */
 public final class LeafEvent {
@@ -27,9 +29,10 @@ public final class LeafEvent {
     this.payload = entry.payload().compact();
   }
 
-  /** Returns the peer that has published it. */
+  /** Returns the peer that has published it. For the event of a device, that is not its relay. */
   public PeerId from() {
-    return stream.author();
+    return Objects.requireNonNullElse(
+        DeviceEvents.authorOf(stream.topic(), attributes, payload), stream.author());
   }
 
   /** Returns a copy of the payload. */

@@ -1,8 +1,7 @@
 package io.kaiku.leaf;
 
-import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
-import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.machine.In;
@@ -11,6 +10,7 @@ import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.leaf.core.GatewaySession;
 import io.kaiku.leaf.core.OutboxStore;
 import io.kaiku.uplink.core.UplinkClient;
+import io.kaiku.uplink.core.UplinkFrame;
 import io.kaiku.uplink.core.UplinkResponse;
 import java.io.IOException;
 import java.util.HashMap;
@@ -40,6 +40,10 @@ final class OutboxSender {
   private final Gateway gateway;
   private final long last;
   private final long deadlineMs;
+
+  /** The number of events that the keepers must recognize if a later sync repeats them. */
+  private final int repeatable;
+
   private final UplinkClient client;
   private final Map<Long, OutboxStore.Entry> unanswered = new HashMap<>();
 
@@ -76,6 +80,7 @@ final class OutboxSender {
     this.gateway = gateway;
     this.offered = after;
     this.last = last;
+    this.repeatable = Math.min(context.outbox.size(), UplinkFrame.MAX_OUTBOX);
     this.deadlineMs = Sockets.nowMs() + context.timeoutMs;
     // The deadline of this class ends a stalled uplink, before those of the client.
     long neverMs = 2 * context.timeoutMs;
@@ -102,6 +107,7 @@ final class OutboxSender {
       }
     } finally {
       sockets.reset(gateway, PROTOCOL);
+      context.outbox.syncRemovals();
     }
     if (problem != null) {
       throw new IOException(problem);
@@ -127,22 +133,22 @@ final class OutboxSender {
         context.outbox.remove(offered);
       } else if (!declined.contains(event.topic())) {
         unanswered.put(offered, event);
-        command(new UplinkClient.Publish(offered, sign(event.topic(), event.payload())));
+        command(
+            new UplinkClient.Publish(
+                offered,
+                new UplinkFrame(sign(event), !event.key().isEmpty(), event.id(), repeatable)));
       }
     }
   }
 
-  private Bytes sign(String topic, Bytes payload) {
-    return context.author.create(topic, payload, SignaturePolicy.STRICT_SIGN, false).encoded();
+  private Bytes sign(OutboxStore.Entry event) {
+    var attributes = new EventAttributes(event.key(), "", Map.of());
+    return context.author.createForRelay(event.topic(), attributes, event.payload()).encoded();
   }
 
-  private Bytes signAgain(Bytes encoded) {
-    try {
-      GossipMessage message = GossipMessage.decode(encoded);
-      return sign(message.topic(), message.data());
-    } catch (MalformedException e) {
-      throw new IllegalStateException("the leaf has encoded an invalid message", e);
-    }
+  private UplinkFrame signAgain(long number, UplinkFrame frame) {
+    Bytes message = sign(Objects.requireNonNull(unanswered.get(number)));
+    return new UplinkFrame(message, frame.hasAttributes(), frame.id(), frame.outbox());
   }
 
   private void onEvent(Sockets.@Nullable Event event) throws IOException {
@@ -200,8 +206,8 @@ final class OutboxSender {
         var unused = sockets.open(gateway, PROTOCOL);
       }
       case UplinkClient.Send send -> {
-        Bytes message = isRepeating ? signAgain(send.message()) : send.message();
-        if (!sockets.open(gateway, PROTOCOL).send(PROTOCOL, message)) {
+        UplinkFrame frame = isRepeating ? signAgain(send.token(), send.frame()) : send.frame();
+        if (!sockets.open(gateway, PROTOCOL).send(PROTOCOL, frame.encode())) {
           throw new IOException("it does not read the uplink");
         }
       }

@@ -37,9 +37,11 @@ final class Backend implements AutoCloseable {
   }
 
   static PeerBuilder keeper(Path store, String... topics) {
-    return gateway()
-        .keep(topics)
-        .config("durable.directory = " + ConfigUtil.quoteString(store.toString()));
+    return gateway().keep(topics).config(storeIn(store));
+  }
+
+  static String storeIn(Path store) {
+    return "durable.directory = " + ConfigUtil.quoteString(store.toString());
   }
 
   /** Returns a leaf whose timeout outlasts a busy machine. */

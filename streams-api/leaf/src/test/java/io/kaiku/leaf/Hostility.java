@@ -272,7 +272,7 @@ record Hostility(String name, boolean reads, String reason, Script script) {
   }
 
   static Bytes accept() {
-    return new UplinkResponse.Accept(64 << 10).encode();
+    return new UplinkResponse.Accept(64 << 10, false).encode();
   }
 
   static UplinkResponse confirmation(long number) {

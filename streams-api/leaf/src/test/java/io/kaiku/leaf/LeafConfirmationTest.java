@@ -9,15 +9,17 @@ import static io.kaiku.leaf.Backend.subscribe;
 import static io.kaiku.leaf.Backend.take;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kaiku.streams.KaikuException;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.topic.TopicRules;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -50,19 +52,6 @@ class LeafConfirmationTest {
   }
 
   @Test
-  void aLiveSubscriberDoesNotConfirmAnEventOfAKeptTopic() throws IOException {
-    Peer gateway = backend.start(keeper(directory.resolve("store"), TOPIC));
-    BlockingQueue<String> inbox = subscribe(gateway, TOPIC);
-    Peer device = backend.start(Backend.peer().listen().uplink(address(gateway)));
-
-    assertEventStays(gateway, "the topic is durable");
-    assertThatThrownBy(() -> done(topicAt(device).publish("21.5")))
-        .hasCauseInstanceOf(KaikuException.PublishRefused.class)
-        .hasMessageContaining("the topic is durable");
-    assertThat(inbox).isEmpty();
-  }
-
-  @Test
   void aGatewayPublishesOnAKeptTopicThatItsSettingsExempt() throws Exception {
     Peer gateway =
         backend.start(
@@ -78,14 +67,6 @@ class LeafConfirmationTest {
   }
 
   @Test
-  void aGatewayThatHasJustStartedLearnsOfAnotherKeeper() throws IOException {
-    Peer keeper = backend.start(keeper(directory.resolve("store"), TOPIC));
-    var unused = subscribe(keeper, TOPIC);
-
-    assertEventStays(backend.start(gateway().seeds(address(keeper))), keeper.id().toString());
-  }
-
-  @Test
   void aGatewayRemembersAKeeperThatHasStopped() throws IOException {
     Peer gateway = backend.start(gateway());
     Peer keeper = backend.start(keeper(directory.resolve("store"), TOPIC).seeds(address(gateway)));
@@ -93,35 +74,51 @@ class LeafConfirmationTest {
     done(keeper.stop());
     var unused = subscribe(gateway, TOPIC);
 
-    assertEventStays(gateway, "kaiku.uplink.serve.live-topics");
+    assertEventStays(gateway, keeper.id().toString());
   }
 
   @Test
-  void aQueueGroupAtTheGatewayDoesNotConfirmAnEvent() throws IOException {
-    Peer gateway = backend.start(gateway());
+  void anEventStaysIfOnlyAQueueGroupSubscribesAndTheGatewayMayNotPublish() throws IOException {
+    PeerId leaf;
+    try (Leaf first = leaf(directory.resolve("leaf"), backend.start(gateway())).open()) {
+      leaf = first.id();
+    }
+    Peer gateway =
+        backend.start(gateway().config("streams.topics.readings.publishers = [\"" + leaf + "\"]"));
     var unused = topicAt(gateway).consumer().group("workers").start(message -> {});
     done(gateway.topic(TOPIC).ready(0, Backend.MINUTE));
 
-    assertEventStays(gateway, "queue groups");
+    assertEventStays(gateway, "the relay may not publish it");
   }
 
   @Test
-  void anEventWaitsUntilAQueueGroupIsNotTheOnlySubscriber() throws Exception {
-    Peer worker = backend.start(Backend.peer());
-    var unused = topicAt(worker).consumer().group("workers").start(message -> {});
-    Peer gateway = backend.start(gateway().seeds(address(worker)));
-    done(gateway.topic(TOPIC).ready(1, Backend.MINUTE));
-    assertEventStays(gateway, "queue groups");
+  void aListedGatewayCannotStoreTheEventOfAnUnlistedLeaf() throws IOException {
+    Peer gateway =
+        backend.start(gateway().keepOrdered().config(Backend.storeIn(directory.resolve("store"))));
+    done(
+        EventBus.of(gateway)
+            .catalogue()
+            .declare(TopicDefinition.of(TOPIC).withPublishers(Set.of(gateway.id()))));
 
-    BlockingQueue<String> inbox = subscribe(worker, TOPIC);
-    // The worker sends its offer to a new gateway in its current state.
-    done(gateway.stop());
-    Peer next = backend.start(gateway().seeds(address(worker)));
-    done(next.topic(TOPIC).ready(1, Backend.MINUTE));
-    try (Leaf leaf = leaf(directory.resolve("leaf"), next).open()) {
+    assertEventStays(gateway, "the relay does not list");
+
+    try (Leaf leaf = leaf(directory.resolve("leaf"), gateway).open()) {
+      done(
+          EventBus.of(gateway)
+              .catalogue()
+              .change(TOPIC, topic -> topic.withPublishers(Set.of(gateway.id(), leaf.id()))));
       leaf.sync();
+      assertThat(leaf.pending()).isZero();
     }
+  }
 
-    assertThat(take(inbox, 1)).containsExactly("21.5");
+  @Test
+  void aGatewayWithoutTheListInAKeepersCodeStoresNothing() throws IOException {
+    Peer keeper = backend.start(keeper(directory.resolve("store"), TOPIC));
+    Peer gateway = backend.start(gateway().seeds(address(keeper)));
+    var unused =
+        keeper.topic(TOPIC, TopicRules.signed().withPublishers(Set.of(gateway.id()))).join();
+
+    assertEventStays(gateway, "the relay does not list");
   }
 }

@@ -80,8 +80,9 @@ public final class DurableTopic<T> extends EventLog<T> {
     if (live.hasUplink()) {
       throw new KaikuException.TopicRefused(
           name(),
-          "this peer publishes through an uplink, which does not carry durable topics",
-          "use a peer without an uplink");
+          "this peer has an uplink, so it cannot reach the keepers itself",
+          "publish without durable(): the relay stores the events of a durable topic before it"
+              + " confirms them");
     }
     String objection = runtime.module().kafka().objectionToLists(name());
     if (objection != null) {

@@ -1,6 +1,7 @@
 package io.kaiku.streams.bus;
 
 import io.kaiku.durable.core.rpc.KafkaPartition;
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Permission;
@@ -137,7 +138,18 @@ final class EventDecoder<T> {
         compareKryoClasses(contentTypeOf(event.attributes()));
       }
     }
-    return decodePayload(publisher, event.payload(), event.attributes());
+    return decodePayload(authorOf(event), event.payload(), event.attributes());
+  }
+
+  /** Returns the device whose event a relay has carried, and otherwise the author of the batch. */
+  private Publisher authorOf(OrderedEvent event) {
+    PeerId device =
+        DeviceEvents.mayBeCarried(event.attributes())
+            ? DeviceEvents.authorOf(topic, attributesOf(event), event.payload())
+            : null;
+    return device == null
+        ? publisher
+        : new Publisher(device.toString(), peer.dataCentre(device), publisher.receivedAt);
   }
 
   /** Decodes an event. A plain one has null as its attributes. */
@@ -172,26 +184,31 @@ final class EventDecoder<T> {
   }
 
   /** Returns the {@link Message#service} of a live event. */
-  String serviceOf(@Nullable PeerId author, EventAttributes attributes) {
+  String serviceOf(@Nullable PeerId author, String from, EventAttributes attributes) {
     Authorizer authorizer = Authorizers.of(swarm);
     return author == null || !authorizer.needsPolicy()
         ? ""
-        : attribute(authorizer, authorizer.serviceOf(author), attributes);
+        : attribute(authorizer, authorizer.serviceOf(author), from, attributes);
   }
 
   /** Returns that of a stored event. Only keepers with certificates verify the name in a batch. */
-  String serviceOfStored(String claimed, EventAttributes attributes) {
+  String serviceOfStored(String claimed, String from, EventAttributes attributes) {
     Authorizer authorizer = Authorizers.of(swarm);
     return authorizer.needsPolicy() && !claimed.isEmpty()
-        ? attribute(authorizer, claimed, attributes)
+        ? attribute(authorizer, claimed, from, attributes)
         : "";
   }
 
   private String attribute(
-      Authorizer authorizer, @Nullable String publisher, EventAttributes attributes) {
+      Authorizer authorizer, @Nullable String publisher, String from, EventAttributes attributes) {
     String actingFor = attributes.headers().get(Authorizer.ACTING_FOR_HEADER);
-    return Objects.requireNonNullElse(
-        authorizer.attribute(publisher, actingFor, new Permission(Right.PUBLISH, topic)), "");
+    String service =
+        authorizer.attribute(publisher, actingFor, new Permission(Right.PUBLISH, topic));
+    // The event of a device must not pass for one of its relay.
+    boolean isRelay =
+        from.equals(attributes.headers().get(DeviceEvents.DEVICE_HEADER))
+            && !Objects.equals(service, actingFor);
+    return service == null || isRelay ? "" : service;
   }
 
   EventAttributes attributesOf(Element element) {

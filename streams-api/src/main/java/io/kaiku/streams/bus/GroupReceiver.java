@@ -201,8 +201,8 @@ final class GroupReceiver implements ElementReceiver, QueueGroup.Application<Ele
           .addKeyValue("topic", topic)
           .log(
               "the group {} has ignored {} plain events of topic {}, because they have no position;"
-                  + " they come from a device, another implementation or a raw topic, and need a"
-                  + " subscriber outside a group",
+                  + " they come from another implementation, a raw topic or a relay that cannot"
+                  + " carry them, and need a subscriber outside a group",
               name,
               count,
               topic);

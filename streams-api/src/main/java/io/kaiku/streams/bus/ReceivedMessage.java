@@ -43,11 +43,12 @@ record ReceivedMessage<T>(
       Element source,
       @Nullable Turn turn) {
     if (source instanceof Element.Plain plain) {
-      String service = decoder.serviceOf(plain.author(), attributes);
+      String service = decoder.serviceOf(plain.author(), event.from(), attributes);
       return new ReceivedMessage<>(event, attributes, null, plain.id(), 0, service, turn);
     }
     var position = (OrderedEvent) source;
-    String service = decoder.serviceOf(position.origin().stream().author(), attributes);
+    String service =
+        decoder.serviceOf(position.origin().stream().author(), event.from(), attributes);
     return new ReceivedMessage<>(event, attributes, position, Bytes.EMPTY, 0, service, turn);
   }
 

@@ -77,7 +77,7 @@ final class StoredEventDecoder<T> {
       letter.setOwnPlace(event.ref());
     }
     long offset = firstOffset == 0 ? 0 : firstOffset + event.index();
-    String service = decoder.serviceOfStored(from.service(), attributes);
+    String service = decoder.serviceOfStored(from.service(), decoded.from(), attributes);
     return new ReceivedMessage<>(decoded, attributes, position, Bytes.EMPTY, offset, service, turn);
   }
 

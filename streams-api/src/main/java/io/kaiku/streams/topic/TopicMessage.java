@@ -1,11 +1,13 @@
 package io.kaiku.streams.topic;
 
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -42,10 +44,12 @@ public record TopicMessage(
   /** Converts an event of an ordered stream. */
   static TopicMessage of(OrderedEvent event) {
     OrderedEvent.Origin origin = event.origin();
+    PeerId device =
+        DeviceEvents.authorOf(origin.stream().topic(), event.attributes(), event.payload());
     return new TopicMessage(
         origin.stream().topic(),
         event.id(),
-        Optional.of(origin.stream().author()),
+        Optional.of(Objects.requireNonNullElse(device, origin.stream().author())),
         origin.from(),
         event.payload(),
         origin.receivedAtMs());

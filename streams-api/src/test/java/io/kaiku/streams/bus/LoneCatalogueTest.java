@@ -221,7 +221,7 @@ class LoneCatalogueTest {
   }
 
   @Test
-  void aRelayDeclinesTheEventsOfDevicesOnATopicInACatalogue() {
+  void aRelayStoresTheEventsOfDevicesOnATopicInACatalogue() {
     EventBus keeper = BUSES.start("eu", keeperIn(directory));
     Poll.done(declare(keeper, "orders"));
     EventBus relay = BUSES.start("eu", "uplink.serve.enabled = on", keeper);
@@ -233,8 +233,12 @@ class LoneCatalogueTest {
     EventBus device =
         BUSES.start("eu", "uplink.relays = [\"" + relay.peer().addresses().getFirst() + "\"]");
 
-    assertThat(Orders.failureOf(device.topic("orders", Codec.utf8()).publish("1")))
-        .hasMessageContaining("in the catalogue");
+    Poll.done(device.topic("orders", Codec.utf8()).publish("1"));
+
+    List<String> authors = new CopyOnWriteArrayList<>();
+    Poll.done(
+        Orders.of(keeper).replay(Start.beginning()).forEach(event -> authors.add(event.from())));
+    assertThat(authors).containsExactly(device.peer().id().toString());
   }
 
   private static void assertDenied(CompletionStage<?> stage) {

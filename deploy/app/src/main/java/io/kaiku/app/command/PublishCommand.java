@@ -155,11 +155,11 @@ public final class PublishCommand implements Callable<Integer> {
     if (wait.toMillis() < 1) {
       throw new CommandException(ExitCode.USAGE, "--wait must be at least 1ms");
     }
-    if (uplink.isSet() && (durable || !meta.equals(Meta.none()))) {
+    if (uplink.isSet() && durable) {
       throw new CommandException(
           ExitCode.USAGE,
-          "an uplink carries only plain events; remove --uplink, or --durable, --event-key,"
-              + " --subject and --header");
+          "remove --durable: with --uplink, the relay stores the events of a durable topic before"
+              + " it confirms them");
     }
     if (durable) {
       KeeperClientCommand.requireSeed(options);

@@ -230,6 +230,11 @@ final class KeeperFinder {
               + setting("durable", "keepers");
     }
 
+    @Override
+    public boolean listsPublisher(PeerId peer) {
+      return lists.listsPublisher(topic, peer);
+    }
+
     /**
      * This peer's keeper has this peer's lists, even if its last report is older. A keeper already
      * has the event of a dead letter, and the events of a postbox are encrypted.

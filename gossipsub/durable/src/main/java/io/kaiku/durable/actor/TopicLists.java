@@ -202,6 +202,21 @@ public final class TopicLists {
         : role.apply(declared.getOrDefault(DeadLetterRecord.originOf(topic), TopicAccess.OPEN));
   }
 
+  /**
+   * Returns whether this peer has a list of a topic's publishers, and all that it has contain a
+   * peer.
+   */
+  boolean listsPublisher(String topic, PeerId peer) {
+    Kept state = kept.get(topic);
+    List<Collection<PeerId>> lists =
+        Stream.concat(
+                Stream.ofNullable(publishersOf(topic)),
+                Stream.<Collection<PeerId>>ofNullable(
+                    state == null ? null : state.catalogued.publishers()))
+            .toList();
+    return !lists.isEmpty() && lists.stream().allMatch(list -> list.contains(peer));
+  }
+
   private @Nullable Collection<PeerId> publishersOf(String topic) {
     List<PeerId> list = settings.of(topic).access().publishers();
     return list != null ? list : live(topic, TopicAccess::publishers);

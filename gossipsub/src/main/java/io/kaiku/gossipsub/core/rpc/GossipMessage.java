@@ -143,6 +143,16 @@ public final class GossipMessage {
     return Bytes.wrap(own.array(), start, prefix.size() + own.size());
   }
 
+  /** Returns a copy whose fields after the known ones are replaced. */
+  GossipMessage withUnknown(Bytes encodedFields) {
+    return new GossipMessage(topic, fields, encodedFields, isBatch);
+  }
+
+  /** Returns the encoded fields that the pubsub specification does not define. */
+  Bytes unknown() {
+    return unknown;
+  }
+
   /** Returns a copy with a signature of {@link #signedBytes} and the key that verifies it. */
   GossipMessage signed(Bytes signature, @Nullable Bytes key) {
     @Nullable Bytes[] all = fields.clone();

@@ -72,6 +72,16 @@ public final class MessageAuthor {
     };
   }
 
+  /**
+   * Creates the signed message of a {@linkplain DeviceEvents device's event}, which only a relay
+   * may receive.
+   */
+  public GossipMessage createForRelay(String topic, EventAttributes attributes, Bytes data) {
+    return sign(
+        GossipMessage.authored(from, nextSeqno(false, 0), topic, data)
+            .withUnknown(DeviceEvents.fieldOf(attributes)));
+  }
+
   /** Creates a batch message. It includes the key only if the author's PeerId does not. */
   public GossipMessage createBatch(
       String topic,

@@ -19,6 +19,7 @@ import io.kaiku.node.protocol.StateMachineAdapter;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.uplink.core.UplinkClient;
 import io.kaiku.uplink.core.UplinkClient.Command;
+import io.kaiku.uplink.core.UplinkFrame;
 import io.kaiku.uplink.core.UplinkResponse;
 import java.util.List;
 import java.util.Locale;
@@ -140,7 +141,8 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
     public void emitted(UplinkClient.Event event) {
       switch (event) {
         case UplinkClient.Open(int relay) -> dial(relay);
-        case UplinkClient.Send(int relay, Bytes message) -> {
+        case UplinkClient.Send(int relay, long token, UplinkFrame frame) -> {
+          Bytes message = frame.encode();
           context.tools().counters().count("uplink.sent_bytes", message.size());
           Objects.requireNonNull(links.get(relay).stream).write(message, () -> {});
         }
@@ -161,7 +163,12 @@ public final class UplinkClientModule implements ProtocolModule<Command> {
     }
 
     private void publish(List<Outlet.Outgoing> messages) {
-      messages.forEach(next -> command(new UplinkClient.Publish(next.token(), next.message())));
+      for (Outlet.Outgoing next : messages) {
+        command(
+            new UplinkClient.Publish(
+                next.token(),
+                new UplinkFrame(next.message(), next.hasAttributes(), Bytes.EMPTY, 0)));
+      }
     }
 
     private void dial(int relay) {

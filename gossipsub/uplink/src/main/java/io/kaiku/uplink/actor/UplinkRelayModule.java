@@ -1,9 +1,7 @@
 package io.kaiku.uplink.actor;
 
 import io.kaiku.gossipsub.actor.GossipsubModule;
-import io.kaiku.gossipsub.actor.PublishException;
 import io.kaiku.gossipsub.actor.Rebroadcaster;
-import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
@@ -16,7 +14,6 @@ import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.StateMachineAdapter;
-import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.shaping.AdmissionResult;
 import io.kaiku.node.shaping.InboundRequest;
 import io.kaiku.node.shaping.Lease;
@@ -25,14 +22,11 @@ import io.kaiku.node.traffic.ServiceClass;
 import io.kaiku.uplink.core.UplinkRelay;
 import io.kaiku.uplink.core.UplinkRelay.Command;
 import io.kaiku.uplink.core.UplinkResponse;
-import io.kaiku.uplink.core.UplinkResponse.Status;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
@@ -60,7 +54,7 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
   private final UplinkSettings settings;
   private final GossipsubModule gossipsub;
   private final TrafficControl traffic;
-  private final DeliveryCheck check;
+  private final Destinations destinations;
   private final LogThrottle declinedLog = new LogThrottle();
 
   /** Creates the module. */
@@ -68,11 +62,11 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
       UplinkSettings settings,
       GossipsubModule gossipsub,
       TrafficControl traffic,
-      DeliveryCheck check) {
+      Destinations destinations) {
     this.settings = settings;
     this.gossipsub = gossipsub;
     this.traffic = traffic;
-    this.check = check;
+    this.destinations = destinations;
   }
 
   @Override
@@ -87,7 +81,7 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
 
   @Override
   public Behavior<Command> behavior(ProtocolContext context) {
-    check.storeIn(context.tools().notes());
+    destinations.storeIn(context.tools().notes());
     return Incarnation.behavior(Command.class, context, ActorAdapter::new);
   }
 
@@ -246,37 +240,38 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
       stream.flush();
     }
 
-    private void publish(Session session, long id, long number, Bytes message) {
-      var publication = new Publication(session, id, number, message.size());
+    private void publish(Session session, long id, long number, Bytes frame) {
+      var publication =
+          new Publication(
+              new Publication.Context(
+                  id,
+                  session.device,
+                  gossipsub.pubSub(context),
+                  session.rebroadcaster,
+                  destinations,
+                  session.lease(),
+                  this::submit,
+                  (topic, reason) -> logRefusal(session.device, topic, reason)),
+              number,
+              frame);
       var unused =
-          CompletableFuture.supplyAsync(
-                  () ->
-                      session.rebroadcaster.publish(message, publication::mayPublish, publication),
-                  VALIDATION_THREADS)
+          CompletableFuture.supplyAsync(publication::start, VALIDATION_THREADS)
               .whenComplete((published, failure) -> submit(new UplinkRelay.Queued(id)))
               .thenCompose(published -> published)
-              .thenCompose(publication::onPublished)
               .exceptionally(publication::onFailed)
               .thenAccept(this::submit);
     }
 
-    private static @Nullable Status statusOf(PublishResult result) {
-      if (!result.acknowledged().isEmpty()) {
-        return Status.CONFIRMED;
+    private void logRefusal(PeerId device, String topic, String reason) {
+      long count = declinedLog.record(1, context.tools().clock().nowMs());
+      if (count > 0) {
+        LOG.warn(
+            "{} events of devices were not confirmed, the latest from {} on topic {}: {}",
+            count,
+            device,
+            Printable.replaceControls(topic, '?'),
+            reason);
       }
-      return result.sent().isEmpty() ? Status.NO_SUBSCRIBERS : null;
-    }
-
-    private static Command failed(long id, long number, Throwable cause) {
-      return switch (cause) {
-        case PublishException.Rejected rejected ->
-            new UplinkRelay.Completed(id, number, Status.REJECTED, rejected.reason());
-        // The device sends the message again when the connection has closed.
-        case PublishException.Stopping stopping -> new UplinkRelay.Completed(id, number, null, "");
-        default ->
-            new UplinkRelay.Completed(
-                id, number, Status.UNCONFIRMED, String.valueOf(cause.getMessage()));
-      };
     }
 
     private void abortAll() {
@@ -284,94 +279,6 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
       for (Session session : sessions.values()) {
         session.stream.reset();
         session.released.complete(null);
-      }
-    }
-
-    /** Turns the copies and the result of one message into commands. */
-    private final class Publication implements Rebroadcaster.CopyObserver {
-      private final Session session;
-      private final long id;
-      private final long number;
-      private final int bytes;
-      private volatile String topic = "";
-      private volatile @Nullable String declined;
-
-      // The following fields are used only in the router's actor.
-      private boolean anyCopy;
-      private boolean anyAcknowledged;
-
-      Publication(Session session, long id, long number, int bytes) {
-        this.session = session;
-        this.id = id;
-        this.number = number;
-        this.bytes = bytes;
-      }
-
-      boolean mayPublish(String topic) {
-        this.topic = topic;
-        declined = check.refusalOf(topic);
-        return declined == null;
-      }
-
-      /**
-       * Repeats the check before a confirmation, because a relay that has just started can learn of
-       * a subscriber before it learns of a keeper.
-       */
-      private CompletionStage<Optional<String>> checkAgain() {
-        return check.lookUp(topic).thenApply(done -> Optional.ofNullable(check.refusalOf(topic)));
-      }
-
-      /** Counts a copy, and reports the first of each kind. */
-      @Override
-      public void onCopy(boolean acknowledged) {
-        session.lease().count(bytes, 1);
-        if (anyCopy) {
-          session.lease().charge(bytes); // pacing has paid for the first copy
-        }
-        if (!anyCopy || (acknowledged && !anyAcknowledged)) {
-          var unused =
-              checkAgain()
-                  .thenAccept(
-                      refusal -> {
-                        if (refusal.isEmpty()) {
-                          submit(new UplinkRelay.Copied(id, number, acknowledged));
-                        }
-                      });
-        }
-        anyCopy = true;
-        anyAcknowledged |= acknowledged;
-      }
-
-      CompletionStage<Command> onPublished(PublishResult result) {
-        Command completed = new UplinkRelay.Completed(id, number, statusOf(result), "");
-        return statusOf(result) == Status.NO_SUBSCRIBERS
-            ? CompletableFuture.completedFuture(completed)
-            : checkAgain()
-                .thenApply(
-                    refusal ->
-                        refusal
-                            .map(reason -> refuse(Status.UNCONFIRMED, reason))
-                            .orElse(completed));
-      }
-
-      Command onFailed(Throwable failure) {
-        String reason = declined;
-        return reason == null
-            ? failed(id, number, SwarmException.causeOf(failure))
-            : refuse(Status.DECLINED, reason);
-      }
-
-      private Command refuse(Status status, String reason) {
-        long count = declinedLog.record(1, context.tools().clock().nowMs());
-        if (count > 0) {
-          LOG.warn(
-              "{} events of devices were not confirmed, the latest from {} on topic {}: {}",
-              count,
-              session.device,
-              Printable.replaceControls(topic, '?'),
-              reason);
-        }
-        return new UplinkRelay.Completed(id, number, status, reason);
       }
     }
   }

@@ -55,7 +55,7 @@ public final class UplinkClient
   public record Start() implements Command {}
 
   /** Publishes an encoded message. Tokens must increase. */
-  public record Publish(long token, Bytes message) implements Command {}
+  public record Publish(long token, UplinkFrame frame) implements Command {}
 
   /** A response has arrived on the substream of the latest {@link Open}. */
   public record Responded(int relay, UplinkResponse response) implements Command {}
@@ -74,7 +74,7 @@ public final class UplinkClient
   public record Open(int relay) implements Event {}
 
   /** Requests that a message is written as one frame. */
-  public record Send(int relay, Bytes message) implements Event {}
+  public record Send(int relay, long token, UplinkFrame frame) implements Event {}
 
   /** A relay has accepted the uplink. */
   public record Accepted(int relay) implements Event {}
@@ -103,6 +103,7 @@ public final class UplinkClient
 
   private static final class Publication {
     final long token;
+    final UplinkFrame frame;
     final Bytes message;
     final long addedMs;
 
@@ -116,9 +117,10 @@ public final class UplinkClient
     String reason = "";
     long deadlineMs = Long.MAX_VALUE;
 
-    Publication(long token, Bytes message, long addedMs) {
+    Publication(long token, UplinkFrame frame, long addedMs) {
       this.token = token;
-      this.message = message;
+      this.frame = frame;
+      this.message = frame.message();
       this.addedMs = addedMs;
     }
   }
@@ -137,6 +139,7 @@ public final class UplinkClient
     long lastNumber;
     int maxMessageBytes;
     int failures;
+    boolean takesHeaders;
     boolean full;
     boolean stalled;
     boolean refused;
@@ -217,8 +220,8 @@ public final class UplinkClient
   private void onCommand(Command command, long nowMs, Outbox<Void, Timer, Event> out) {
     switch (command) {
       case Start() -> {}
-      case Publish(long token, Bytes message) -> {
-        var publication = new Publication(token, message, nowMs);
+      case Publish(long token, UplinkFrame frame) -> {
+        var publication = new Publication(token, frame, nowMs);
         unfinished.put(token, publication);
         waiting.put(token, publication);
       }
@@ -232,7 +235,9 @@ public final class UplinkClient
   private void onResponse(
       Relay relay, UplinkResponse response, long nowMs, Outbox<Void, Timer, Event> out) {
     switch (response) {
-      case UplinkResponse.Accept(int maxMessageBytes) when relay.state == State.OPENING -> {
+      case UplinkResponse.Accept(int maxMessageBytes, boolean takesHeaders)
+          when relay.state == State.OPENING -> {
+        relay.takesHeaders = takesHeaders;
         relay.state = State.OPEN;
         relay.stateMs = nowMs;
         relay.maxMessageBytes = maxMessageBytes;
@@ -269,18 +274,20 @@ public final class UplinkClient
         finish(publication, Status.CONFIRMED, relay, "", out);
       }
       case REJECTED -> finish(publication, Status.REJECTED, relay, reason, out);
-      case NO_SUBSCRIBERS, UNCONFIRMED, DECLINED -> {
-        // A message that may still arrive through one relay stays unconfirmed.
-        if (result.status() == Status.UNCONFIRMED
-            || (result.status() == Status.DECLINED
-                && publication.declinedAs != Status.UNCONFIRMED)) {
-          publication.declinedAs = result.status();
-          publication.reason = reason;
-        }
-        publication.declinedBy.set(relay.index);
-        waiting.put(publication.token, publication);
-      }
+      case NO_SUBSCRIBERS, UNCONFIRMED, DECLINED ->
+          decline(publication, relay, result.status(), reason);
     }
+  }
+
+  /** A message that may still arrive through one relay stays unconfirmed. */
+  private void decline(Publication publication, Relay relay, Status status, String reason) {
+    if (status == Status.UNCONFIRMED
+        || (status == Status.DECLINED && publication.declinedAs != Status.UNCONFIRMED)) {
+      publication.declinedAs = status;
+      publication.reason = reason;
+    }
+    publication.declinedBy.set(relay.index);
+    waiting.put(publication.token, publication);
   }
 
   private long deadlineMs(Relay relay) {
@@ -388,7 +395,14 @@ public final class UplinkClient
         waiting.remove(next.token); // a result or the end of an uplink brings it back
       } else if (relay == null || relay.state != State.OPEN) {
         return;
-      } else if (size > relay.maxMessageBytes) {
+      } else if (next.frame.hasAttributes() && !relay.takesHeaders) {
+        decline(
+            next,
+            relay,
+            Status.DECLINED,
+            relay.name
+                + " runs release 1.0, which carries no keys, subjects or headers; upgrade it");
+      } else if (size + next.frame.headerBytes() > relay.maxMessageBytes) {
         finish(
             next,
             Status.REJECTED,
@@ -457,7 +471,11 @@ public final class UplinkClient
     publication.deadlineMs =
         Math.min(publication.deadlineMs, nowMs + config.timeoutMs + transmissionMs(size));
     waiting.remove(publication.token);
-    out.emit(new Send(relay.index, publication.message));
+    out.emit(
+        new Send(
+            relay.index,
+            publication.token,
+            relay.takesHeaders ? publication.frame : UplinkFrame.of(publication.message)));
   }
 
   private void finish(

@@ -165,7 +165,7 @@ public final class UplinkRelay
       case Decided(long id, Close refusal) -> {
         uplink.decided = true;
         if (refusal == null) {
-          respond(uplink, new UplinkResponse.Accept(maxMessageBytes), 0, out);
+          respond(uplink, new UplinkResponse.Accept(maxMessageBytes, true), 0, out);
         } else {
           close(uplink, refusal);
         }
@@ -232,7 +232,7 @@ public final class UplinkRelay
       String reason =
           uplink.unpublished.remove(late)
               ? "it waited too long for the relay's rate limit or validator"
-              : "no subscriber has received it in time";
+              : "no subscriber or keeper has received it in time";
       answer(uplink, late, Status.UNCONFIRMED, reason, out);
     }
   }

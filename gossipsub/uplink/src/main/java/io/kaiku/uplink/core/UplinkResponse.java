@@ -8,8 +8,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A frame from a relay to a device. In the other direction, each frame is one signed pubsub
- * message, and both sides number these from 1.
+ * A frame from a relay to a device. In the other direction, each {@link UplinkFrame} has one signed
+ * pubsub message, and both sides number these from 1.
  */
 public sealed interface UplinkResponse {
   String PROTOCOL = "/kaiku/uplink/1.0.0";
@@ -23,8 +23,12 @@ public sealed interface UplinkResponse {
   /** Reasons are truncated to this length, so that they fit into a response. */
   int MAX_REASON_CHARS = 300;
 
-  /** The relay has admitted the device, which may now send messages of up to this size. */
-  record Accept(int maxMessageBytes) implements UplinkResponse {}
+  /**
+   * The relay has admitted the device, which may now send messages of up to this size.
+   *
+   * @param takesHeaders whether it understands the header of an {@link UplinkFrame}
+   */
+  record Accept(int maxMessageBytes, boolean takesHeaders) implements UplinkResponse {}
 
   /** The outcome of one message. Results may be out of order. */
   record Result(long number, Status status, String reason) implements UplinkResponse {}
@@ -38,7 +42,10 @@ public sealed interface UplinkResponse {
 
   /** What became of a message. */
   enum Status {
-    /** A neighbour of the relay has it, or the relay is the only subscriber. */
+    /**
+     * The keepers of a durable topic have stored it. Otherwise a neighbour of the relay has it, or
+     * the relay is the only subscriber.
+     */
     CONFIRMED(0),
     /** It is invalid, or its topic does not allow it. */
     REJECTED(1),
@@ -68,7 +75,8 @@ public sealed interface UplinkResponse {
   /** Returns the frame without its length prefix. */
   default Bytes encode() {
     return switch (this) {
-      case Accept(int maxMessageBytes) -> frame("", 1, maxMessageBytes);
+      case Accept(int maxMessageBytes, boolean takesHeaders) ->
+          takesHeaders ? frame("", 1, maxMessageBytes, 1) : frame("", 1, maxMessageBytes);
       case Result(long number, Status status, String reason) ->
           frame(reason, 2, number, status.code);
       case Close(boolean denied, String reason) -> frame(reason, 3, denied ? 1 : 0);
@@ -84,7 +92,8 @@ public sealed interface UplinkResponse {
     long first = Varint.get(frame, 1);
     Bytes rest = frame.slice(1 + Varint.size(first));
     if (type == 1) {
-      return new Accept(Math.clamp(first, 0, Integer.MAX_VALUE));
+      return new Accept(
+          Math.clamp(first, 0, Integer.MAX_VALUE), !rest.isEmpty() && (rest.at(0) & 1) != 0);
     }
     if (type == 3) {
       return new Close(first == 1, printable(rest.utf8()));

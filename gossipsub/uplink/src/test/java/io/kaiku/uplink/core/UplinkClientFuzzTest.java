@@ -79,7 +79,10 @@ class UplinkClientFuzzTest {
       if (choice < 30) {
         Bytes message = Bytes.utf8(++lastToken + " ".repeat(random.nextInt(400)));
         unfinished.put(lastToken, message);
-        observe(client.command(new Publish(lastToken, message)));
+        observe(
+            client.command(
+                new Publish(
+                    lastToken, new UplinkFrame(message, lastToken % 5 == 0, Bytes.EMPTY, 0))));
       } else if (choice < 45 || uplink == null) {
         observe(client.advance(random.nextLong(choice == 30 ? 40_000 : 1_500)));
       } else if (choice < 48) {
@@ -92,7 +95,7 @@ class UplinkClientFuzzTest {
                 : new UplinkResponse.Result(0, Status.CONFIRMED, ""));
       } else if (!uplink.accepted) {
         uplink.accepted = true;
-        respond(relay, new UplinkResponse.Accept(390));
+        respond(relay, new UplinkResponse.Accept(390, relay != 1));
       } else if (!uplink.unanswered.isEmpty()) {
         var answered =
             random.nextBoolean()
@@ -118,8 +121,10 @@ class UplinkClientFuzzTest {
         switch (event) {
           case Open(int relay) -> assertThat(open.put(relay, new Uplink())).isNull();
           case Closed(int relay, String reason) -> assertThat(open.remove(relay)).isNotNull();
-          case Send(int relay, Bytes message) ->
-              onSend(Objects.requireNonNull(open.get(relay)), message);
+          case Send(int relay, long token, UplinkFrame frame) -> {
+            assertThat(frame.hasAttributes()).isEqualTo(token % 5 == 0);
+            onSend(Objects.requireNonNull(open.get(relay)), frame.message());
+          }
           case Finished finished -> {
             Bytes message =
                 Objects.requireNonNull(unfinished.remove(finished.token()), "a second result");

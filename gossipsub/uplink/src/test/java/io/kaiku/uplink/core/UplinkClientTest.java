@@ -36,17 +36,17 @@ class UplinkClientTest {
     assertThat(publish(1)).containsExactly(new Open(0), new Open(1));
     assertThat(accept(1)).containsExactly(new Accepted(1));
     assertThat(client.advance(1_999)).isEmpty();
-    assertThat(client.advance(1)).containsExactly(new FailedOver(0, 1), new Send(1, MESSAGE));
+    assertThat(client.advance(1)).containsExactly(new FailedOver(0, 1), sent(1, 1));
   }
 
   @Test
   void sendsNoMoreThanTheWindow() {
     connect();
-    assertThat(publish(1)).containsExactly(new Send(0, MESSAGE));
-    assertThat(publish(2)).containsExactly(new Send(0, MESSAGE));
+    assertThat(publish(1)).containsExactly(sent(0, 1));
+    assertThat(publish(2)).containsExactly(sent(0, 2));
     assertThat(publish(3)).isEmpty();
     assertThat(result(0, 2, Status.CONFIRMED))
-        .containsExactly(new Finished(2, Status.CONFIRMED, 0, ""), new Send(0, MESSAGE));
+        .containsExactly(new Finished(2, Status.CONFIRMED, 0, ""), sent(0, 3));
   }
 
   @Test
@@ -54,7 +54,7 @@ class UplinkClientTest {
     connect();
     Bytes small = Bytes.wrap(new byte[500]);
     for (int token = 1; token <= 8; token++) {
-      client.command(new Publish(token, small));
+      client.command(new Publish(token, UplinkFrame.of(small)));
     }
     assertThat(result(0, 1, Status.CONFIRMED)).noneMatch(Send.class::isInstance);
     assertThat(result(0, 2, Status.CONFIRMED)).filteredOn(Send.class::isInstance).hasSize(2);
@@ -65,7 +65,7 @@ class UplinkClientTest {
     connect();
     publish(1);
     assertThat(client.command(new Ended(0, false, "lost")))
-        .containsExactly(new Closed(0, "lost"), new FailedOver(0, 1), new Send(1, MESSAGE));
+        .containsExactly(new Closed(0, "lost"), new FailedOver(0, 1), sent(1, 1));
   }
 
   @Test
@@ -73,18 +73,18 @@ class UplinkClientTest {
     connect();
     publish(1);
     assertThat(client.advance(2_249)).isEmpty();
-    assertThat(client.advance(1)).containsExactly(new FailedOver(0, 1), new Send(1, MESSAGE));
+    assertThat(client.advance(1)).containsExactly(new FailedOver(0, 1), sent(1, 1));
     assertThat(result(0, 1, Status.CONFIRMED))
         .containsExactly(new Finished(1, Status.CONFIRMED, 0, ""));
     assertThat(result(1, 1, Status.CONFIRMED)).isEmpty();
-    assertThat(publish(2)).containsExactly(new Send(1, MESSAGE));
+    assertThat(publish(2)).containsExactly(sent(1, 2));
   }
 
   @Test
   void movesToTheRelayThatHasSubscribers() {
     connect();
     publish(1);
-    assertThat(result(0, 1, Status.NO_SUBSCRIBERS)).containsExactly(new Send(1, MESSAGE));
+    assertThat(result(0, 1, Status.NO_SUBSCRIBERS)).containsExactly(sent(1, 1));
     assertThat(result(1, 1, Status.CONFIRMED))
         .containsExactly(new FailedOver(0, 1), new Finished(1, Status.CONFIRMED, 1, ""));
   }
@@ -119,7 +119,7 @@ class UplinkClientTest {
     publish(1);
     assertThat(result(0, 1, Status.REJECTED))
         .containsExactly(new Finished(1, Status.REJECTED, 0, "relay: because"));
-    assertThat(client.command(new Publish(2, Bytes.wrap(new byte[5_001]))))
+    assertThat(client.command(new Publish(2, UplinkFrame.of(Bytes.wrap(new byte[5_001])))))
         .singleElement()
         .asString()
         .contains("REJECTED", "5001 bytes", "allows 5000");
@@ -135,7 +135,7 @@ class UplinkClientTest {
         .contains("REJECTED", "relay: not served, standby: denied: unpaid");
     assertThat(client.advance(250)).containsExactlyInAnyOrder(new Open(0), new Open(1));
     accept(1);
-    assertThat(publish(2)).contains(new Send(1, MESSAGE));
+    assertThat(publish(2)).contains(sent(1, 2));
   }
 
   @Test
@@ -173,11 +173,11 @@ class UplinkClientTest {
   }
 
   private List<Event> accept(int relay) {
-    return client.command(new Responded(relay, new UplinkResponse.Accept(5_000)));
+    return client.command(new Responded(relay, new UplinkResponse.Accept(5_000, relay > 0)));
   }
 
   private List<Event> publish(long token) {
-    return client.command(new Publish(token, MESSAGE));
+    return client.command(new Publish(token, UplinkFrame.of(MESSAGE)));
   }
 
   private List<Event> result(int relay, long number, Status status) {
@@ -190,5 +190,23 @@ class UplinkClientTest {
         .filter(Finished.class::isInstance)
         .map(event -> ((Finished) event).status())
         .toList();
+  }
+
+  @Test
+  void aRelayOfTheFirstReleaseGetsNoHeaderAndNoEventWithAKey() {
+    connect();
+    var identified = new UplinkFrame(MESSAGE, false, Bytes.utf8("id"), 3);
+    var keyed = new UplinkFrame(MESSAGE, true, Bytes.EMPTY, 0);
+
+    assertThat(client.command(new Publish(1, identified))).containsExactly(sent(0, 1));
+    assertThat(client.command(new Publish(2, keyed))).containsExactly(new Send(1, 2, keyed));
+    assertThat(result(1, 1, Status.NO_SUBSCRIBERS))
+        .singleElement()
+        .asString()
+        .contains("DECLINED", "release 1.0");
+  }
+
+  private static Send sent(int relay, long token) {
+    return new Send(relay, token, UplinkFrame.of(MESSAGE));
   }
 }

@@ -19,12 +19,20 @@ class UplinkResponseFuzzTest {
   void encodesTheDocumentedBytes() throws MalformedException {
     Map<String, UplinkResponse> vectors =
         Map.of(
-            "01808004", new Accept(65_536),
-            "020100", new Result(1, Status.CONFIRMED, ""),
-            "02ac02016e6f", new Result(300, Status.REJECTED, "no"),
-            "020202", new Result(2, Status.NO_SUBSCRIBERS, ""),
-            "020203", new Result(2, Status.UNCONFIRMED, ""),
-            "03016e6f", new Close(true, "no"));
+            "01808004",
+            new Accept(65_536, false),
+            "0180800401",
+            new Accept(65_536, true),
+            "020100",
+            new Result(1, Status.CONFIRMED, ""),
+            "02ac02016e6f",
+            new Result(300, Status.REJECTED, "no"),
+            "020202",
+            new Result(2, Status.NO_SUBSCRIBERS, ""),
+            "020203",
+            new Result(2, Status.UNCONFIRMED, ""),
+            "03016e6f",
+            new Close(true, "no"));
     for (var vector : vectors.entrySet()) {
       assertThat(vector.getValue().encode().hex()).isEqualTo(vector.getKey());
       assertThat(UplinkResponse.decode(Bytes.fromHex(vector.getKey())))
@@ -35,7 +43,7 @@ class UplinkResponseFuzzTest {
   @Test
   void toleratesLaterExtensions() throws MalformedException {
     assertThat(UplinkResponse.decode(Bytes.fromHex("09"))).isNull();
-    assertThat(UplinkResponse.decode(Bytes.fromHex("0105ffff"))).isEqualTo(new Accept(5));
+    assertThat(UplinkResponse.decode(Bytes.fromHex("0105ffff"))).isEqualTo(new Accept(5, true));
     assertThat(UplinkResponse.decode(Bytes.fromHex("020109")))
         .isEqualTo(new Result(1, Status.UNCONFIRMED, ""));
   }
@@ -77,5 +85,29 @@ class UplinkResponseFuzzTest {
     } catch (MalformedException e) {
       return null;
     }
+  }
+
+  @Test
+  void aFrameOfADeviceIsDecodedOrRejectedAsMalformed() throws MalformedException {
+    var frame = new UplinkFrame(Bytes.fromHex("0a00"), true, Bytes.fromHex("abcd"), 128);
+    assertThat(frame.encode().hex()).isEqualTo("00018002abcd0a00");
+    assertThat(UplinkFrame.decode(frame.encode())).isEqualTo(frame);
+
+    var random = new SplittableRandom(1);
+    int rejected = 0;
+    for (int round = 0; round < 5_000; round++) {
+      byte[] bytes = new byte[random.nextInt(30)];
+      for (int at = 1; at < bytes.length; at++) {
+        bytes[at] = (byte) random.nextInt(-4, 24);
+      }
+      try {
+        UplinkFrame decoded = UplinkFrame.decode(Bytes.wrap(bytes));
+        assertThat(decoded.outbox()).isBetween(0, UplinkFrame.MAX_OUTBOX);
+        assertThat(decoded.id().size()).isLessThanOrEqualTo(UplinkFrame.MAX_ID_BYTES);
+      } catch (MalformedException e) {
+        rejected++;
+      }
+    }
+    assertThat(rejected).isBetween(1_000, 4_000);
   }
 }

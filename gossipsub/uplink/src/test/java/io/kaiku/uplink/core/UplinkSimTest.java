@@ -165,7 +165,7 @@ class UplinkSimTest {
                     TOPIC, Bytes.wrap(new byte[payloadBytes]), SignaturePolicy.STRICT_SIGN, false)
                 .encoded();
         signedBytes += message.size();
-        client.accept(new UplinkClient.Publish(token, message));
+        client.accept(new UplinkClient.Publish(token, UplinkFrame.of(message)));
       }
       assertThat(net.runUntil(() -> confirmedBy[0] + confirmedBy[1] == count, 600_000)).isTrue();
       net.runForMs(5_000);
@@ -186,7 +186,8 @@ class UplinkSimTest {
           relays.get(relay).accept(new UplinkRelay.Opened(1));
           relays.get(relay).accept(new UplinkRelay.Decided(1, null));
         }
-        case UplinkClient.Send(int relay, Bytes message) -> {
+        case UplinkClient.Send(int relay, long token, UplinkFrame frame) -> {
+          Bytes message = frame.encode();
           sentBytes += message.size();
           linkFreeMs = Math.max(linkFreeMs, net.nowMs()) + 1_000L * message.size() / bytesPerSecond;
           net.after(

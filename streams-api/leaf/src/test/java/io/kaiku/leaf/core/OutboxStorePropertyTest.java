@@ -26,7 +26,7 @@ class OutboxStorePropertyTest {
       Set<Bytes> owed = new HashSet<>();
       for (int start = 0; start < 8; start++) {
         disk.capacity(Long.MAX_VALUE);
-        var outbox = new OutboxStore(disk, LIMIT);
+        var outbox = new OutboxStore(disk, LIMIT, new SplittableRandom(1));
         assertThat(payloads(outbox)).as("seed %d", seed).containsAll(owed);
         switch (random.nextInt(3)) {
           case 0 -> disk.crashAfter(random.nextInt(40));
@@ -40,7 +40,7 @@ class OutboxStorePropertyTest {
               outbox.remove(outbox.next(0));
             } else {
               Bytes payload = Bytes.utf8(start + "/" + step);
-              outbox.add("readings", payload);
+              outbox.add("readings", "", payload);
               owed.add(payload);
             }
           } catch (IOException fault) {
@@ -56,33 +56,54 @@ class OutboxStorePropertyTest {
   @Test
   void everyFlippedBitIsNoticed() throws IOException {
     var disk = new SimDisk(new SplittableRandom(1));
-    var outbox = new OutboxStore(disk, LIMIT);
-    outbox.add("readings", Bytes.utf8("21.5"));
+    var outbox = new OutboxStore(disk, LIMIT, new SplittableRandom(1));
+    outbox.add("readings", "boiler", Bytes.utf8("21.5"));
+    OutboxStore.Entry written = outbox.read(1);
     for (int bit = 0; bit < 8 * disk.used(); bit++) {
       disk.flipBit("outbox/1", bit);
       assertThat(outbox.read(1)).isNull();
       disk.flipBit("outbox/1", bit);
     }
-    assertThat(outbox.read(1)).isEqualTo(new OutboxStore.Entry("readings", Bytes.utf8("21.5")));
+    assertThat(new OutboxStore(disk, LIMIT, new SplittableRandom(2)).read(1))
+        .isEqualTo(new OutboxStore.Entry("readings", "boiler", written.id(), Bytes.utf8("21.5")));
+  }
+
+  @Test
+  void readsTheFilesOfBothVersions() throws IOException {
+    var disk = new SimDisk(new SplittableRandom(1));
+    disk.createDirectory("outbox");
+    List<String> files =
+        List.of("0881f7a9010001743231", "b1a793240200010001303132333435363738396162746b3231");
+    for (int number = 1; number <= files.size(); number++) {
+      disk.create("outbox/" + number);
+      disk.write("outbox/" + number, 0, Bytes.fromHex(files.get(number - 1)));
+    }
+    var outbox = new OutboxStore(disk, LIMIT, new SplittableRandom(1));
+
+    assertThat(outbox.read(1))
+        .extracting("topic", "key", "payload")
+        .containsExactly("t", "", Bytes.utf8("21"));
+    assertThat(outbox.read(2))
+        .isEqualTo(new OutboxStore.Entry("t", "k", Bytes.utf8("0123456789ab"), Bytes.utf8("21")));
   }
 
   @Test
   void aFullOutboxRefusesNewEventsAndKeepsTheOldOnesInOrder() throws IOException {
     var disk = new SimDisk(new SplittableRandom(1));
-    var outbox = new OutboxStore(disk, LIMIT);
+    var outbox = new OutboxStore(disk, LIMIT, new SplittableRandom(1));
     List<Bytes> events = new ArrayList<>();
     for (int number = 0; number < 16; number++) {
       events.add(Bytes.utf8("event " + number));
-      outbox.add("readings", events.getLast());
+      outbox.add("readings", "", events.getLast());
     }
-    var reopened = new OutboxStore(disk, LIMIT);
+    var reopened = new OutboxStore(disk, LIMIT, new SplittableRandom(1));
     assertThatIOException()
-        .isThrownBy(() -> reopened.add("readings", Bytes.EMPTY))
+        .isThrownBy(() -> reopened.add("readings", "", Bytes.EMPTY))
         .withMessageContaining("full with 16 events");
     assertThat(payloads(reopened)).isEqualTo(events);
-    assertThatIllegalArgumentException().isThrownBy(() -> reopened.add("", Bytes.EMPTY));
+    assertThatIllegalArgumentException().isThrownBy(() -> reopened.add("", "", Bytes.EMPTY));
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> reopened.add("readings", Bytes.wrap(new byte[(63 << 10) + 1])));
+        .isThrownBy(() -> reopened.add("readings", "", Bytes.wrap(new byte[(63 << 10) + 1])));
   }
 
   @Test

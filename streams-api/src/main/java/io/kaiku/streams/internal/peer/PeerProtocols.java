@@ -72,7 +72,7 @@ public record PeerProtocols(
     DurableModule durable,
     Optional<ReportRouterModule> overlay,
     UplinkSettings uplink,
-    DirectoryDeliveryCheck deliveryCheck,
+    DirectoryDestinations destinations,
     TrafficControl traffic,
     List<ProtocolModule<?>> custom) {
 
@@ -174,7 +174,7 @@ public record PeerProtocols(
             durable,
             streams.overlay() ? Optional.of(new ReportRouterModule()) : Optional.empty(),
             uplink,
-            new DirectoryDeliveryCheck(directory, durable, uplink),
+            new DirectoryDestinations(directory, durable, uplink),
             traffic,
             List.copyOf(custom));
     durable.compressLike(protocols.gossipsub());
@@ -211,7 +211,7 @@ public record PeerProtocols(
                   .toList(),
               gossipsub));
     } else if (uplink.serviceEnabled()) {
-      all.add(new UplinkRelayModule(uplink, gossipsub, traffic, deliveryCheck));
+      all.add(new UplinkRelayModule(uplink, gossipsub, traffic, destinations));
     }
     if (!peerExchange.isEnabled()) {
       all.remove(peerExchange);

@@ -185,7 +185,7 @@ public final class PeerRuntime {
         new DataCentreResolver(handle, protocols.peerExchange(), config.dataCentreTimeoutMs());
     PubSub pubSub = protocols.gossipsub().pubSub(handle);
     pubSub.setDataCentres(dataCentres::remoteDataCentres);
-    protocols.deliveryCheck().start(handle, pubSub);
+    protocols.destinations().start(handle, pubSub);
     String peerTag = Metrics.peerTag(handle.id());
     this.durable = new DurableRuntime(handle, protocols, pubSub, config);
     this.topics = new TopicManager(pubSub, peerTag, config, counters("bus"), durable::onRules);

@@ -83,6 +83,11 @@ public record ClientConfig(
       return null;
     }
 
+    /** Returns whether this peer has a list of the topic's publishers, which contains a peer. */
+    default boolean listsPublisher(PeerId peer) {
+      return false;
+    }
+
     /** Returns why peers that announce the topic are not among the seeds, or null if all are. */
     default @Nullable String explainIgnored() {
       return null;

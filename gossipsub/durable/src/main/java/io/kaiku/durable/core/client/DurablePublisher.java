@@ -344,8 +344,16 @@ public final class DurablePublisher
       long deadlineMs = queue.getFirst().deadlineMs;
       while (!queue.isEmpty() && writer.fits(queue.getFirst().entry, maxBatchBytes)) {
         Queued event = dequeue();
-        writer.add(event.entry);
-        tokens.add(event.token);
+        String objection = view.objectionToDevice(event.entry);
+        if (objection == null) {
+          writer.add(event.entry);
+          tokens.add(event.token);
+        } else {
+          out.emit(new NotStored(List.of(event.token), objection, true));
+        }
+      }
+      if (tokens.isEmpty()) {
+        continue;
       }
       Batch batch = writer.seal(SignaturePolicy.STRICT_SIGN, false, clockMs).validBatch();
       sender =

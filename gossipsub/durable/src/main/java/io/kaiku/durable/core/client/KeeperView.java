@@ -8,7 +8,10 @@ import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
+import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
@@ -442,6 +445,36 @@ final class KeeperView {
       }
     }
     return objection;
+  }
+
+  /**
+   * Returns why this peer must not publish the event of a device, or null. The keepers check only
+   * the author of a batch, and keep their lists to themselves. Where they have one, the relay
+   * therefore needs one too.
+   */
+  @Nullable String objectionToDevice(Batch.Entry event) {
+    if (!DeviceEvents.mayBeCarried(event.attributes())
+        || keepers().stream().noneMatch(this::mayRestrictPublishers)) {
+      return null;
+    }
+    EventAttributes attributes = EventAttributes.decode(event.attributes());
+    PeerId device =
+        attributes.headers().containsKey(TopicSpec.REPUBLISHED_HEADER)
+            ? null
+            : DeviceEvents.authorOf(config.topic(), attributes, event.payload());
+    return device == null || config.trust().listsPublisher(device)
+        ? null
+        : "a keeper restricts the topic's publishers, or runs release 1.0, and the relay does not"
+            + " list "
+            + device
+            + "; add it to the topic's publishers there too";
+  }
+
+  private boolean mayRestrictPublishers(PeerId keeper) {
+    Contact contact = contacts.get(keeper);
+    return contact != null
+        && contact.manifest != null
+        && (contact.enforcement == null || contact.enforcement.restrictsPublishers());
   }
 
   /** Returns the keepers that refuse this peer's batches, or must not receive them. */

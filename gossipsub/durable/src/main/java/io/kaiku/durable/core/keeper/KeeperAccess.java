@@ -136,6 +136,7 @@ final class KeeperAccess {
     return new Enforcement(
         context.access.readers() != null,
         readersDigest,
-        state.publishers != null && context.mayRead(client) ? state.former : List.of());
+        state.publishers != null && context.mayRead(client) ? state.former : List.of(),
+        context.access.publishers() != null);
   }
 }

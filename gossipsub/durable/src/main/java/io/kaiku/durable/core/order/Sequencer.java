@@ -34,6 +34,8 @@ public final class Sequencer {
   private static final long MAX_CLOCK_RETREAT_MS = 300_000;
 
   private static final int MAX_REIGNS = 256;
+  private static final long MAX_DEVICE_BYTES = 32 << 20;
+
   private static final long SWEEP_MS = 1_000;
 
   private final NavigableMap<String, TopicEntry> entries = new TreeMap<>();
@@ -149,6 +151,7 @@ public final class Sequencer {
             roster = next.withVersion(++revision);
         case LogCommand.Checkpoint() -> {
           topics.values().forEach(tables -> tables.expire(timeMs, ageMs));
+          expireDevices();
           count();
         }
         default -> {}
@@ -173,6 +176,15 @@ public final class Sequencer {
     if (sweeps) {
       topics.values().forEach(tables -> tables.expireIds(ageMs));
       count();
+    }
+  }
+
+  /** Beyond their common limit, the tables of all topics shrink by the same factor. */
+  private void expireDevices() {
+    long total = topics.values().stream().mapToLong(tables -> tables.devices.bytes()).sum();
+    for (TopicTables tables : topics.values()) {
+      tables.devices.expire(
+          ageMs, tables.devices.bytes() * MAX_DEVICE_BYTES / Math.max(total, MAX_DEVICE_BYTES));
     }
   }
 

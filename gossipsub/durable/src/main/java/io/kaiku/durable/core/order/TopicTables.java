@@ -32,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 public final class TopicTables {
   final ProducerTable producers = new ProducerTable();
   final IdTable ids = new IdTable();
+  final DeviceTable devices = new DeviceTable();
   private final QuotaTable quotas = new QuotaTable();
   private final Map<StreamId, StreamEnd> ends = new TreeMap<>();
 
@@ -103,15 +104,18 @@ public final class TopicTables {
    * duplicate.
    */
   public String idOf(Batch.Entry event) {
+    return identifyingHeadersOf(event).getOrDefault(TopicSpec.ID_HEADER, "");
+  }
+
+  /** Returns the headers of an event, or none if it cannot be a duplicate. */
+  private Map<String, String> identifyingHeadersOf(Batch.Entry event) {
     if (event.attributes().size() <= TopicSpec.ID_HEADER.length()
         || entry.spec().deduplicationMs() == 0
         || DeadLetterRecord.isDeadLetters(name)) {
-      return "";
+      return Map.of();
     }
     Map<String, String> headers = EventAttributes.decode(event.attributes()).headers();
-    return headers.containsKey(TopicSpec.REPUBLISHED_HEADER)
-        ? ""
-        : headers.getOrDefault(TopicSpec.ID_HEADER, "");
+    return headers.containsKey(TopicSpec.REPUBLISHED_HEADER) ? Map.of() : headers;
   }
 
   /** Decides on a batch without changing anything. */
@@ -173,9 +177,17 @@ public final class TopicTables {
             ByteBuffer.allocate(Long.BYTES).putLong(LogStream.laneOf(batch.stream())).array());
     var duplicates = new BitSet();
     for (int index = 0; index < batch.count(); index++) {
-      String id = isSkipped.test(index) ? "" : idOf(batch.entry(index));
-      if (!id.isEmpty() && !ids.add(Sha256.of(lane.concat(Bytes.utf8(id))), ageMs)) {
-        duplicates.set(index);
+      Map<String, String> headers = identifyingHeadersOf(batch.entry(index));
+      String id = headers.getOrDefault(TopicSpec.ID_HEADER, "");
+      if (id.isEmpty()) {
+        continue;
+      }
+      Bytes hash = Sha256.of(lane.concat(Bytes.utf8(id)));
+      DeviceTable.Sender device = DeviceTable.Sender.of(headers);
+      boolean isRepeat = device != null && devices.contains(device, hash.beLong(0));
+      duplicates.set(index, isRepeat || isSkipped.test(index) || !ids.add(hash, ageMs));
+      if (device != null) {
+        devices.add(device, hash.beLong(0), ageMs);
       }
     }
     return duplicates.isEmpty() ? Bytes.EMPTY : Bytes.wrap(duplicates.toByteArray());
@@ -259,6 +271,7 @@ public final class TopicTables {
         .addAllProducers(producers.toWire())
         .addAllIds(ids.toWire())
         .addAllAuthors(quotas.toWire())
+        .addAllDevices(devices.toWire())
         .build();
   }
 
@@ -268,5 +281,6 @@ public final class TopicTables {
     producers.restore(name, wire.getProducersList());
     ids.restore(wire.getIdsList());
     quotas.restore(wire.getAuthorsList());
+    devices.restore(wire.getDevicesList());
   }
 }

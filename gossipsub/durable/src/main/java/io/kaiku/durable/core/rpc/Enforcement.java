@@ -15,9 +15,13 @@ import org.jspecify.annotations.Nullable;
  * @param readersDigest the {@linkplain #digestOf digest} of that list
  * @param formerPublishers the authors of stored events that an earlier list of publishers named,
  *     and the current one does not
+ * @param restrictsPublishers whether it has a list of publishers
  */
 public record Enforcement(
-    boolean restrictsReaders, long readersDigest, List<PeerId> formerPublishers) {
+    boolean restrictsReaders,
+    long readersDigest,
+    List<PeerId> formerPublishers,
+    boolean restrictsPublishers) {
   /** Keeps the message within the 4 KiB of unknown fields that release 1.0 accepts. */
   public static final int MAX_FORMER_PUBLISHERS = 80;
 
@@ -32,6 +36,7 @@ public record Enforcement(
     return Wire.Enforcement.newBuilder()
         .setRestrictsReaders(restrictsReaders)
         .setReadersDigest(readersDigest)
+        .setRestrictsPublishers(restrictsPublishers)
         .addAllFormerPublishers(ValueEncoder.peers(formerPublishers))
         .build();
   }
@@ -40,6 +45,7 @@ public record Enforcement(
     return new Enforcement(
         wire.getRestrictsReaders(),
         wire.getReadersDigest(),
-        ValueDecoder.peers(wire.getFormerPublishersList()));
+        ValueDecoder.peers(wire.getFormerPublishersList()),
+        wire.getRestrictsPublishers());
   }
 }

@@ -1,6 +1,7 @@
 package io.kaiku.durable.core.rpc;
 
 import io.kaiku.durable.proto.Wire;
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.util.stream.Stream;
 
@@ -22,12 +23,12 @@ public record TopicSpec(
     long deduplicationMs,
     long settingsVersion) {
   /** The header that carries the ID of an event. */
-  public static final String ID_HEADER = "kaiku-event-id";
+  public static final String ID_HEADER = DeviceEvents.ID_HEADER;
 
   /**
    * The header of a dead letter that is published again. It keeps its ID, but is not a duplicate.
    */
-  public static final String REPUBLISHED_HEADER = "kaiku-republished";
+  public static final String REPUBLISHED_HEADER = DeviceEvents.REPUBLISHED_HEADER;
 
   /** The header of an event with an empty payload that stands for the lack of a value. */
   public static final String TOMBSTONE_HEADER = "kaiku-tombstone";

@@ -10,6 +10,7 @@ import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.durable.core.store.Batches;
 import io.kaiku.gossipsub.core.ordering.StreamWriter;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.gossipsub.core.rpc.SignaturePolicy;
@@ -98,6 +99,22 @@ final class SequencerFixture implements Sequencer.Output {
               new EventAttributes("", "", id.isEmpty() ? Map.of() : Map.of(TopicSpec.ID_HEADER, id))
                   .encode(),
               Bytes.utf8(id)));
+    }
+    return writer.seal(SignaturePolicy.STRICT_SIGN, false, clockMs).validBatch();
+  }
+
+  /** Seals the events of a device that may repeat some number of its latest ones. */
+  Batch sealFor(String device, int outbox, StreamWriter writer, String... ids) {
+    for (String id : ids) {
+      var headers =
+          Map.of(
+              TopicSpec.ID_HEADER,
+              id,
+              DeviceEvents.DEVICE_HEADER,
+              device,
+              DeviceEvents.OUTBOX_HEADER,
+              "" + outbox);
+      writer.add(new Batch.Entry(new EventAttributes("", "", headers).encode(), Bytes.utf8(id)));
     }
     return writer.seal(SignaturePolicy.STRICT_SIGN, false, clockMs).validBatch();
   }

@@ -17,7 +17,7 @@ class EnforcementTest {
       throws MalformedException {
     List<PeerId> peers =
         IntStream.range(0, Enforcement.MAX_FORMER_PUBLISHERS).mapToObj(SimPeer::numbered).toList();
-    var report = new Enforcement(true, Enforcement.digestOf(peers), peers);
+    var report = new Enforcement(true, Enforcement.digestOf(peers), peers, true);
     var sent =
         new Envelope(
             "orders",

@@ -1,0 +1,265 @@
+package io.kaiku.streams.internal.peer;
+
+import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.actor.DurableModule;
+import io.kaiku.durable.actor.KnownTopics;
+import io.kaiku.durable.actor.TopicBackend;
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.core.rpc.Manifest;
+import io.kaiku.durable.core.rpc.Receipt;
+import io.kaiku.gossipsub.actor.PlainInterest;
+import io.kaiku.gossipsub.actor.PubSub;
+import io.kaiku.gossipsub.core.TopicConfig;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.node.PeerHandle;
+import io.kaiku.node.protocol.Notes;
+import io.kaiku.services.actor.DirectoryModule;
+import io.kaiku.services.core.Offer;
+import io.kaiku.uplink.actor.Destinations;
+import io.kaiku.uplink.actor.Destinations.Way;
+import io.kaiku.uplink.actor.UplinkSettings;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.SequencedMap;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Uses the service directory to find the topics on which a plain message of a device would be lost:
+ * durable topics, and topics with subscribers that discard such messages. Thread-safe.
+ */
+public final class DirectoryDestinations implements Destinations {
+  /** Announces a topic in which all subscribers of a peer discard plain messages. */
+  private static final String ALL_IGNORE = "/kaiku/ignores-plain/";
+
+  /** Announces a topic in which only some of them do. */
+  private static final String SOME_IGNORE = "/kaiku/needs-order/";
+
+  private static final int MAX_TOPICS = 16_384;
+  private static final long MAX_BLOCK_MS = 10_000;
+  private static final long MAX_SEED_WAIT_MS = 1_000;
+  private static final long POLL_MS = 20;
+
+  private final DirectoryModule directory;
+  private final DurableModule durable;
+  private final KnownTopics catalogued;
+  private final Set<String> configured;
+  private final Set<String> liveTopics;
+  private final CompletableFuture<Running> running = new CompletableFuture<>();
+  private final AnnouncedKeepers keepers = new AnnouncedKeepers(MAX_TOPICS);
+
+  /** One lookup for each topic is enough, because neighbours push later changes. */
+  private final SequencedMap<Lookup, CompletionStage<?>> lookups = new LinkedHashMap<>();
+
+  /**
+   * It is repeated for the first subscriber, whose subscription can arrive before the offers that
+   * it knows.
+   */
+  private record Lookup(String topic, boolean hasSubscribers) {}
+
+  private record Running(PeerHandle peer, PubSub pubSub) {}
+
+  DirectoryDestinations(DirectoryModule directory, DurableModule durable, UplinkSettings uplink) {
+    this.directory = directory;
+    this.durable = durable;
+    this.configured = durable.configuredTopics().collect(Collectors.toUnmodifiableSet());
+    this.catalogued = durable.knownTopics();
+    this.liveTopics = uplink.liveTopics();
+    if (uplink.serviceEnabled()) {
+      directory.observeOffers(keepers::onOffer);
+    }
+  }
+
+  /** Begins to announce the topics in which this peer discards plain messages. */
+  void start(PeerHandle peer, PubSub pubSub) {
+    PlainInterest.observe(
+        pubSub,
+        (topic, interest) -> {
+          directory.hint(peer, hintOf(ALL_IGNORE, topic), interest == PlainInterest.IGNORED);
+          directory.hint(peer, hintOf(SOME_IGNORE, topic), interest == PlainInterest.MIXED);
+        });
+    running.complete(new Running(peer, pubSub));
+  }
+
+  @Override
+  public void storeIn(Notes notes) {
+    keepers.storeIn(notes);
+  }
+
+  @Override
+  public Route routeOf(String topic, boolean hasAttributes) {
+    Running local = running.join(); // A lookup has waited for it.
+    boolean isLive = liveTopics.contains(topic);
+    Route stored = isLive ? null : durableRouteOf(local, topic);
+    if (stored != null) {
+      return stored;
+    }
+    boolean mustCarry = hasAttributes || isIgnoredByAll(local.pubSub, topic);
+    if (!mustCarry && (isLive || !isIgnoredBySome(local.pubSub, topic))) {
+      return Way.PLAIN;
+    }
+    String obstacle = obstacleTo(local, topic);
+    if (obstacle == null) {
+      return Way.CARRIED;
+    }
+    String need =
+        hasAttributes
+            ? "the event has a key, a subject or headers"
+            : "the topic's only subscribers are queue groups or filter by subject";
+    return mustCarry ? new Declined(need + ", but " + obstacle) : Way.PLAIN;
+  }
+
+  /** Returns null if the topic is not durable. */
+  private @Nullable Route durableRouteOf(Running local, String topic) {
+    String service = DurableModule.serviceOf(topic);
+    List<Offer> offers = directory.index().providersOf(service);
+    if (!offers.isEmpty()) {
+      keepers.onAnnounced(service, offers.getFirst().peer());
+    }
+    if (!offers.isEmpty()
+        || durable.keeps(topic)
+        || durable.kafka().has(topic)
+        || catalogued.contains(topic)) {
+      String obstacle =
+          DeadLetterRecord.isDeadLetters(topic) || Mailbox.isPostbox(topic)
+              ? "a device cannot write dead letters or send to a postbox"
+              : obstacleTo(local, topic);
+      return obstacle == null ? Way.STORED : new Declined("the topic is durable, but " + obstacle);
+    }
+    PeerId former = keepers.onMissing(service, System.nanoTime() / 1_000_000);
+    if (former == null && !configured.contains(topic)) {
+      return null;
+    }
+    return new Declined(
+        "the topic is durable ("
+            + (former == null ? "by the relay's settings" : "kept until recently by " + former)
+            + "), but no keeper is online; start one, or list the topic in the relay's"
+            + " kaiku.uplink.serve.live-topics");
+  }
+
+  /** Returns why this peer cannot publish the events of a topic in its own stream, or null. */
+  private @Nullable String obstacleTo(Running local, String topic) {
+    TopicConfig rules = local.pubSub.publishConfig(topic);
+    if (!rules.publishesBatches()) {
+      return "the topic is not ordered at the relay; set ordered = on";
+    }
+    String refusal = rules.refusalOf(local.pubSub.authorizer(), topic, local.peer.id(), 0);
+    return refusal == null
+        ? durable.kafka().objectionToLists(topic)
+        : "the relay may not publish it for the device: " + refusal;
+  }
+
+  private boolean isIgnoredBySome(PubSub pubSub, String topic) {
+    PlainInterest local = PlainInterest.of(pubSub, topic);
+    return local == PlainInterest.IGNORED
+        || local == PlainInterest.MIXED
+        || Stream.of(ALL_IGNORE, SOME_IGNORE).anyMatch(kind -> !peersWith(kind, topic).isEmpty());
+  }
+
+  private boolean isIgnoredByAll(PubSub pubSub, String topic) {
+    PlainInterest local = PlainInterest.of(pubSub, topic);
+    List<PeerId> ignoring = peersWith(ALL_IGNORE, topic);
+    if (local != PlainInterest.IGNORED && (local != PlainInterest.NONE || ignoring.isEmpty())) {
+      return false;
+    }
+    List<PeerId> neighbours = pubSub.state(topic).peers();
+    return neighbours.isEmpty() ? local == PlainInterest.IGNORED : ignoring.containsAll(neighbours);
+  }
+
+  private List<PeerId> peersWith(String kind, String topic) {
+    return directory.index().providersOf(hintOf(kind, topic)).stream().map(Offer::peer).toList();
+  }
+
+  @Override
+  public CompletionStage<?> lookUp(String topic) {
+    return running
+        .thenCompose(
+            local -> awaitSeeds(local, MAX_SEED_WAIT_MS).thenCompose(done -> lookUp(local, topic)))
+        .thenCompose(done -> catalogued.refresh());
+  }
+
+  /** A relay that has just started knows nothing until it has reached its seeds. */
+  private static CompletionStage<?> awaitSeeds(Running local, long waitMs) {
+    if (waitMs <= 0 || !local.pubSub.isExpectingPeers()) {
+      return CompletableFuture.completedFuture(true);
+    }
+    return CompletableFuture.runAsync(
+            () -> {}, CompletableFuture.delayedExecutor(POLL_MS, TimeUnit.MILLISECONDS))
+        .thenCompose(done -> awaitSeeds(local, waitMs - POLL_MS));
+  }
+
+  private synchronized CompletionStage<?> lookUp(Running local, String topic) {
+    var key = new Lookup(topic, !local.pubSub.state(topic).peers().isEmpty());
+    CompletionStage<?> lookup = lookups.get(key);
+    if (lookup == null) {
+      lookup =
+          CompletableFuture.allOf(
+              Stream.of(
+                      DurableModule.serviceOf(topic),
+                      hintOf(ALL_IGNORE, topic),
+                      hintOf(SOME_IGNORE, topic),
+                      DurableModule.CATALOGUE_SERVICE)
+                  .map(service -> directory.lookUp(local.peer, service).toCompletableFuture())
+                  .toArray(CompletableFuture<?>[]::new));
+    }
+    lookups.putLast(key, lookup);
+    if (lookups.size() > MAX_TOPICS) {
+      lookups.pollFirstEntry();
+    }
+    return lookup;
+  }
+
+  @Override
+  public CompletionStage<@Nullable NotStored> store(String topic, Batch.Entry event) {
+    PubSub pubSub = running.join().pubSub;
+    int maxBytes = Math.min(Manifest.MAX_EVENT_BYTES, pubSub.publishConfig(topic).maxDataBytes());
+    var outcome = new Outcome();
+    try {
+      if (event.size() > maxBytes) {
+        throw new DurableFailure(
+            DurableFailure.Kind.NOT_STORED,
+            "it has "
+                + event.size()
+                + " bytes with the relay's headers, but the topic allows "
+                + maxBytes);
+      }
+      durable.backendOf(topic).publisher(topic, pubSub).publish(event, MAX_BLOCK_MS, outcome);
+    } catch (DurableFailure e) {
+      outcome.onFailed(e);
+    }
+    return outcome.result;
+  }
+
+  private static final class Outcome implements TopicBackend.Outcome {
+    final CompletableFuture<@Nullable NotStored> result = new CompletableFuture<>();
+
+    @Override
+    public void onStored(StreamId stream, int index, Receipt receipt) {
+      result.complete(null);
+    }
+
+    @Override
+    public void onFailed(DurableFailure failure) {
+      boolean mayBeStored = failure.kind() != DurableFailure.Kind.NOT_STORED;
+      result.complete(
+          new NotStored(
+              (mayBeStored ? "the keepers have not acknowledged it: " : "it is not stored: ")
+                  + failure.getMessage(),
+              mayBeStored));
+    }
+  }
+
+  private static String hintOf(String kind, String topic) {
+    return kind + Sha256.of(Bytes.utf8(topic)).slice(0, 16).hex();
+  }
+}
