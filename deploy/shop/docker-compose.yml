@@ -51,7 +51,7 @@ x-python: &python
   image: ${SHOP_PYTHON}
   user: "65532:65532"
   stop_signal: SIGINT
-  depends_on: {gateway: {condition: service_healthy}}
+  depends_on: [gateway]
 
 services:
   orders:
@@ -133,7 +133,7 @@ services:
 
   shipping:
     <<: *python
-    restart: on-failure # it starts before the keepers have a leader
+    restart: on-failure # it starts before the gateway listens and the keepers have a leader
     environment: {PYTHONPATH: /app/target/lib, NATS_URL: "nats://gateway:4222", NATS_TOKEN_FILE: /token/token}
     volumes: ["./shipping:/app:ro", "token-shipping:/token:ro"]
     command: [python3, /app/shipping.py]
