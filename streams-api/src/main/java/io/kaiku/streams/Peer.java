@@ -15,7 +15,6 @@ import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.shaping.MeteredSubstream;
 import io.kaiku.node.swarm.Authorizers;
-import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.internal.AddressParser;
 import io.kaiku.streams.internal.AssumedNames;
@@ -436,17 +435,15 @@ public final class Peer implements AutoCloseable {
   }
 
   /**
-   * Opens a datagram flow, and first connects to the peer if necessary. If the remote peer accepts
-   * datagrams but not for this protocol, the flow ends with {@code PROTOCOL_NEGOTIATION_FAILED}.
+   * Opens a datagram flow, and first connects to the peer if necessary. It uses QUIC if both peers
+   * have it, even if they are connected in another way. If the remote peer accepts datagrams but
+   * not for this protocol, the flow ends with {@code PROTOCOL_NEGOTIATION_FAILED}.
    *
    * @return a stage that fails with {@link KaikuException.SubstreamFailed} if the peer is
    *     unreachable or accepts no datagrams
    */
   public CompletionStage<PeerDatagrams> openDatagrams(PeerId peer, String protocol) {
-    return connector.open(
-        peer,
-        List.of(DatagramProtocols.CONTROL),
-        control -> runtime.datagrams().open(control, protocol));
+    return connector.openForDatagrams(peer, control -> runtime.datagrams().open(control, protocol));
   }
 
   /**

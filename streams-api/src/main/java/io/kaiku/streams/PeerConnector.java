@@ -7,6 +7,8 @@ import io.kaiku.kernel.net.Substream;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.SwarmException;
+import io.kaiku.streams.datagram.DatagramPaths;
+import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.swarm.peers.Provenance;
@@ -25,12 +27,14 @@ final class PeerConnector {
   private final IdentifyModule identify;
   private final ActorSystem<?> system;
   private final Routing<PeerId> routing;
+  private final DatagramPaths datagramPaths;
 
   PeerConnector(PeerRuntime runtime, Routing<PeerId> routing) {
     this.handle = runtime.handle();
     this.identify = runtime.protocols().identify();
     this.system = runtime.system();
     this.routing = routing;
+    this.datagramPaths = new DatagramPaths(handle);
   }
 
   /** Dials a peer by its ID. */
@@ -54,6 +58,21 @@ final class PeerConnector {
     return ApiFutures.translated(
         withRouting(peer, () -> handle.swarm().open(peer, protocols)).thenApply(wrap),
         cause -> new KaikuException.SubstreamFailed(peer, protocols, cause));
+  }
+
+  /** Opens the control substream of a datagram flow, over QUIC if both peers have it. */
+  <T> CompletionStage<T> openForDatagrams(PeerId peer, Function<Substream, T> wrap) {
+    return ApiFutures.translated(
+        withRouting(peer, () -> datagramPaths.open(peer, () -> awaitIdentify(peer)))
+            .thenApply(wrap),
+        cause ->
+            new KaikuException.SubstreamFailed(peer, List.of(DatagramProtocols.CONTROL), cause));
+  }
+
+  private CompletionStage<?> awaitIdentify(PeerId peer) {
+    return handle.swarm().peer(peer).filter(PeerState::identified).isPresent()
+        ? CompletableFuture.completedStage(peer)
+        : identify.identify(handle, peer);
   }
 
   /** Opens a substream on any connection, including a limited one. */

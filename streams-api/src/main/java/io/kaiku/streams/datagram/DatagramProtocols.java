@@ -12,6 +12,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -68,10 +70,21 @@ public final class DatagramProtocols {
     flows.forEach(flow -> flow.reset(ErrorCode.SHUTDOWN));
   }
 
-  /** Reads the protocol name from an inbound control substream. */
   private void accept(Substream substream) {
+    accept(substream, handlers::get);
+  }
+
+  /**
+   * Starts a flow on an inbound control substream, once that has named its protocol.
+   *
+   * @param handlerOf returns the handler of a protocol, or null
+   */
+  public void accept(
+      Substream substream, Function<String, @Nullable Consumer<PeerDatagrams>> handlerOf) {
     ControlStream control = new ControlStream(substream);
-    control.read(frame -> dispatch(control, frame.utf8()), failure -> control.finish());
+    control.read(
+        frame -> dispatch(control, frame.utf8(), handlerOf.apply(frame.utf8())),
+        failure -> control.finish());
   }
 
   private PeerDatagrams newFlow(ControlStream control, String protocol) {
@@ -81,8 +94,8 @@ public final class DatagramProtocols {
     return flow;
   }
 
-  private void dispatch(ControlStream control, String protocol) {
-    Consumer<PeerDatagrams> handler = handlers.get(protocol);
+  private void dispatch(
+      ControlStream control, String protocol, @Nullable Consumer<PeerDatagrams> handler) {
     if (handler == null) {
       control.substream().reset(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
       return;

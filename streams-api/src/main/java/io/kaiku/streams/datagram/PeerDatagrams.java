@@ -113,7 +113,8 @@ public final class PeerDatagrams implements AutoCloseable {
   }
 
   /**
-   * Returns the maximum size of a datagram in bytes: about 1,100 over QUIC, and 64 KiB otherwise.
+   * Returns the size up to which a datagram takes the best way: about 1,100 bytes over QUIC, and 64
+   * KiB otherwise. A larger one travels in a substream, where its loss delays the next large one.
    */
   public int largest() {
     return nativeDatagrams.map(Datagrams::largest).orElse(ControlStream.MAX_FRAME_BYTES);
@@ -122,10 +123,10 @@ public final class PeerDatagrams implements AutoCloseable {
   /**
    * Sends a datagram, or drops it if the send buffer is full or the flow is closed.
    *
-   * @throws KaikuException.DatagramTooLarge if it is larger than {@link #largest()}
+   * @throws KaikuException.DatagramTooLarge if it is larger than 64 KiB
    */
   public void send(ByteString datagram) {
-    int maxBytes = largest();
+    int maxBytes = ControlStream.MAX_FRAME_BYTES;
     if (datagram.size() > maxBytes) {
       throw new KaikuException.DatagramTooLarge(datagram.size(), maxBytes);
     }
@@ -133,7 +134,7 @@ public final class PeerDatagrams implements AutoCloseable {
     sent.increment();
     if (closed.isDone()) {
       onUnsent();
-    } else if (nativeDatagrams.isPresent()) {
+    } else if (nativeDatagrams.isPresent() && data.size() <= largest()) {
       nativeDatagrams.get().send(data, this::onUnsent);
     } else if (!control.send(data)) {
       onUnsent();
@@ -144,7 +145,7 @@ public final class PeerDatagrams implements AutoCloseable {
    * Returns a sink that sends each element as a datagram, without back-pressure.
    *
    * <p>Completing the sink completes the remote peer's source. The sink cancels when the flow is
-   * closed. An element larger than {@link #largest()} fails the sink and closes the flow.
+   * closed. An element larger than 64 KiB fails the sink and closes the flow.
    */
   public Sink<ByteString, CompletionStage<Done>> sink() {
     Source<ByteString, NotUsed> end =

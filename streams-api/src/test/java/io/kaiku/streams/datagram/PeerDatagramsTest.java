@@ -3,15 +3,27 @@ package io.kaiku.streams.datagram;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
+import io.kaiku.kernel.belief.Odds;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.Registration;
+import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import io.kaiku.streams.testing.Poll;
+import io.kaiku.swarm.dial.DialPlan;
+import io.kaiku.swarm.dial.DialPolicy;
+import io.kaiku.swarm.peers.Provenance;
+import java.io.IOException;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.Done;
@@ -22,6 +34,7 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -163,7 +176,7 @@ class PeerDatagramsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {QUIC, TCP})
-  void maximumSizeArrivesAndALargerDatagramIsRejected(String listen) {
+  void datagramsArriveUpToTheLimitAndALargerOneIsRejected(String listen) {
     try (Peer alice = peer(listen);
         Peer bob = peer(listen)) {
       CompletableFuture<PeerDatagrams> accepted = new CompletableFuture<>();
@@ -172,11 +185,79 @@ class PeerDatagramsTest {
       PeerDatagrams datagrams = Poll.done(alice.openDatagrams(bob.id(), "/live"));
       assertThat(datagrams.largest()).isEqualTo(listen.equals(QUIC) ? 1_148 : 64 * 1_024);
       datagrams.send(ByteString.fromArray(new byte[datagrams.largest()]));
-      assertThat(Poll.done(Poll.done(accepted).source().runWith(Sink.head(), system)).size())
-          .isEqualTo(datagrams.largest());
-      assertThatThrownBy(
-              () -> datagrams.send(ByteString.fromArray(new byte[datagrams.largest() + 1])))
+      datagrams.send(ByteString.fromArray(new byte[64 << 10]));
+      assertThat(
+              Poll.done(
+                  Poll.done(accepted)
+                      .source()
+                      .take(2)
+                      .map(ByteString::size)
+                      .runWith(Sink.seq(), system)))
+          .containsExactlyInAnyOrder(datagrams.largest(), 64 << 10);
+      assertThatThrownBy(() -> datagrams.send(ByteString.fromArray(new byte[(64 << 10) + 1])))
           .isInstanceOf(KaikuException.DatagramTooLarge.class);
+    }
+  }
+
+  /**
+   * Returns the size limit of a flow that is opened after a dial of {@code host:port}, which uses
+   * TCP.
+   */
+  private static int largestAfterTcp(PeerBuilder dialer, PeerBuilder listener) {
+    try (Peer alice = dialer.system(system).listen().startBlocking();
+        Peer bob = listener.system(system).listen(TCP, QUIC).startBlocking()) {
+      bob.acceptDatagrams(flow -> flow.source().runWith(flow.sink(), system), "/echo");
+      int port =
+          bob.addresses().stream()
+              .flatMapToInt(address -> address.port(Protocol.TCP).stream())
+              .findFirst()
+              .orElseThrow();
+      Poll.done(alice.connect("127.0.0.1:" + port));
+      PeerDatagrams flow = Poll.done(alice.openDatagrams(bob.id(), "/echo"));
+      assertThat(
+              Poll.done(Source.single(numbered(1)).via(flow.flow()).runWith(Sink.head(), system)))
+          .isEqualTo(numbered(1));
+      return flow.largest();
+    }
+  }
+
+  @Test
+  void aFlowUsesQuicAfterADialOverTcp() {
+    assertThat(largestAfterTcp(Peer.builder(), Peer.builder())).isLessThan(1_500);
+  }
+
+  @Test
+  void aFlowStaysOnTcpIfQuicIsBlockedOrForbiddenOrThePeerIsOld() throws IOException {
+    var onlyTcp =
+        new DialPolicy() {
+          @Override
+          public List<DialPlan.Step> rank(Map<Multiaddr, Odds> candidates) {
+            return DialPolicy.super.rank(candidates).stream()
+                .filter(step -> step.address().has(Protocol.TCP))
+                .toList();
+          }
+        };
+    assertThat(largestAfterTcp(Peer.builder().dialPolicy(onlyTcp), Peer.builder()))
+        .isEqualTo(64 << 10);
+    assertThat(
+            largestAfterTcp(
+                Peer.builder(), Peer.builder().config("identify.agent-version = \"kaiku/1.0.0\"")))
+        .isEqualTo(64 << 10);
+
+    try (var silent = new DatagramSocket(0, InetAddress.getLoopbackAddress());
+        Peer alice = peer(TCP);
+        Peer bob = peer(TCP)) {
+      bob.acceptDatagrams(flow -> {}, "/echo");
+      Poll.done(alice.connect(bob.addresses().getFirst()));
+      var quic = Multiaddr.of("/ip4/127.0.0.1/udp/" + silent.getLocalPort() + "/quic-v1");
+      PeerAccess.runtimeOf(alice)
+          .handle()
+          .peerstore()
+          .update(
+              (store, nowMs) ->
+                  store.add(bob.id(), List.of(quic), Provenance.PEER_EXCHANGE, nowMs));
+
+      assertThat(Poll.done(alice.openDatagrams(bob.id(), "/echo")).largest()).isEqualTo(64 << 10);
     }
   }
 

@@ -3,6 +3,7 @@ package io.kaiku.node.swarm;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.belief.Beliefs;
+import io.kaiku.kernel.belief.Odds;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
@@ -26,6 +27,7 @@ import io.kaiku.swarm.dial.DialTarget;
 import io.kaiku.swarm.limits.Gater;
 import io.kaiku.swarm.limits.RefusedException;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -321,6 +323,11 @@ public final class Swarm {
     } catch (RefusedException e) {
       return false;
     }
+  }
+
+  /** Returns whether the dial policy would dial an address if it were the only one. */
+  public boolean isRanked(Multiaddr address) {
+    return !state.settings.dialPolicy().rank(Map.of(address, new Odds(1, 1, 0, 0, 0))).isEmpty();
   }
 
   /** Returns whether the gater allows an address, whichever peer uses it. */
