@@ -153,7 +153,8 @@ final class ArchitectureRules {
             "simkit",
             "harness",
             "kernel"));
-    allowed.put("examples", List.of("kafka", "leaf", "streams", "node.traffic", "kernel"));
+    allowed.put(
+        "examples", List.of("kafka", "leaf", "persona", "streams", "node.traffic", "kernel"));
     return allowed;
   }
 

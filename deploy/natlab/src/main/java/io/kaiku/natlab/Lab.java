@@ -41,6 +41,7 @@ import picocli.CommandLine.Command;
       HolePunchMatrix.class,
       CallMatrix.class,
       PersonaDemo.class,
+      VoiceCase.class,
       EventBusCases.DataCentres.class,
       EventBusCases.Faults.class,
       EventBusCases.Cable.class,

@@ -172,7 +172,7 @@ final class CallSetup implements AutoCloseable {
               "it has not answered on "
                   + route.channel()
                   + " within "
-                  + route.timeoutMs()
+                  + route.answerTimeoutMs()
                   + " ms, so it is absent or has refused the call";
           case ABANDONED -> "it has answered, but has not completed the call";
           case NOT_CONNECTED ->

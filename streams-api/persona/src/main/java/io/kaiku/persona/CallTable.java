@@ -16,6 +16,8 @@ import io.kaiku.node.resume.ResumeSettings;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.Registration;
+import io.kaiku.streams.datagram.DatagramPaths;
+import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import java.io.IOException;
@@ -110,6 +112,7 @@ final class CallTable implements CarrierNetwork {
   }
 
   private final ResumableStreams streams;
+  private final CallDatagrams datagrams;
   private final Map<Ends, Link> links = new HashMap<>();
   private final Map<PeerId, Conversation> conversations = new HashMap<>();
 
@@ -117,13 +120,18 @@ final class CallTable implements CarrierNetwork {
    * Creates an empty table.
    *
    * @param anchor the peer whose settings, timers and counters are used
-   * @param onTick runs four times a second while there are substreams
+   * @param onTick runs four times a second while there are substreams or datagram flows
    */
   CallTable(Endpoint anchor, Runnable onTick) {
     ResumeSettings settings = PeerAccess.runtimeOf(anchor.peer()).resumeSettings();
     streams =
         new ResumableStreams(
             settings, this, anchor.tools(), anchor.peer().counters("resume"), used -> onTick.run());
+    datagrams = new CallDatagrams(anchor.tools().alarms(), onTick);
+  }
+
+  CallDatagrams datagrams() {
+    return datagrams;
   }
 
   /** Implements {@link Persona#accept}. */
@@ -155,6 +163,16 @@ final class CallTable implements CarrierNetwork {
   /** Accepts carriers on a peer and follows its connections, until it stops. */
   void serve(Endpoint local) {
     var unused = local.swarm().handle(List.of(PROTOCOL), carrier -> onCarrier(local, carrier));
+    var unusedDatagrams =
+        local
+            .swarm()
+            .handle(
+                List.of(CallDatagrams.PROTOCOL),
+                control ->
+                    callOf(control)
+                        .ifPresentOrElse(
+                            call -> datagrams.onControl(local, call, control),
+                            () -> control.reset(ErrorCode.GATED)));
     var feed = new CompletableFuture<PeerFeed>();
     var changes =
         SerialExecutor.onVirtualThreads(
@@ -220,6 +238,7 @@ final class CallTable implements CarrierNetwork {
    */
   void closeIdleLinks() {
     Set<PeerId> busy = new HashSet<>(streams.owners());
+    busy.addAll(datagrams.personas());
     synchronized (this) {
       for (Link link : List.copyOf(links.values())) {
         boolean isIdle =
@@ -328,6 +347,9 @@ final class CallTable implements CarrierNetwork {
       }
       staysConnected = !connections(persona).isEmpty();
       removeIfEmpty(persona);
+    }
+    if (staysConnected) {
+      datagrams.reset(persona);
     }
     if (by == End.By.US && staysConnected) {
       // Without HANG_UP, the remote side would try to resume substreams that were abandoned.
@@ -466,6 +488,29 @@ final class CallTable implements CarrierNetwork {
               : streams.open(persona, protocol);
       return ApiFutures.translated(
           opened.thenApply(PeerAccess::wrap),
+          cause -> new KaikuException.SubstreamFailed(persona, List.of(protocol), cause));
+    }
+
+    @Override
+    public CompletionStage<PeerDatagrams> openDatagrams(String protocol) {
+      CompletionStage<?> connected =
+          isClosed
+              ? CompletableFuture.failedStage(new IOException(ENDED))
+              : connect(persona, Direction.OUTBOUND);
+      return ApiFutures.translated(
+          connected.thenCompose(
+              done ->
+                  DatagramPaths.bestOf(connections(persona))
+                      .flatMap(
+                          best ->
+                              linkOf(best)
+                                  .map(
+                                      link ->
+                                          datagrams.open(link.ends.local, best, persona, protocol)))
+                      .orElseGet(
+                          () ->
+                              CompletableFuture.failedStage(
+                                  new SwarmException.NotConnected(persona)))),
           cause -> new KaikuException.SubstreamFailed(persona, List.of(protocol), cause));
     }
 

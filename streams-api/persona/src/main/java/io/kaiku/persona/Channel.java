@@ -24,6 +24,21 @@ public interface Channel {
   }
 
   /**
+   * Returns a channel on a durable topic, where a request waits for a persona that is offline. It
+   * cannot be wrapped. The topic must let every peer publish and read, and keep its events for
+   * {@code wait}.
+   *
+   * @param wait how long a call waits for its answer, and how far back a persona reads when it
+   *     starts; at most one day
+   * @param keepers the addresses of the topic's keepers, which end in {@code /p2p/…}. They become
+   *     seeds, and see what those of a {@link #topic} see
+   * @throws io.kaiku.streams.KaikuException.Misconfigured if an argument is invalid
+   */
+  static Channel durable(String topic, Duration wait, String... keepers) {
+    return new DurableChannel(topic, wait, List.of(keepers));
+  }
+
+  /**
    * Returns the name by which cards list this channel, of at most 64 bytes. All its users must
    * agree on it.
    */

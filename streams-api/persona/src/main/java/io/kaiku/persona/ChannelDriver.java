@@ -4,14 +4,17 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.Alarms;
 import io.kaiku.persona.core.ChannelRoute;
+import io.kaiku.persona.core.SignalCommand;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -36,6 +39,7 @@ final class ChannelDriver {
   private final Semaphore publishing = new Semaphore(MAX_PUBLISHING);
   private final LogThrottle failureLog = new LogThrottle();
   private volatile @Nullable UnboundedSubscriber<Bytes> subscriber;
+  private volatile Function<Bytes, CompletionStage<Void>> publisher;
   private volatile boolean closed;
 
   ChannelDriver(Channel channel) {
@@ -45,16 +49,40 @@ final class ChannelDriver {
           "channel", "a channel has a maxDelay of " + delay, "use 50 ms to one minute");
     }
     this.channel = channel;
-    this.route = new ChannelRoute(channel.name(), delay.toMillis(), Optional.empty());
+    this.route =
+        new ChannelRoute(
+            channel.name(),
+            delay.toMillis(),
+            Optional.empty(),
+            channel instanceof DurableChannel durable ? durable.waitMs() : 0);
+    this.publisher = channel::publish;
   }
 
   ChannelRoute route() {
     return route;
   }
 
+  /** Gives a transport identity the settings that this channel needs. */
+  void configure(PeerBuilder transport) {
+    if (channel instanceof DurableChannel durable) {
+      durable.configure(transport);
+    }
+  }
+
   /** Returns the seeds that a transport identity needs for this channel. */
   List<String> seeds() {
-    return channel instanceof TopicChannel topic ? topic.seeds() : List.of();
+    return switch (channel) {
+      case TopicChannel topic -> topic.seeds();
+      case DurableChannel durable -> durable.keepers();
+      default -> List.of();
+    };
+  }
+
+  /** Lets a durable channel start the peers that publish its messages. */
+  void publishThrough(Endpoints endpoints) {
+    if (channel instanceof DurableChannel durable) {
+      publisher = durable.publisher(endpoints::courier);
+    }
   }
 
   /**
@@ -70,19 +98,47 @@ final class ChannelDriver {
     }
   }
 
-  /** Starts to receive through a new transport identity, if the channel is a topic. */
-  Registration attach(Peer peer, BiConsumer<ChannelRoute, Bytes> receiver) {
-    return channel instanceof TopicChannel topic
-        ? topic.attach(peer, (neighbour, message) -> receiver.accept(route.via(neighbour), message))
-        : () -> {};
+  /**
+   * Starts to receive through a new transport identity, if the channel is a topic or a durable
+   * topic.
+   */
+  Registration attach(
+      Peer peer, BiConsumer<ChannelRoute, Bytes> receiver, Consumer<SignalCommand> machine) {
+    return switch (channel) {
+      case TopicChannel topic ->
+          topic.attach(
+              peer, (neighbour, message) -> receiver.accept(route.via(neighbour), message));
+      case DurableChannel durable ->
+          durable.attach(
+              peer,
+              new DurableChannel.Receiver() {
+                @Override
+                public void onBacklog(List<Bytes> messages) {
+                  machine.accept(new SignalCommand.Backlog(route, messages));
+                }
+
+                @Override
+                public void onMessage(Bytes message) {
+                  receiver.accept(route, message);
+                }
+
+                @Override
+                public void onFailure(String reason) {
+                  if (!closed) {
+                    warn(reason);
+                  }
+                }
+              });
+      default -> () -> {};
+    };
   }
 
   /**
-   * Starts to receive until {@link #close}, unless the channel is a topic. Runs the channel's code
-   * on this thread.
+   * Starts to receive until {@link #close}, unless the channel is {@linkplain #attach attached}.
+   * Runs the channel's code on this thread.
    */
   void subscribe(BiConsumer<ChannelRoute, Bytes> receiver, Alarms alarms) {
-    if (closed || channel instanceof TopicChannel) {
+    if (closed || channel instanceof TopicChannel || channel instanceof DurableChannel) {
       return;
     }
     Consumer<String> retry =
@@ -95,7 +151,10 @@ final class ChannelDriver {
                     () -> ApiFutures.runCallback(() -> subscribe(receiver, alarms)));
           }
         };
-    var next = new UnboundedSubscriber<Bytes>(message -> receiver.accept(route, message), retry);
+    var next =
+        new UnboundedSubscriber<Bytes>(
+            message -> receiver.accept(route, message),
+            failure -> retry.accept(failure == null ? "it has completed" : failure.toString()));
     subscriber = next;
     try {
       channel.messages().subscribe(next);
@@ -114,7 +173,7 @@ final class ChannelDriver {
       return;
     }
     var unused =
-        CompletableFuture.supplyAsync(() -> channel.publish(message), ApiFutures::runCallback)
+        CompletableFuture.supplyAsync(() -> publisher.apply(message), ApiFutures::runCallback)
             .thenCompose(Function.identity())
             .whenComplete(
                 (done, failure) -> {

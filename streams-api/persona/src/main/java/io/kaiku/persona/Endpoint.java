@@ -19,6 +19,7 @@ import io.kaiku.persona.core.ChannelRoute;
 import io.kaiku.persona.core.Disclosure;
 import io.kaiku.persona.core.SignalEvent;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.datagram.DatagramProtocols;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.Blocking;
 import io.kaiku.streams.internal.peer.PeerRuntime;
@@ -63,6 +64,10 @@ final class Endpoint {
 
   Swarm swarm() {
     return handle.swarm();
+  }
+
+  DatagramProtocols datagrams() {
+    return PeerAccess.runtimeOf(peer).datagrams();
   }
 
   Tools tools() {

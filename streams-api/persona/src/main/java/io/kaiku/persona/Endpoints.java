@@ -30,6 +30,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -144,6 +145,11 @@ final class Endpoints {
   /** Starts a peer that sends one call's messages to a door. The caller must release it. */
   Endpoint visitor(List<Multiaddr> relays) {
     return start(factory.behind(relays));
+  }
+
+  /** Starts a peer that only dials, in order to publish one message. The caller must release it. */
+  Endpoint courier(UnaryOperator<PeerBuilder> settings) {
+    return start(settings.apply(factory.courier()));
   }
 
   private Endpoint freshDoor(Semaphore freshDoors) {

@@ -44,7 +44,7 @@ record PeerFactory(
       kaiku.dht { instances {}, more {} }
       """;
 
-  /** Removes everything that sends a packet to a host other than a relay. */
+  /** Removes everything that sends a packet to a host other than a relay or a seed. */
   private static final String DOOR =
       """
       kaiku {
@@ -72,6 +72,11 @@ record PeerFactory(
   /** Returns a builder for a peer that only dials, and only through the given relays. */
   PeerBuilder behind(List<Multiaddr> relays) {
     return base().config(DOOR).dialPolicy(new RelaysOnly(relays));
+  }
+
+  /** Returns a builder for a peer that only dials. */
+  PeerBuilder courier() {
+    return base().config(DOOR);
   }
 
   private PeerBuilder base() {

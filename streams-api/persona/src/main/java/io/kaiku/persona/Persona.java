@@ -8,6 +8,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerSubstream;
 import io.kaiku.streams.Registration;
+import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import java.time.Instant;
 import java.util.List;
@@ -88,6 +89,18 @@ public final class Persona implements AutoCloseable {
     return switchboard
         .calls()
         .accept(Objects.requireNonNull(handler, "handler"), List.of(protocols));
+  }
+
+  /**
+   * Accepts the datagram flows of a protocol from the other side of any call, like {@link #accept}.
+   *
+   * @throws KaikuException.AlreadyServed if the protocol already has a datagram handler
+   */
+  public Registration acceptDatagrams(BiConsumer<Call, PeerDatagrams> handler, String protocol) {
+    return switchboard
+        .calls()
+        .datagrams()
+        .accept(Objects.requireNonNull(handler, "handler"), protocol);
   }
 
   /** Calls a persona like {@link #call(Card, String, Disclose)}, with {@link Disclose#DIRECT}. */

@@ -219,7 +219,11 @@ public final class PersonaBuilder {
             .toArray(String[]::new);
     var factory =
         new PeerFactory(
-            List.copyOf(settings), transport.andThen(builder -> builder.seeds(seeds)), doorRelays);
+            List.copyOf(settings),
+            transport
+                .andThen(builder -> builder.seeds(seeds))
+                .andThen(builder -> drivers.forEach(driver -> driver.configure(builder))),
+            doorRelays);
     var switchboard = new Switchboard(keys, book, drivers, factory, system);
     try {
       switchboard.open();

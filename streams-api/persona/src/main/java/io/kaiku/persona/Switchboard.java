@@ -107,6 +107,7 @@ final class Switchboard implements SignallingModule.Listener {
   /** Starts the first transport identity, and begins to receive. Blocks. */
   void open() {
     channels.values().forEach(ChannelDriver::claim);
+    channels.values().forEach(channel -> channel.publishThrough(endpoints));
     endpoints.rotate();
     channels.values().forEach(channel -> channel.subscribe(this::deliver, door.tools().alarms()));
     DoorMessages.receive(door, this::deliver);
@@ -126,7 +127,7 @@ final class Switchboard implements SignallingModule.Listener {
 
   private List<Registration> joinTopics(Peer transport) {
     return channels.values().stream()
-        .map(channel -> channel.attach(transport, this::deliver))
+        .map(channel -> channel.attach(transport, this::deliver, this::tell))
         .toList();
   }
 

@@ -3,18 +3,19 @@ package io.kaiku.persona;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** A subscriber with unlimited demand, for a consumer that drops what it cannot take. */
 final class UnboundedSubscriber<T> implements Flow.Subscriber<T> {
   private final Consumer<T> consumer;
-  private final Consumer<String> onEnd;
+  private final Consumer<@Nullable Throwable> onEnd;
   private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
 
   /**
-   * Creates a subscriber that passes the reason to {@code onEnd} if the publisher completes or
-   * fails.
+   * Creates a subscriber that passes the failure of the publisher to {@code onEnd}, or null if it
+   * completes.
    */
-  UnboundedSubscriber(Consumer<T> consumer, Consumer<String> onEnd) {
+  UnboundedSubscriber(Consumer<T> consumer, Consumer<@Nullable Throwable> onEnd) {
     this.consumer = consumer;
     this.onEnd = onEnd;
   }
@@ -36,11 +37,11 @@ final class UnboundedSubscriber<T> implements Flow.Subscriber<T> {
 
   @Override
   public void onError(Throwable cause) {
-    onEnd.accept(cause.toString());
+    onEnd.accept(cause);
   }
 
   @Override
   public void onComplete() {
-    onEnd.accept("it has completed");
+    onEnd.accept(null);
   }
 }

@@ -213,7 +213,7 @@ public final class PersonaCommand implements Runnable {
       Logging.initialize();
       PersonaBuilder builder =
           options
-              .builder()
+              .builder(seeds.toArray(String[]::new))
               .book(contacts)
               .seeds(seeds.toArray(String[]::new))
               .relays(relays.toArray(String[]::new));

@@ -3,10 +3,12 @@ package io.kaiku.app.command;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.PasswordOptions;
+import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.persona.Channel;
 import io.kaiku.persona.Persona;
 import io.kaiku.persona.PersonaBuilder;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Mixin;
@@ -42,6 +44,22 @@ final class PersonaOptions {
   private List<String> topics = new ArrayList<>();
 
   @Option(
+      names = "--durable-channel",
+      paramLabel = "TOPIC",
+      description =
+          "Signal calls on this durable topic, where they wait for a persona that is offline. The"
+              + " seeds must be its keepers, with /p2p/PEERID.")
+  private List<String> durableTopics = new ArrayList<>();
+
+  @Option(
+      names = "--channel-wait",
+      converter = TimeConverter.Seconds.class,
+      paramLabel = "SECONDS",
+      defaultValue = "600",
+      description = "How long a call waits on a durable channel (default: ${DEFAULT-VALUE}).")
+  private Duration wait = Duration.ZERO;
+
+  @Option(
       names = "--door",
       paramLabel = "MULTIADDR",
       description =
@@ -49,7 +67,7 @@ final class PersonaOptions {
               + " end in /p2p/PEERID.")
   private List<String> doors = new ArrayList<>();
 
-  PersonaBuilder builder() {
+  PersonaBuilder builder(String... seeds) {
     PersonaBuilder builder =
         Persona.builder()
             .identity(password.load(key))
@@ -57,11 +75,12 @@ final class PersonaOptions {
             .purposes(purposes.toArray(String[]::new))
             .doors(doors.toArray(String[]::new));
     topics.forEach(topic -> builder.channel(Channel.topic(topic)));
+    durableTopics.forEach(topic -> builder.channel(Channel.durable(topic, wait, seeds)));
     return builder;
   }
 
   boolean hasTopics() {
-    return !topics.isEmpty();
+    return !topics.isEmpty() || !durableTopics.isEmpty();
   }
 
   boolean hasDoors() {
@@ -70,7 +89,7 @@ final class PersonaOptions {
 
   /** Rejects a persona that could not be called. */
   void requireReachable() {
-    if (topics.isEmpty() && doors.isEmpty()) {
+    if (!hasTopics() && doors.isEmpty()) {
       throw new CommandException(
           ExitCode.USAGE, "this persona could not be called; add --channel or --door");
     }

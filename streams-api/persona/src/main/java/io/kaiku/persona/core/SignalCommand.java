@@ -9,6 +9,12 @@ public sealed interface SignalCommand {
   /** A channel has delivered a message. */
   record Deliver(ChannelRoute route, Bytes message) implements SignalCommand {}
 
+  /**
+   * A channel that stores messages has delivered those that may still matter, the oldest first.
+   * Later ones follow.
+   */
+  record Backlog(ChannelRoute route, List<Bytes> messages) implements SignalCommand {}
+
   /** Publishes an offer on channels until it is withdrawn. It replaces one for the same service. */
   record Offer(List<ChannelRoute> routes, SignedCard card, String service, String terms)
       implements SignalCommand {}

@@ -12,8 +12,10 @@ import io.kaiku.persona.core.CallMessage.Kind;
 import io.kaiku.persona.core.CallState.Phase;
 import io.kaiku.persona.core.SignalEvent.Cause;
 import io.kaiku.persona.core.SignalEvent.Failure;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -89,6 +91,12 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
   private final LruMap<PeerId, Bytes> tagKeysOfCallers = new LruMap<>(MAX_TAG_KEYS);
   private final LruMap<PeerId, Bytes> tagKeysForCallees = new LruMap<>(MAX_TAG_KEYS);
 
+  /**
+   * The hints in the backlog of each channel that stores messages. The tag of an ANSWER derives
+   * from its request, so they show which requests an earlier run has answered.
+   */
+  private final Map<String, Set<Bytes>> storedHints = new HashMap<>();
+
   // The time and the outbox of the input that is being handled
   private long nowMs;
   private Outbox<Void, SignalTimer, SignalEvent> out = new Outbox<>();
@@ -99,7 +107,7 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
    * @param isContact tests whether a persona is in the address book
    * @param random a secure source, from which keys are generated
    * @param startedMs the current time. Older requests are dropped, because a previous state machine
-   *     may have answered them
+   *     may have answered them, unless a {@link SignalCommand.Backlog} shows that it has not
    */
   public Signalling(
       PersonaKeys keys, Predicate<PeerId> isContact, RandomGenerator random, long startedMs) {
@@ -135,7 +143,12 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
 
   private void onCommand(SignalCommand command) {
     switch (command) {
-      case SignalCommand.Deliver(ChannelRoute route, Bytes message) -> onMessage(route, message);
+      case SignalCommand.Deliver(ChannelRoute route, Bytes message) ->
+          onMessage(route, message, false);
+      case SignalCommand.Backlog(ChannelRoute route, List<Bytes> messages) -> {
+        storedHints.putIfAbsent(route.channel(), Tags.hintsOf(messages));
+        messages.forEach(message -> onMessage(route, message, true));
+      }
       case SignalCommand.Offer offer -> offers.add(offer, nowMs, out);
       case SignalCommand.Withdraw(String service) -> offers.withdraw(service);
       case SignalCommand.Request request -> request(request);
@@ -167,12 +180,16 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
 
   // Inbound messages
 
-  private void onMessage(ChannelRoute route, Bytes message) {
+  /**
+   * The channel limits the size of a backlog, so the limit on trial decryptions does not apply to
+   * it.
+   */
+  private void onMessage(ChannelRoute route, Bytes message, boolean isBacklog) {
     try {
       if (SignedOffer.isOffer(message)) {
         offers.receive(route, message, nowMs, out);
       } else if (message.size() == Seals.BYTES) {
-        onSealed(route, message);
+        onSealed(route, message, isBacklog);
       } else {
         drop(Cause.MALFORMED);
       }
@@ -181,12 +198,13 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
     }
   }
 
-  private void onSealed(ChannelRoute route, Bytes sealed) throws MalformedException {
+  private void onSealed(ChannelRoute route, Bytes sealed, boolean isBacklog)
+      throws MalformedException {
     Optional<Bytes> tagKey = tags.match(sealed, key -> isExpectedOn(route, key));
     Optional<CallState> call = tagKey.map(byReceivingTagKey::get);
     if (call.isPresent()) {
       onResponse(call.get(), sealed);
-    } else if (tagKey.isPresent() || trials.take(route, nowMs)) {
+    } else if (tagKey.isPresent() || isBacklog || trials.take(route, nowMs)) {
       Optional<Bytes> plaintext = Seals.decrypt(route.channel(), keys.cardKey(), sealed);
       if (plaintext.isPresent()) {
         onRequest(
@@ -284,7 +302,10 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
     Bytes id = request.digest();
     PeerId caller = request.sender();
     boolean isKnown = isContact.test(caller);
-    if (request.issuedMs() < startedMs || !route.isCurrent(request.issuedMs(), nowMs)) {
+    Set<Bytes> stored = storedHints.get(route.channel());
+    boolean mayBeAnswered =
+        stored == null ? request.issuedMs() < startedMs : Tags.isAmong(id, stored);
+    if (mayBeAnswered || !route.isAwaited(request.issuedMs(), nowMs)) {
       drop(Cause.EXPIRED);
     } else if (requests.contains(id)) {
       drop(Cause.REPEATED);
@@ -295,7 +316,9 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
       pendingInbound.add(id, caller, isKnown);
       // The caller's clock may be ahead, and its last transmission is issued before its timeout.
       out.after(
-          route.timeoutMs() + route.lifetimeMs() + 2 * ChannelRoute.SKEW_MS,
+          route.timeoutMs()
+              + Math.max(route.lifetimeMs(), route.waitMs())
+              + 2 * ChannelRoute.SKEW_MS,
           new SignalTimer.Forget(id));
       CallMessage message = request.message();
       var call =
@@ -336,9 +359,13 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
   private void onDisclosure(CallState call, Phase next, Seals.Opened opened) {
     call.sendingTagKey = opened.digest();
     enter(call, next);
+    // The time for which a callee was offline is no round trip.
+    long maxRttMs = call.route.waitMs() > 0 ? 2 * call.route.maxDelayMs() : Long.MAX_VALUE;
     out.emit(
         new SignalEvent.Disclosed(
-            call.id, opened.message().disclosure().orElseThrow(), nowMs - call.transmittedMs));
+            call.id,
+            opened.message().disclosure().orElseThrow(),
+            Math.min(nowMs - call.transmittedMs, maxRttMs)));
   }
 
   /** Enters a phase, transmits its message for the first time, and returns the message's digest. */
@@ -378,7 +405,9 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
   private void enter(CallState call, Phase phase) {
     call.phase = phase;
     out.after(
-        call.route.timeoutMs() + (isConnecting(call) ? DIAL_MS : 0),
+        phase == Phase.AWAITING_ANSWER
+            ? call.route.answerTimeoutMs()
+            : call.route.timeoutMs() + (isConnecting(call) ? DIAL_MS : 0),
         new SignalTimer.Timeout(call.id, phase));
   }
 

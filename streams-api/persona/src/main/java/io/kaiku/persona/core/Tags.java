@@ -4,9 +4,13 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
@@ -31,6 +35,20 @@ final class Tags {
   /** Returns the tag for a transmission, whose number is below {@link #PER_KEY}. */
   static Bytes of(Bytes key, int transmission, Bytes ciphertext) {
     return hint(key, transmission).concat(mac(key, ciphertext));
+  }
+
+  /** Returns the hints of those messages that are large enough to have a tag. */
+  static Set<Bytes> hintsOf(List<Bytes> messages) {
+    return messages.stream()
+        .filter(message -> message.size() >= BYTES)
+        .map(message -> message.slice(0, HINT_BYTES).compact())
+        .collect(Collectors.toSet());
+  }
+
+  /** Returns whether some hints include one of a key. */
+  static boolean isAmong(Bytes key, Set<Bytes> hints) {
+    return IntStream.range(0, PER_KEY)
+        .anyMatch(transmission -> hints.contains(hint(key, transmission)));
   }
 
   /** Starts to recognize the tags of a key. */

@@ -1,0 +1,121 @@
+package io.kaiku.natlab;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.examples.Voice;
+import io.kaiku.interop.PeerProcess;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/**
+ * Runs the example {@code Voice} between two NATs, with no relay. The callee starts after the
+ * caller's last retransmission.
+ */
+@Command(
+    name = "voice",
+    description =
+        "Tests a hole punch through a durable topic, and a call of 50 datagrams a second.")
+final class VoiceCase implements Callable<Integer> {
+  private static final int TRANSMISSIONS = 4;
+
+  @Option(
+      names = "--behind",
+      paramLabel = "KIND",
+      description = "The NAT type of both sides (default: ${DEFAULT-VALUE}).")
+  private String kind = "port-restricted";
+
+  @Override
+  public Integer call() throws IOException {
+    Path directory = Files.createTempDirectory("voice");
+    try {
+      run(directory);
+    } finally {
+      Lab.delete(directory);
+    }
+    return 0;
+  }
+
+  private void run(Path directory) {
+    String keeperHost = Lab.site(1, "public");
+    List<String> seeds = new ArrayList<>();
+    seeds.add(
+        seed(
+            1,
+            keeperHost,
+            "--keeper",
+            "--keep",
+            "calls",
+            "--data-dir",
+            directory.resolve("keeper").toString()));
+    seeds.add(seed(2, Lab.site(2, "public")));
+    seeds.add(seed(3, Lab.site(3, "public")));
+    String key = directory.resolve("bob.key").toString();
+    Lab.kaiku(keeperHost, "persona", "create", key, "--json").awaitSuccess();
+    String card =
+        Lab.kaiku(
+                keeperHost,
+                "persona",
+                "card",
+                "--persona",
+                key,
+                "--durable-channel",
+                "calls",
+                "--json")
+            .await("the card", PeerProcess.is("card"))
+            .path("card")
+            .asText();
+
+    PeerProcess caller = voice(Lab.site(4, kind), "call", card, seeds);
+    Lab.step(
+        "the request and its retransmissions are stored while the callee is offline",
+        () -> {
+          try (PeerProcess reader =
+              Lab.kaiku(
+                  keeperHost,
+                  "replay",
+                  "calls",
+                  "--follow",
+                  "--json",
+                  "--seed",
+                  seeds.getFirst())) {
+            var unused =
+                reader.await(
+                    "the last transmission",
+                    event -> event.path("offset").asInt() == TRANSMISSIONS);
+          }
+        });
+    var unusedCallee = voice(Lab.site(5, kind), "answer", key, seeds);
+    JsonNode result = caller.await("the end of the call", PeerProcess.is("call"));
+
+    System.out.println(result);
+    Lab.require(result.path("direct").asBoolean(), "the call is not direct");
+    Lab.require(result.path("largest").asInt() < 1_500, "the frames have not used QUIC");
+    Lab.require(
+        result.path("returned").asInt() >= 0.98 * result.path("sent").asInt()
+            && result.path("sent").asInt() == 500,
+        "frames were lost on a path without loss");
+  }
+
+  private static String seed(int site, String host, String... options) {
+    List<String> arguments =
+        new ArrayList<>(List.of("node", "--json", "--listen", "/ip4/0.0.0.0/udp/4001/quic-v1"));
+    arguments.addAll(List.of(options));
+    return "/ip4/45."
+        + site
+        + ".0.2/udp/4001/quic-v1/p2p/"
+        + Lab.kaiku(host, arguments.toArray(String[]::new)).peerId();
+  }
+
+  private static PeerProcess voice(String host, String role, String argument, List<String> seeds) {
+    return Lab.java(
+        host,
+        Voice.class,
+        Stream.concat(Stream.of(role, argument), seeds.stream()).toArray(String[]::new));
+  }
+}
