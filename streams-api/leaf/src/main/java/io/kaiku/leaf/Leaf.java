@@ -2,6 +2,7 @@ package io.kaiku.leaf;
 
 import io.kaiku.durable.core.client.MailboxCipher;
 import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.file.PlatformLog;
 import io.kaiku.gossipsub.core.rpc.MessageAuthor;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -299,8 +300,7 @@ public final class Leaf implements AutoCloseable {
   /** Also logs the loss, because the process may end before the sync can report it. */
   private void onDamaged() {
     if (damaged++ == 0) {
-      System.getLogger(Leaf.class.getName())
-          .log(System.Logger.Level.WARNING, () -> "an event is damaged in the outbox of " + disk);
+      PlatformLog.warn(Leaf.class, "an event is damaged in the outbox of " + disk);
     }
   }
 

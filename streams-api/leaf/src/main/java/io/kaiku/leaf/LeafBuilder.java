@@ -3,6 +3,7 @@ package io.kaiku.leaf;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Mailbox;
+import io.kaiku.durable.file.PlatformLog;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.disk.Disk;
 import java.io.IOException;
@@ -176,10 +177,8 @@ public final class LeafBuilder {
   }
 
   private static void logMissed(String topic, long count) {
-    System.getLogger(Leaf.class.getName())
-        .log(
-            System.Logger.Level.WARNING,
-            () -> count + " events of " + topic + " have expired, or cannot be decrypted");
+    PlatformLog.warn(
+        Leaf.class, count + " events of " + topic + " have expired, or cannot be decrypted");
   }
 
   private static void require(boolean condition, String problem) {

@@ -188,7 +188,7 @@ public enum Multibase {
       length = multiplyAdd(number, length, 256, bytes.unsignedAt(i), digits.length());
     }
     StringBuilder text = new StringBuilder(zeros + length);
-    text.repeat(digits.charAt(0), zeros);
+    text.append(digits.substring(0, 1).repeat(zeros));
     for (int i = length - 1; i >= 0; i--) {
       text.append(digits.charAt(number[i]));
     }

@@ -2,6 +2,7 @@ package io.kaiku.durable.file;
 
 import java.io.FileInputStream;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,9 +17,6 @@ import java.util.regex.Pattern;
  * stop the store: the store's own files are closed, and then the caller waits.
  */
 final class DescriptorShortage {
-  // The leaf client uses this class too, and has no SLF4J.
-  private static final System.Logger LOG = System.getLogger(DescriptorShortage.class.getName());
-
   private static final Duration RETRY = Duration.ofMillis(50);
   private static final Path PROBE = Path.of("/dev/null");
   private static final Path LIMITS = Path.of("/proc/self/limits");
@@ -57,7 +55,8 @@ final class DescriptorShortage {
   /** Returns how many descriptors this process may have on Linux, or 0 if that is unknown. */
   static long processLimit() {
     try {
-      Matcher limit = OPEN_FILES.matcher(Files.readString(LIMITS));
+      Matcher limit =
+          OPEN_FILES.matcher(new String(Files.readAllBytes(LIMITS), StandardCharsets.US_ASCII));
       return limit.find() ? Long.parseLong(limit.group(1)) : 0;
     } catch (IOException e) {
       return 0;
@@ -83,10 +82,9 @@ final class DescriptorShortage {
       }
       release.closeFiles();
       if (retries == 1) {
-        LOG.log(
-            System.Logger.Level.WARNING,
-            "the store in {0} waits for a file descriptor; raise the limit of open files",
-            root);
+        PlatformLog.warn(
+            DescriptorShortage.class,
+            "the store in " + root + " waits for a file descriptor; raise the limit of open files");
       }
       if (retries > 0) {
         pause();

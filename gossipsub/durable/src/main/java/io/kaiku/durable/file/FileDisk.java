@@ -57,7 +57,7 @@ public final class FileDisk implements Disk {
           1,
           TimeUnit.MINUTES,
           new LinkedBlockingQueue<>(),
-          Thread.ofPlatform().daemon().name("kaiku-store-sync-", 1).factory());
+          FileDisk::newSyncThread);
 
   private final Semaphore releases = new Semaphore(MAX_RELEASES);
   private boolean closed;
@@ -386,5 +386,12 @@ public final class FileDisk implements Disk {
     try (directory) {
       directory.force(true);
     }
+  }
+
+  /** Android has no {@code Thread.ofPlatform}. */
+  private static Thread newSyncThread(Runnable task) {
+    var thread = new Thread(task, "kaiku-store-sync");
+    thread.setDaemon(true);
+    return thread;
   }
 }
