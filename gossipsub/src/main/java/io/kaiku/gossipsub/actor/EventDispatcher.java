@@ -2,16 +2,20 @@ package io.kaiku.gossipsub.actor;
 
 import io.kaiku.gossipsub.core.GossipsubCommand;
 import io.kaiku.gossipsub.core.GossipsubEvent.Delivered;
+import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent.Deliver;
 import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.MessageIdFunction;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.Tools;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -126,7 +130,41 @@ final class EventDispatcher {
     return all;
   }
 
-  private void dispatch(TopicTable.Entry entry, Deliver events, boolean local) {
+  /** The router has checked only the author of the batch, which may be a relay. */
+  private Deliver withoutUnlistedDevices(TopicTable.Entry entry, Deliver events) {
+    TopicConfig config = entry.config;
+    Set<PeerId> listed = config == null ? null : config.access().publishers();
+    if (listed == null) {
+      return events;
+    }
+    var included = new BitSet();
+    for (int index = events.next(0); index >= 0; index = events.next(index + 1)) {
+      included.set(
+          index,
+          !DeviceEvents.isOfUnlisted(
+              events.batch().stream().topic(), events.batch().entry(index), listed));
+    }
+    if (included.cardinality() == events.count()) {
+      return events;
+    }
+    tools
+        .log()
+        .warn(
+            "device.unlisted",
+            events.batch().stream().author(),
+            () ->
+                "this relay has carried an event of a device that is not among the publishers of"
+                    + " topic "
+                    + events.batch().stream().topic()
+                    + "; give it the same list");
+    return new Deliver(events.batch(), events.cached(), included, events.from(), events.repeated());
+  }
+
+  private void dispatch(TopicTable.Entry entry, Deliver received, boolean local) {
+    Deliver events = withoutUnlistedDevices(entry, received);
+    if (events.count() == 0) {
+      return;
+    }
     long nowMs = tools.clock().nowMs();
     long missed = 0;
     for (PubSub.Sink sink : entry.sinks) {

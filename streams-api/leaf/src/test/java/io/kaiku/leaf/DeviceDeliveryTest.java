@@ -217,6 +217,46 @@ class DeviceDeliveryTest {
   }
 
   @Test
+  void consumersApplyTheirListToTheDevicesOfARelayWithoutOne() throws Exception {
+    Peer relay = backend.start(gateway());
+    Peer listed = device(relay);
+    Peer service =
+        backend.start(
+            Backend.peer()
+                .seeds(address(relay))
+                .config(
+                    "streams.topics.readings.publishers = " + List.of(relay.id(), listed.id())));
+    var unused =
+        topicAt(service).consumer().group("workers").start(event -> inbox.add(event.value()));
+    done(relay.topic(TOPIC).ready(1, Backend.MINUTE));
+
+    done(topicAt(device(relay)).publish("unlisted", Meta.key("boiler")));
+    done(topicAt(listed).publish("listed", Meta.key("boiler")));
+
+    assertThat(take(inbox, 1)).containsExactly("listed");
+  }
+
+  @Test
+  void anEventThatTheHeadersMakeTooLargeIsRejectedAndItsKeyGoesOn() throws Exception {
+    Peer keeper = backend.start(orderedKeeper().config("gossipsub.topic.max-data-bytes = 1000"));
+    try (Leaf leaf =
+        leaf(directory.resolve("leaf"), keeper)
+            .onRejected((topic, payload, reason) -> inbox.add(reason))
+            .open()) {
+      leaf.publish(TOPIC, "boiler", new byte[990]);
+      for (int number = 0; number < 100; number++) {
+        leaf.publish(TOPIC, "boiler", "" + number);
+      }
+      leaf.sync();
+
+      assertThat(inbox).singleElement().asString().contains("the topic allows 1000");
+      assertThat(replay(keeper))
+          .isEqualTo(
+              IntStream.range(0, 100).mapToObj(number -> leaf.id() + " boiler " + number).toList());
+    }
+  }
+
+  @Test
   void aServiceThatCopiesTheHeadersOfADeviceIsTheAuthor() {
     Peer keeper = backend.start(orderedKeeper());
     Peer device = device(keeper);

@@ -81,7 +81,7 @@ final class ChannelDriver {
   /** Lets a durable channel start the peers that publish its messages. */
   void publishThrough(Endpoints endpoints) {
     if (channel instanceof DurableChannel durable) {
-      publisher = durable.publisher(endpoints::courier);
+      publisher = durable.publisher(endpoints::courier, this::warn);
     }
   }
 
@@ -111,6 +111,7 @@ final class ChannelDriver {
       case DurableChannel durable ->
           durable.attach(
               peer,
+              route,
               new DurableChannel.Receiver() {
                 @Override
                 public void onBacklog(List<Bytes> messages) {

@@ -2,8 +2,10 @@ package io.kaiku.persona;
 
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.persona.core.ChannelRoute;
 import io.kaiku.persona.core.Signalling;
 import io.kaiku.persona.core.SignedOffer;
+import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.PeerBuilder;
@@ -26,7 +28,9 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Flow;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -108,42 +112,57 @@ final class DurableChannel implements Channel {
 
   /**
    * Returns a function that publishes each message through a new peer, and blocks until it is
-   * stored.
+   * stored. A caller waits for much longer than it retransmits, so a sealed message is tried again
+   * for as long as its call may be open.
    */
   Function<Bytes, CompletionStage<Void>> publisher(
-      Function<UnaryOperator<PeerBuilder>, Endpoint> start) {
+      Function<UnaryOperator<PeerBuilder>, Endpoint> start, Consumer<String> onFailure) {
     var running = new Semaphore(MAX_PUBLISHERS, true);
     return message -> {
-      running.acquireUninterruptibly();
-      try {
-        Endpoint author =
-            start.apply(builder -> configure(builder).seeds(keepers.toArray(String[]::new)));
+      long startNanos = System.nanoTime();
+      while (true) {
+        running.acquireUninterruptibly();
         try {
-          var unused = Blocking.join(topicAt(author.peer()).publish(message));
+          publishOnce(start, message);
+          return CompletableFuture.completedStage(null);
+        } catch (DurableException e) {
+          if (SignedOffer.isOffer(message) || System.nanoTime() - startNanos > wait.toNanos()) {
+            throw e;
+          }
+          onFailure.accept("a message is published again: " + e.getMessage());
         } finally {
-          author.release();
+          running.release();
         }
-      } finally {
-        running.release();
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_MS));
       }
-      return CompletableFuture.completedStage(null);
     };
+  }
+
+  private void publishOnce(Function<UnaryOperator<PeerBuilder>, Endpoint> start, Bytes message) {
+    Endpoint author =
+        start.apply(builder -> configure(builder).seeds(keepers.toArray(String[]::new)));
+    try {
+      var unused = Blocking.join(topicAt(author.peer()).publish(message));
+    } finally {
+      author.release();
+    }
   }
 
   /**
    * Reads with a peer until the registration is closed. After a failure, it begins again with the
    * backlog.
    */
-  Registration attach(Peer peer, Receiver receiver) {
-    Thread reader = Thread.ofVirtual().name("kaiku-channel").start(() -> read(peer, receiver));
+  Registration attach(Peer peer, ChannelRoute route, Receiver receiver) {
+    Thread reader =
+        Thread.ofVirtual().name("kaiku-channel").start(() -> read(peer, route, receiver));
     return reader::interrupt;
   }
 
-  private void read(Peer peer, Receiver receiver) {
+  private void read(Peer peer, ChannelRoute route, Receiver receiver) {
     try {
       while (!peer.stopped().toCompletableFuture().isDone()) {
         try {
-          readOnce(peer, receiver);
+          readOnce(peer, route, receiver);
         } catch (ExecutionException | KaikuException e) {
           receiver.onFailure(String.valueOf(ApiFutures.cause(e).getMessage()));
         }
@@ -158,18 +177,20 @@ final class DurableChannel implements Channel {
    * The two replays overlap by more than the clocks may differ, and {@link Signalling} ignores the
    * repeats.
    */
-  private void readOnce(Peer peer, Receiver receiver)
+  private void readOnce(Peer peer, ChannelRoute route, Receiver receiver)
       throws ExecutionException, InterruptedException {
     DurableTopic<Bytes> topic = topicAt(peer);
     Instant recently = Instant.now().minus(SKEW);
     Deque<Bytes> backlog = new ConcurrentLinkedDeque<>();
     var count = new AtomicInteger();
     consume(
-        topic.replay(Start.at(recently.minus(wait).minus(SKEW))),
+        topic.replay(Start.at(Instant.now().minusMillis(route.backlogMs()))),
         message -> {
-          backlog.add(message.compact());
-          if (count.incrementAndGet() > MAX_BACKLOG) {
-            backlog.remove();
+          if (!SignedOffer.isOffer(message)) {
+            backlog.add(message.compact());
+            if (count.incrementAndGet() > MAX_BACKLOG) {
+              backlog.remove();
+            }
           }
         });
     if (count.get() > MAX_BACKLOG) {

@@ -148,8 +148,8 @@ public final class Persona implements AutoCloseable {
   }
 
   /**
-   * Publishes this persona's card with a service on all its channels, repeatedly until the
-   * registration is closed. Calls need no offer.
+   * Publishes this persona's card with a service on its channels, repeatedly until the registration
+   * is closed. Durable channels are used only if it has no other. Calls need no offer.
    *
    * <p>An offer is not encrypted, so the peer or ledger to which it is handed learns which IP
    * address this persona has.
@@ -166,7 +166,7 @@ public final class Persona implements AutoCloseable {
     }
     return switchboard
         .offers()
-        .add(new SignalCommand.Offer(switchboard.routes(), card.signed(), service, terms));
+        .add(new SignalCommand.Offer(switchboard.offerRoutes(), card.signed(), service, terms));
   }
 
   private static void checkOffer(String service, String terms) {

@@ -19,6 +19,7 @@ import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.internal.flow.ApiFutures;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -151,6 +152,15 @@ final class Switchboard implements SignallingModule.Listener {
     return channels.values().stream().map(ChannelDriver::route).toList();
   }
 
+  /**
+   * Returns the channels for offers, which are repeated, and so go to a durable channel only if
+   * there is no other.
+   */
+  List<ChannelRoute> offerRoutes() {
+    List<ChannelRoute> live = routes().stream().filter(route -> !route.isStored()).toList();
+    return live.isEmpty() ? routes() : live;
+  }
+
   boolean isSettingUpCalls() {
     return !setups.isEmpty();
   }
@@ -239,7 +249,7 @@ final class Switchboard implements SignallingModule.Listener {
       boolean isStranger = !book.knows(caller);
       Disclose disclose =
           table.hasRoom(caller.persona, isStranger)
-              ? decide(caller, request.route().timeoutMs())
+              ? decide(caller, request.route())
               : Disclose.NOTHING;
       // A door is started before the caller has confirmed, so each caller gets one at a time.
       if (disclose.equals(Disclose.DIRECT)
@@ -258,11 +268,14 @@ final class Switchboard implements SignallingModule.Listener {
   }
 
   /** Runs the application's policy, and interrupts it when the caller has given up. */
-  private Disclose decide(Caller caller, long timeoutMs) {
+  private Disclose decide(Caller caller, ChannelRoute route) {
+    long timeoutMs = route.timeoutMs();
+    // A stored request arrives while the persona is still starting.
+    long firstPolicyMs = route.isStored() ? timeoutMs - FIRST_POLICY_MS : FIRST_POLICY_MS;
     var decision =
         new FutureTask<>(
             () -> {
-              var unused = hasPolicy.await(FIRST_POLICY_MS, TimeUnit.MILLISECONDS);
+              var unused = hasPolicy.await(firstPolicyMs, TimeUnit.MILLISECONDS);
               return Objects.requireNonNull(policy.apply(caller), "the policy has returned null");
             });
     ApiFutures.runCallback(decision);
@@ -300,8 +313,8 @@ final class Switchboard implements SignallingModule.Listener {
   }
 
   /**
-   * Calls on each channel of a card that this persona has too, and then at its door, until one is
-   * answered.
+   * Calls on each channel of a card that this persona has too, then at its door, and last on
+   * durable channels, until one is answered.
    */
   private void signal(CallTable.Handle call, SignedCard callee, Disclose disclose) {
     List<ChannelRoute> routes = new ArrayList<>(routes());
@@ -310,6 +323,7 @@ final class Switchboard implements SignallingModule.Listener {
     if (!doors.isEmpty()) {
       routes.add(DoorMessages.ROUTE);
     }
+    routes.sort(Comparator.comparing(ChannelRoute::isStored));
     for (ChannelRoute route : routes) {
       try {
         if (!attempt(call, callee, disclose, route, doors, true)) {

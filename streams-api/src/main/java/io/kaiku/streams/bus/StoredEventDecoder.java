@@ -3,8 +3,8 @@ package io.kaiku.streams.bus;
 import io.kaiku.durable.actor.TopicLists;
 import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.durable.core.rpc.KafkaPartition;
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
-import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.KaikuException;
@@ -61,7 +61,14 @@ final class StoredEventDecoder<T> {
             origin, event.index(), event.entry().attributes(), event.entry().payload());
     Delivery<T> delivery;
     if (!isAdmitted) {
-      delivery = rejected(from.stream(), position.payload());
+      delivery =
+          rejected(from.stream().topic(), from.stream().author().toString(), position.payload());
+    } else if (!lists.admitsDevice(from.stream().topic(), event.entry())) {
+      delivery =
+          rejected(
+              from.stream().topic(),
+              attributes.headers().getOrDefault(DeviceEvents.DEVICE_HEADER, ""),
+              position.payload());
     } else if (ReceivedMessage.isTombstone(attributes, position.payload())
         && (firstOffset > 0 || from.stream().author().equals(KafkaPartition.AUTHOR))) {
       delivery = decoder.decodeTombstone(position);
@@ -81,16 +88,15 @@ final class StoredEventDecoder<T> {
     return new ReceivedMessage<>(decoded, attributes, position, Bytes.EMPTY, offset, service, turn);
   }
 
-  private Delivery<T> rejected(StreamId stream, Bytes payload) {
-    String author = stream.author().toString();
+  private Delivery<T> rejected(String topic, String author, Bytes payload) {
     var cause =
         new DurableException(
             "a stored event is from "
                 + author
                 + ", which is not among the publishers of topic "
-                + stream.topic(),
+                + topic,
             "give the keepers and the readers the same list");
     return new Delivery.Unreadable<>(
-        author, payload, new KaikuException.CodecFailed(stream.topic(), author, cause));
+        author, payload, new KaikuException.CodecFailed(topic, author, cause));
   }
 }

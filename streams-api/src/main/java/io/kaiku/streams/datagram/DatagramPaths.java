@@ -81,7 +81,12 @@ public final class DatagramPaths {
             done ->
                 bestOf(swarm.connections(peer))
                     .filter(DatagramPaths::isQuic)
-                    .map(quic -> swarm.openOn(quic, DatagramProtocols.CONTROL))
+                    .map(
+                        quic ->
+                            swarm
+                                .openOn(quic, DatagramProtocols.CONTROL)
+                                .exceptionallyCompose(
+                                    closed -> swarm.open(peer, List.of(DatagramProtocols.CONTROL))))
                     .orElseGet(() -> swarm.open(peer, List.of(DatagramProtocols.CONTROL))));
   }
 
@@ -117,9 +122,9 @@ public final class DatagramPaths {
 
   /** Release 1.0 would fail to send the large datagrams that the existing connection allows. */
   private static List<Multiaddr> addressesOf(PeerInfo peer) {
-    return peer.software().agentVersion().equals("kaiku/1.0.0")
-        ? List.of()
-        : peer.addresses().stream().map(KnownAddress::address).toList();
+    return peer.software().agentVersion().matches("kaiku/(1\\.[1-9]|[2-9]).*")
+        ? peer.addresses().stream().map(KnownAddress::address).toList()
+        : List.of();
   }
 
   /**

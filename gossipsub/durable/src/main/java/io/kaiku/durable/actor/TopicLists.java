@@ -7,6 +7,8 @@ import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.gossipsub.core.TopicAccess;
+import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collection;
@@ -291,6 +293,22 @@ public final class TopicLists {
     return isDeadLetters
         ? keepers.allMatch(Enforcement::restrictsReaders)
         : keepers.anyMatch(keeper -> keeper.formerPublishers().contains(author));
+  }
+
+  /**
+   * Returns whether a reader may pass the stored event of a device to the application. Where the
+   * keepers have a list, the relay has applied one, also to a device that has been removed since.
+   */
+  public boolean admitsDevice(String topic, Batch.Entry event) {
+    Collection<PeerId> listed =
+        DeviceEvents.mayBeCarried(event.attributes()) && !DeadLetterRecord.isDeadLetters(topic)
+            ? publishersOf(topic)
+            : null;
+    Collection<Enforcement> keepers =
+        listed == null ? List.of() : reports.getOrDefault(topic, Map.of()).values();
+    return listed == null
+        || (!keepers.isEmpty() && keepers.stream().allMatch(Enforcement::restrictsPublishers))
+        || !DeviceEvents.isOfUnlisted(topic, event, listed);
   }
 
   /**

@@ -7,6 +7,7 @@ import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
 import java.io.IOException;
 import java.util.Base64;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -137,6 +138,11 @@ public final class DeviceEvents {
     }
     Bytes attributes = new EventAttributes(own.key(), own.subject(), headers).encode();
     EventAttributes.check(attributes);
+    if (!device.equals(authorOf(message.topic(), attributes, message.data()))) {
+      // The event would otherwise pass for one of the relay.
+      throw new MalformedException(
+          "its message has unknown fields or lacks one, so readers could not verify its signature");
+    }
     return new Batch.Entry(attributes, message.data());
   }
 
@@ -146,6 +152,25 @@ public final class DeviceEvents {
    */
   public static boolean mayBeCarried(Bytes attributes) {
     return attributes.size() >= MIN_PROOF_BYTES;
+  }
+
+  /**
+   * Returns whether a device has signed an event, and is not on a list. It verifies no signature of
+   * a listed one.
+   */
+  public static boolean isOfUnlisted(String topic, Batch.Entry event, Collection<PeerId> listed) {
+    if (!mayBeCarried(event.attributes())) {
+      return false;
+    }
+    EventAttributes attributes = EventAttributes.decode(event.attributes());
+    String claimed = attributes.headers().get(DEVICE_HEADER);
+    try {
+      return claimed != null
+          && !listed.contains(PeerId.parse(claimed))
+          && authorOf(topic, attributes, event.payload()) != null;
+    } catch (MalformedException e) {
+      return false;
+    }
   }
 
   /** Returns the device that has signed an event, or null. */

@@ -1,6 +1,7 @@
 package io.kaiku.gossipsub.core.rpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -104,6 +105,18 @@ class DeviceEventsTest {
     assertThat(idOf(carried(DEVICE, KEYED)))
         .isEqualTo(idOf(carried(DEVICE, KEYED)))
         .isNotEqualTo(idOf(unrelated));
+  }
+
+  @Test
+  void aMessageThatReadersCouldNotVerifyIsNotCarried() {
+    GossipMessage padded =
+        GossipMessage.authored(DEVICE.peerId().bytes(), Bytes.wrap(new byte[8]), "t", DATA)
+            .withUnknown(Bytes.fromHex("7801"));
+    GossipMessage signed = padded.signed(DEVICE.sign(padded.signedBytes()), null);
+
+    assertThat(new MessageVerifier().verify(signed)).isTrue();
+    assertThatThrownBy(() -> DeviceEvents.carry(signed, DEVICE.peerId(), Bytes.EMPTY, 0, null))
+        .hasMessageContaining("unknown fields");
   }
 
   @Test

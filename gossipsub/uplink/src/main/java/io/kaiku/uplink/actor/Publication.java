@@ -6,6 +6,7 @@ import io.kaiku.gossipsub.actor.Rebroadcaster;
 import io.kaiku.gossipsub.core.PublishResult;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
+import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -29,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  * into commands.
  */
 final class Publication implements Rebroadcaster.CopyObserver {
+  /** The limit of a durable topic. */
+  private static final int MAX_EVENT_BYTES = 1 << 20;
+
   private final Context context;
   private final long number;
   private final Bytes encoded;
@@ -50,6 +54,7 @@ final class Publication implements Rebroadcaster.CopyObserver {
       Rebroadcaster rebroadcaster,
       Destinations destinations,
       Lease lease,
+      KeyOrder keys,
       Consumer<Command> relay,
       BiConsumer<String, String> onRefused) {}
 
@@ -63,13 +68,19 @@ final class Publication implements Rebroadcaster.CopyObserver {
    * Blocks until the message is queued, and returns the stage of its {@link UplinkRelay.Completed}.
    */
   CompletionStage<Command> start() {
+    context.keys.onStarted(number);
     try {
       UplinkFrame frame = UplinkFrame.decode(encoded);
       GossipMessage message = context.rebroadcaster.check(frame.message());
       topic = message.topic();
+      Bytes attributes = DeviceEvents.attributesOf(message);
+      String key = frame.outbox() == 0 ? "" : EventAttributes.decode(attributes).key();
+      if (!key.isEmpty() && !context.keys.awaitTurn(topic, key, number)) {
+        return CompletableFuture.completedFuture(
+            completed(Status.DECLINED, "an earlier event of its key is not confirmed"));
+      }
       context.destinations.lookUp(topic).toCompletableFuture().join();
-      Route route =
-          context.destinations.routeOf(topic, !DeviceEvents.attributesOf(message).isEmpty());
+      Route route = context.destinations.routeOf(topic, !attributes.isEmpty());
       return switch (route) {
         case Destinations.Declined(String reason) ->
             CompletableFuture.completedFuture(refuse(Status.DECLINED, reason));
@@ -93,7 +104,17 @@ final class Publication implements Rebroadcaster.CopyObserver {
 
   private Batch.Entry carry(UplinkFrame frame, GossipMessage message) throws MalformedException {
     String service = context.pubSub.authorizer().serviceOf(context.device);
-    return DeviceEvents.carry(message, context.device, frame.id(), frame.outbox(), service);
+    Batch.Entry event =
+        DeviceEvents.carry(message, context.device, frame.id(), frame.outbox(), service);
+    int maxBytes = Math.min(MAX_EVENT_BYTES, context.pubSub.publishConfig(topic).maxDataBytes());
+    if (event.size() > maxBytes) {
+      throw new MalformedException(
+          "it has "
+              + event.size()
+              + " bytes with its key and the relay's headers, but the topic allows "
+              + maxBytes);
+    }
+    return event;
   }
 
   /** Counts a copy of a plain message, and reports the first of each kind. */
@@ -182,6 +203,7 @@ final class Publication implements Rebroadcaster.CopyObserver {
   }
 
   private Command completed(@Nullable Status status, String reason) {
+    context.keys.onEnded(number, status == Status.CONFIRMED || status == Status.REJECTED);
     return new UplinkRelay.Completed(context.uplink, number, status, reason);
   }
 }

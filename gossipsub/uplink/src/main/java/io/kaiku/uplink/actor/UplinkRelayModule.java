@@ -90,6 +90,7 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
     final PeerId device;
     final UplinkStream stream;
     final Rebroadcaster rebroadcaster;
+    final KeyOrder keys = new KeyOrder();
     final CompletableFuture<Void> released = new CompletableFuture<>();
     volatile @Nullable Lease lease;
 
@@ -250,6 +251,7 @@ public final class UplinkRelayModule implements ProtocolModule<Command> {
                   session.rebroadcaster,
                   destinations,
                   session.lease(),
+                  session.keys,
                   this::submit,
                   (topic, reason) -> logRefusal(session.device, topic, reason)),
               number,

@@ -22,6 +22,18 @@ public record ChannelRoute(
     this(channel, maxDelayMs, neighbour, 0);
   }
 
+  public boolean isStored() {
+    return waitMs > 0;
+  }
+
+  /**
+   * Returns how far back a persona must read, in order to find each valid request and its own
+   * answers to them.
+   */
+  public long backlogMs() {
+    return Math.max(waitMs, lifetimeMs()) + 2 * SKEW_MS;
+  }
+
   /** Returns the same channel with a neighbour. */
   public ChannelRoute via(PeerId peer) {
     return new ChannelRoute(channel, maxDelayMs, Optional.of(peer), waitMs);

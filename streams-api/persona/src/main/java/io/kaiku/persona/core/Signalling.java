@@ -77,6 +77,21 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
   private final Tags tags = new Tags();
   private final WorkLimiter trials = new WorkLimiter(TRIALS_PER_SECOND);
   private final CallerQuota requests = new CallerQuota(MAX_REQUESTS, MAX_REQUESTS_PER_CALLER);
+
+  /**
+   * Stored requests are remembered for much longer, and must not use up the share of the other
+   * channels.
+   */
+  private final CallerQuota storedRequests = new CallerQuota(MAX_REQUESTS, MAX_REQUESTS_PER_CALLER);
+
+  /**
+   * The stored requests that wait until fewer calls are being set up, because they are not
+   * transmitted again.
+   */
+  private final Map<Bytes, Deferred> deferred = new LinkedHashMap<>();
+
+  private record Deferred(ChannelRoute route, Seals.Opened request) {}
+
   private final CallerQuota pendingInbound =
       new CallerQuota(MAX_PENDING_CALLS, MAX_PENDING_PER_CALLER);
   private final Set<Bytes> pendingOutbound = new LinkedHashSet<>();
@@ -125,10 +140,16 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
       Outbox<Void, SignalTimer, SignalEvent> effects) {
     nowMs = timeMs;
     out = effects;
+    int pending = pendingInbound.size();
     switch (in) {
       case In.Do<SignalCommand, Void, SignalTimer>(SignalCommand command) -> onCommand(command);
       case In.Fired<SignalCommand, Void, SignalTimer>(SignalTimer timer) -> onTimer(timer);
       default -> throw in.unexpected();
+    }
+    if (pendingInbound.size() < pending) {
+      List<Deferred> waiting = List.copyOf(deferred.values());
+      deferred.clear();
+      waiting.forEach(next -> onRequest(next.route, next.request));
     }
   }
 
@@ -137,6 +158,8 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
     return calls.size()
         + byReceivingTagKey.size()
         + requests.size()
+        + storedRequests.size()
+        + deferred.size()
         + pendingInbound.size()
         + pendingOutbound.size();
   }
@@ -147,7 +170,7 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
           onMessage(route, message, false);
       case SignalCommand.Backlog(ChannelRoute route, List<Bytes> messages) -> {
         storedHints.putIfAbsent(route.channel(), Tags.hintsOf(messages));
-        messages.forEach(message -> onMessage(route, message, true));
+        messages.reversed().forEach(message -> onMessage(route, message, true));
       }
       case SignalCommand.Offer offer -> offers.add(offer, nowMs, out);
       case SignalCommand.Withdraw(String service) -> offers.withdraw(service);
@@ -173,7 +196,10 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
           find(id)
               .filter(call -> !call.isConnected)
               .ifPresent(call -> out.emit(new SignalEvent.Dial(id)));
-      case SignalTimer.Forget(Bytes id) -> requests.remove(id);
+      case SignalTimer.Forget(Bytes id) -> {
+        requests.remove(id);
+        storedRequests.remove(id);
+      }
       case SignalTimer.Republish republish -> offers.publish(republish, nowMs, out);
     }
   }
@@ -302,17 +328,22 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
     Bytes id = request.digest();
     PeerId caller = request.sender();
     boolean isKnown = isContact.test(caller);
+    CallerQuota remembered = route.isStored() ? storedRequests : requests;
     Set<Bytes> stored = storedHints.get(route.channel());
     boolean mayBeAnswered =
         stored == null ? request.issuedMs() < startedMs : Tags.isAmong(id, stored);
     if (mayBeAnswered || !route.isAwaited(request.issuedMs(), nowMs)) {
       drop(Cause.EXPIRED);
-    } else if (requests.contains(id)) {
+    } else if (remembered.contains(id)) {
       drop(Cause.REPEATED);
-    } else if (!requests.hasRoom(caller, isKnown) || !pendingInbound.hasRoom(caller, isKnown)) {
+    } else if (route.isStored()
+        && !pendingInbound.hasRoom(caller, isKnown)
+        && deferred.size() < MAX_REQUESTS) {
+      deferred.put(id, new Deferred(route, request));
+    } else if (!remembered.hasRoom(caller, isKnown) || !pendingInbound.hasRoom(caller, isKnown)) {
       drop(Cause.TOO_MANY_CALLS);
     } else {
-      requests.add(id, caller, isKnown);
+      remembered.add(id, caller, isKnown);
       pendingInbound.add(id, caller, isKnown);
       // The caller's clock may be ahead, and its last transmission is issued before its timeout.
       out.after(
@@ -360,7 +391,7 @@ public final class Signalling implements Machine<SignalCommand, Void, SignalTime
     call.sendingTagKey = opened.digest();
     enter(call, next);
     // The time for which a callee was offline is no round trip.
-    long maxRttMs = call.route.waitMs() > 0 ? 2 * call.route.maxDelayMs() : Long.MAX_VALUE;
+    long maxRttMs = call.route.isStored() ? 2 * call.route.maxDelayMs() : Long.MAX_VALUE;
     out.emit(
         new SignalEvent.Disclosed(
             call.id,

@@ -21,7 +21,7 @@ public record SignedOffer(SignedCard card, String service, String terms, long is
   private static final Bytes PAYLOAD_TYPE = Bytes.utf8("/kaiku/offer/1");
 
   /** Returns whether a message claims to be an offer. */
-  static boolean isOffer(Bytes message) {
+  public static boolean isOffer(Bytes message) {
     return message.startsWith(PREFIX) && message.size() <= MAX_BYTES;
   }
 

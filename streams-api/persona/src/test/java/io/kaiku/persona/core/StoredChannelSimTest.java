@@ -6,6 +6,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.simkit.SeedRunner;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Calls on a channel that stores its messages. */
@@ -51,6 +52,21 @@ class StoredChannelSimTest {
           assertThat(simulation.published).hasSize(published);
           simulation.assertNoStateRemains();
         });
+  }
+
+  @Test
+  void moreWaitingCallsThanCanBeSetUpAtOnceAreAllAnswered() {
+    CallSimulation simulation = simulation(1);
+    var caller = simulation.add();
+    var callee = simulation.add();
+    simulation.delays = message -> List.of();
+    List<Bytes> calls = Stream.generate(() -> caller.call(callee)).limit(20).toList();
+    simulation.run(60_000);
+
+    comeOnline(simulation, callee);
+
+    assertThat(calls).allMatch(caller::isEstablished);
+    simulation.assertNoStateRemains();
   }
 
   @Test

@@ -6,7 +6,6 @@ import io.kaiku.durable.actor.KnownTopics;
 import io.kaiku.durable.actor.TopicBackend;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Mailbox;
-import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Receipt;
 import io.kaiku.gossipsub.actor.PlainInterest;
 import io.kaiku.gossipsub.actor.PubSub;
@@ -222,17 +221,8 @@ public final class DirectoryDestinations implements Destinations {
   @Override
   public CompletionStage<@Nullable NotStored> store(String topic, Batch.Entry event) {
     PubSub pubSub = running.join().pubSub;
-    int maxBytes = Math.min(Manifest.MAX_EVENT_BYTES, pubSub.publishConfig(topic).maxDataBytes());
     var outcome = new Outcome();
     try {
-      if (event.size() > maxBytes) {
-        throw new DurableFailure(
-            DurableFailure.Kind.NOT_STORED,
-            "it has "
-                + event.size()
-                + " bytes with the relay's headers, but the topic allows "
-                + maxBytes);
-      }
       durable.backendOf(topic).publisher(topic, pubSub).publish(event, MAX_BLOCK_MS, outcome);
     } catch (DurableFailure e) {
       outcome.onFailed(e);
