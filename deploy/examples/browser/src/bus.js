@@ -4,6 +4,7 @@ import { yamux } from '@chainsafe/libp2p-yamux'
 import { gossipsub } from '@libp2p/gossipsub'
 import { identify } from '@libp2p/identify'
 import { ping } from '@libp2p/ping'
+import { webRTCDirect } from '@libp2p/webrtc'
 import { webSockets } from '@libp2p/websockets'
 import { webTransport } from '@libp2p/webtransport'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -16,6 +17,7 @@ import { call, CallError, describe } from './calls.js'
 /** The transports that a page can use, in order of preference. */
 const TRANSPORTS = [
   { name: 'WebTransport', pattern: /\/webtransport\// },
+  { name: 'WebRTC Direct', pattern: /\/webrtc-direct\// },
   { name: 'WebSocket', pattern: /\/wss?\// }
 ]
 
@@ -34,7 +36,8 @@ const NOT_CONNECTED = 'there is no connection to the bus'
  */
 export async function joinBus (seedsUrl, onStatus) {
   const peer = await createLibp2p({
-    transports: [webTransport(), webSockets()],
+    // Without iceServers, js-libp2p would contact the STUN servers of third parties.
+    transports: [webTransport(), webRTCDirect({ rtcConfiguration: { iceServers: [] } }), webSockets()],
     connectionEncrypters: [noise()],
     streamMuxers: [yamux()],
     // By default, a page may dial neither private addresses nor /ws. Remove this line if your seeds are public and secure.
@@ -51,7 +54,7 @@ export async function joinBus (seedsUrl, onStatus) {
   async function connect () {
     // WebTransport addresses expire with their certificates, so each attempt fetches the current ones.
     const seeds = await fetchSeeds(seedsUrl)
-    let error = new Error(`${seedsUrl} lists no WebTransport or WebSocket address`)
+    let error = new Error(`${seedsUrl} lists no WebTransport, WebRTC Direct or WebSocket address`)
     for (const { name, pattern } of TRANSPORTS) {
       for (const seed of seeds.filter((seed) => pattern.test(seed))) {
         try {

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,7 +54,7 @@ public final class WebShop {
   static EventBus start() {
     EventBus bus =
         EventBus.builder()
-            .listen("/ip4/127.0.0.1/udp/0/quic-v1/webtransport", "/ip4/127.0.0.1/tcp/0/ws")
+            .listen(listenAddresses())
             .config("kaiku.streams.overlay = off") // Otherwise every page could watch the network.
             .startBlocking();
 
@@ -67,6 +68,14 @@ public final class WebShop {
         .consumer()
         .start(message -> ship(message.value(), message.from(), shipments));
     return bus;
+  }
+
+  /** WebRTC Direct needs Java 25. */
+  private static String[] listenAddresses() {
+    return Stream.of("/udp/0/quic-v1/webtransport", "/udp/0/webrtc-direct", "/tcp/0/ws")
+        .filter(transport -> Runtime.version().feature() >= 25 || !transport.contains("webrtc"))
+        .map(transport -> "/ip4/127.0.0.1" + transport)
+        .toArray(String[]::new);
   }
 
   private static Price priceOf(@Nullable String article) {

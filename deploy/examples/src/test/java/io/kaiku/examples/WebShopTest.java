@@ -122,6 +122,22 @@ class WebShopTest {
     }
   }
 
+  @Test
+  @Tag("long")
+  void thePageConnectsByWebRtcDirect() {
+    seeds =
+        backend.peer().addresses().stream()
+            .filter(seed -> seed.toString().contains("/webrtc-direct/"))
+            .toList();
+
+    open();
+
+    awaitText("status", "Connected by WebRTC Direct");
+    shop("tea", "€4.50");
+    assertThat(outcomesOf(100, "bus.request('prices', { article: 'tea' })")).containsExactly("ok");
+    assertThat(browser.errors).isEmpty();
+  }
+
   /** Offers only WebTransport, because on a busy machine the page would fall back. */
   private void startBackend() {
     backend = WebShop.start();
