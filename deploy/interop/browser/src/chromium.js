@@ -5,7 +5,16 @@ import { createServer } from 'node:http'
 import { delimiter, join } from 'node:path'
 import puppeteer from 'puppeteer-core'
 
-const PAGE = '<!doctype html><link rel="icon" href="data:,"><script type="module" src="page.js"></script>'
+const HEAD = '<!doctype html><link rel="icon" href="data:,">'
+
+/** The page of each implementation, and the directory of its files. Each sets `globalThis.peer` to the peer or its promise. */
+const PAGES = {
+  js: { script: '<script type="module" src="page.js"></script>', directory: '../dist/' },
+  wasm: {
+    script: '<script type="module">import * as peer from "./peer.js"; globalThis.peer = peer.default().then(() => peer)</script>',
+    directory: '../../wasm/target/page/'
+  }
+}
 
 /** Puppeteer adds the flags that turn off background networking. No flag concerns certificates. */
 const FLAGS = [
@@ -37,12 +46,22 @@ export function launch () {
   })
 }
 
-/** Serves the page on localhost, which is a secure context without a certificate, and returns its URL. */
-export async function servePage () {
-  const script = await readFile(new URL('../dist/page.js', import.meta.url))
+/**
+ * Serves a page on localhost, which is a secure context without a certificate, and returns its URL.
+ *
+ * @param {keyof typeof PAGES} implementation
+ */
+export async function servePage (implementation) {
+  const { script, directory } = PAGES[implementation]
   const server = createServer((request, response) => {
-    const [type, body] = request.url === '/page.js' ? ['text/javascript', script] : ['text/html', PAGE]
-    response.writeHead(200, { 'content-type': `${type}; charset=utf-8` }).end(body)
+    const [, file, extension] = /^\/(\w+\.(js|wasm))$/.exec(request.url ?? '') ?? []
+    if (file === undefined) {
+      response.writeHead(200, { 'content-type': 'text/html; charset=utf-8' }).end(HEAD + script)
+      return
+    }
+    readFile(new URL(directory + file, import.meta.url)).then(
+      (body) => response.writeHead(200, { 'content-type': extension === 'js' ? 'text/javascript' : 'application/wasm' }).end(body),
+      () => response.writeHead(404).end())
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   return `http://localhost:${/** @type {import('node:net').AddressInfo} */ (server.address()).port}/`

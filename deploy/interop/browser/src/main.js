@@ -1,6 +1,6 @@
 /**
- * Runs js-libp2p in a page in headless Chromium, and connects the page to stdin and stdout. The command line is described in
- * ../../README.md.
+ * Runs js-libp2p or rust-libp2p in a page in headless Chromium, and connects the page to stdin and stdout. The command line is
+ * described in ../../README.md.
  */
 import { createInterface } from 'node:readline'
 import { launch, servePage } from './chromium.js'
@@ -42,10 +42,11 @@ async function drive (page, options) {
   page.on('pageerror', (err) => { console.error(err) })
   await page.exposeFunction('printLine', (/** @type {string} */ line) => { process.stdout.write(line) })
   await page.evaluateOnNewDocument((debug) => { localStorage.setItem('debug', debug) }, process.env.DEBUG ?? '')
-  await page.goto(await servePage(), { timeout: 0 })
+  await page.goto(await servePage(process.env.IMPLEMENTATION === 'wasm' ? 'wasm' : 'js'), { timeout: 0 })
 
   /** @type {(name: string, argument?: unknown) => Promise<any>} */
-  const call = (name, argument) => page.evaluate((name, argument) => Reflect.get(globalThis, 'peer')[name](argument), name, argument)
+  const call = (name, argument) =>
+    page.evaluate(async (name, argument) => (await Reflect.get(globalThis, 'peer'))[name](argument), name, argument)
   if (options.command === 'dial') {
     return call('dial', options)
   }

@@ -125,7 +125,7 @@ record ConnectivityCases(String listenAddress, String security) {
    * type.
    */
   private static boolean signsRecords(String language) {
-    return !language.equals("rust");
+    return !List.of("rust", "wasm").contains(language);
   }
 
   private static boolean contains(JsonNode list, String text) {

@@ -16,10 +16,10 @@ import picocli.CommandLine.Parameters;
 /** Runs the interop matrix: Kaiku against peers built on go-libp2p, rust-libp2p and js-libp2p. */
 @Command(name = "run")
 public final class Interop implements Callable<Integer> {
-  static final List<String> LANGUAGES = List.of("go", "rust", "js", "browser", "go-0.36");
+  static final List<String> LANGUAGES = List.of("go", "rust", "js", "browser", "wasm", "go-0.36");
 
   /** The peers that have only the transports for browsers. */
-  private static final List<String> CLIENTS = List.of("browser", "go-0.36");
+  private static final List<String> CLIENTS = List.of("browser", "wasm", "go-0.36");
 
   static final int MESSAGES = 1_000;
 
@@ -32,7 +32,7 @@ public final class Interop implements Callable<Integer> {
   @Option(names = "--case")
   private List<String> names = List.of();
 
-  @Parameters(arity = "0..5")
+  @Parameters(arity = "0..6")
   private List<String> languages = LANGUAGES;
 
   /** Exits with 0 if all cases pass. Stops all child processes on exit. */
@@ -140,8 +140,11 @@ public final class Interop implements Callable<Integer> {
     for (var peer : peers.stream().filter(CLIENTS::contains).toList()) {
       cases.addAll(listenerCases("webtransport", PeerProcess.LOCAL_WEBTRANSPORT, peer, messages));
     }
-    for (var peer : peers.stream().filter(List.of("go", "browser")::contains).toList()) {
+    for (var peer : peers.stream().filter(List.of("go", "browser", "wasm")::contains).toList()) {
       cases.addAll(listenerCases("webrtc", PeerProcess.LOCAL_WEBRTC, peer, messages));
+    }
+    if (peers.contains("wasm")) {
+      cases.addAll(listenerCases("ws", PeerProcess.LOCAL + "/ws", "wasm", messages));
     }
     if (languages.size() > 1) {
       cases.add(
