@@ -117,7 +117,7 @@ public final class Compat {
           report(
               release,
               "mixed keepers, groups and calls",
-              MixedFleet.faults(current, release.build()));
+              MixedFleet.faults(current, release.build(), false));
         }
       }
       if (full && release.samples().exist()) {
@@ -125,6 +125,10 @@ public final class Compat {
             release,
             "mixed bus with a policy",
             MixedBus.faultsWithPolicy(current, release.build()));
+        report(
+            release,
+            "mixed keepers, groups and calls with a policy",
+            MixedFleet.faults(current, release.build(), true));
         report(
             release,
             "mixed keepers and consumers with failing events",

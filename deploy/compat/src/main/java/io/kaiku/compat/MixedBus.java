@@ -42,11 +42,17 @@ final class MixedBus {
    */
   static List<String> faultsWithPolicy(Build current, Build release) throws Exception {
     try (var work = new WorkDirectory()) {
-      return faults(current, release, "", releasedIds -> secure(work.path(), releasedIds));
+      return faults(
+          current,
+          release,
+          "",
+          releasedIds ->
+              secure(work.path(), "shop, @members may publish, subscribe orders", releasedIds));
     }
   }
 
-  private static String secure(Path directory, List<String> members) throws Exception {
+  /** Returns the settings of the service {@code shop}, with a policy and a member list. */
+  static String secure(Path directory, String grants, List<String> members) throws Exception {
     long nowMs = System.currentTimeMillis();
     long untilMs = nowMs + Duration.ofDays(1).toMillis();
     var authority = CertificateAuthority.create(nowMs, untilMs);
@@ -57,7 +63,7 @@ final class MixedBus {
         directory.resolve("ca.crt"), ServiceCertificate.toPem(authority.root().chain()));
     Bytes signed =
         SignedPolicy.sign(
-            Policy.parse(Bytes.utf8("shop, @members may publish, subscribe orders")),
+            Policy.parse(Bytes.utf8(grants)),
             authority.issue("admin", List.of(), nowMs, untilMs),
             "compat",
             nowMs);

@@ -28,16 +28,28 @@ final class MixedFleet {
     this.replicas = replicas;
   }
 
-  /** Returns one line for each fault. */
-  static List<String> faults(Build current, Build release) throws Exception {
+  /**
+   * Returns one line for each fault.
+   *
+   * @param hasPolicy whether the current peers have certificates and a policy, and admit the others
+   *     by their member list
+   */
+  static List<String> faults(Build current, Build release, boolean hasPolicy) throws Exception {
     try (var work = new WorkDirectory();
         var replicas = new Replicas(FleetMember.class, work.path())) {
       var fleet = new MixedFleet(replicas.running());
+      String settings =
+          hasPolicy
+              ? MixedBus.secure(
+                  work.path(),
+                  "shop, @members may publish, consume, keep, call, serve * as *",
+                  List.of(replicas.idOf("a"), replicas.idOf("b"), replicas.idOf("c")))
+              : "";
       replicas.start("a", release);
       replicas.start("b", release);
-      replicas.start("c", current);
+      replicas.start("c", current, settings);
       fleet.check("mixed");
-      replicas.start("b", current);
+      replicas.start("b", current, settings);
       fleet.check("upgraded");
       replicas.start("c", release);
       fleet.check("rolled-back");

@@ -1,0 +1,53 @@
+package io.kaiku.architecture.pairs;
+
+import static io.kaiku.architecture.pairs.Network.TIMEOUT;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.nats.client.Connection;
+import io.nats.client.Message;
+import io.nats.client.MessageHandler;
+import io.nats.client.api.ConsumerConfiguration;
+import java.util.function.Consumer;
+
+/** A service with the official NATS client. */
+record NatsParty(Connection client) implements Party {
+  @Override
+  public void receive(Mode mode, String topic, Consumer<String> consumer) throws Exception {
+    MessageHandler handler =
+        message -> {
+          consumer.accept(new String(message.getData(), UTF_8));
+          if (mode == Mode.REQUEST) {
+            client.publish(message.getReplyTo(), "ok".getBytes(UTF_8));
+          } else if (mode == Mode.DURABLE) {
+            message.ack();
+          }
+        };
+    switch (mode) {
+      case LIVE, REQUEST -> client.createDispatcher(handler).subscribe(topic);
+      case GROUP -> client.createDispatcher(handler).subscribe(topic, "workers");
+      case DURABLE ->
+          client
+              .getStreamContext(topic)
+              .createOrUpdateConsumer(ConsumerConfiguration.builder().durable("workers").build())
+              .consume(handler);
+    }
+    client.flush(TIMEOUT);
+  }
+
+  @Override
+  public void send(Mode mode, String topic, String text) throws Exception {
+    byte[] data = text.getBytes(UTF_8);
+    switch (mode) {
+      case LIVE, GROUP -> client.publish(topic, data);
+      case DURABLE -> client.jetStream().publish(topic, data);
+      case REQUEST -> {
+        Message response = client.request(topic, data, TIMEOUT);
+        assertThat(response.getData())
+            .as("the response with %s", response.getHeaders())
+            .asString(UTF_8)
+            .isEqualTo("ok");
+      }
+    }
+  }
+}
