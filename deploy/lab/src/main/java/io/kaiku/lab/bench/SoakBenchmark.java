@@ -59,7 +59,7 @@ final class SoakBenchmark implements Callable<Integer> {
       passed = run.violations.isEmpty() && run.samples.leaks().isEmpty();
       print(output, run, checker.counts(), passed, directory);
     }
-    if (passed) {
+    if (passed && !options.keepsFiles) {
       FileTrees.delete(directory);
     }
     return passed ? ExitCode.OK : ExitCode.FAILED;

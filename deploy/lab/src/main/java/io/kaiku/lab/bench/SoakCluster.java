@@ -10,6 +10,7 @@ import io.kaiku.lab.bench.durable.FreePorts;
 import io.kaiku.lab.bench.soak.SoakWorker;
 import io.kaiku.lab.bench.soak.WorkerRole;
 import io.kaiku.streams.Keys;
+import io.kaiku.streams.internal.store.StoppedKeepers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -106,6 +107,14 @@ final class SoakCluster implements AutoCloseable {
       ports.put(keeper, FreePorts.next());
       Path key = Files.createDirectories(dataOf(keeper)).resolve("key");
       keepers.put(keeper, addressOf(keeper) + "/p2p/" + Keys.plain(key).loadOrCreate().peerId());
+    }
+    if (options.isOrdered) {
+      List<String> members =
+          keepers.entrySet().stream()
+              .map(keeper -> keeper.getKey().dataCentre + "=" + keeper.getValue())
+              .toList();
+      var unused =
+          StoppedKeepers.found(new StoppedKeepers.Place(dataOf(Node.KEEPER_EU), ""), members, "");
     }
   }
 
@@ -229,11 +238,14 @@ final class SoakCluster implements AutoCloseable {
     keepers.forEach(
         (keeper, address) ->
             lines.add(
-                topic
+                (options.isOrdered ? "kaiku.durable.topic" : topic)
                     + (".keepers." + keeper.dataCentre)
                     + (" = [" + ConfigUtil.quoteString(address) + "]")));
     lines.add(topic + ".max-bytes = " + STORE_BYTES_PER_RATE * options.rate);
     lines.add(topic + ".max-age = 1h");
+    if (options.isOrdered) {
+      lines.add("kaiku.durable.topic.order = topic");
+    }
     lines.add(topic + ".when-full = discard-oldest");
     lines.add("kaiku.streams.topics." + SoakWorker.PLAIN_TOPIC + ".ordered = off");
     lines.addAll(options.settings);

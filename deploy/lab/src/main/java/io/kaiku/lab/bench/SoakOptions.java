@@ -72,6 +72,16 @@ final class SoakOptions {
   boolean quic;
 
   @Option(
+      names = "--ordered",
+      description = "Found a keeper group, and give the durable topic one order.")
+  boolean isOrdered;
+
+  @Option(
+      names = "--keep-files",
+      description = "Keep the history, the logs and the class histograms even if the run passes.")
+  boolean keepsFiles;
+
+  @Option(
       names = "--plant-defects",
       description =
           "Test the test: one subscriber repeats an event and leaks each resource, so that the"
