@@ -9,9 +9,9 @@ import java.io.IOException;
 import java.util.Base64;
 import java.util.Collection;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -55,8 +55,8 @@ public final class DeviceEvents {
   private static final int MIN_PROOF_BYTES = 150;
 
   /** The headers that others add, and that the device's signature does not cover. */
-  private static final Set<String> ADDED =
-      Set.of(
+  private static final List<String> ADDED =
+      List.of(
           DEVICE_HEADER,
           OUTBOX_HEADER,
           PROOF_HEADER,

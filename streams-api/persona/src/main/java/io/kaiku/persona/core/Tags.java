@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -42,7 +43,7 @@ final class Tags {
     return messages.stream()
         .filter(message -> message.size() >= BYTES)
         .map(message -> message.slice(0, HINT_BYTES).compact())
-        .collect(Collectors.toSet());
+        .collect(Collectors.toCollection(LinkedHashSet::new));
   }
 
   /** Returns whether some hints include one of a key. */

@@ -112,10 +112,10 @@ public final class TopicTables {
     if (event.attributes().size() <= TopicSpec.ID_HEADER.length()
         || entry.spec().deduplicationMs() == 0
         || DeadLetterRecord.isDeadLetters(name)) {
-      return Map.of();
+      return Collections.emptyMap();
     }
     Map<String, String> headers = EventAttributes.decode(event.attributes()).headers();
-    return headers.containsKey(TopicSpec.REPUBLISHED_HEADER) ? Map.of() : headers;
+    return headers.containsKey(TopicSpec.REPUBLISHED_HEADER) ? Collections.emptyMap() : headers;
   }
 
   /** Decides on a batch without changing anything. */
