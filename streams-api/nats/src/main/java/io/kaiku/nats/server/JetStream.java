@@ -21,12 +21,11 @@ final class JetStream {
 
   final Consumers consumers;
 
-  private final Gateway gateway;
   private final StreamApi streamApi;
   private final ConsumerApi consumerApi;
 
   JetStream(Gateway gateway) {
-    this.gateway = gateway;
+
     this.streamApi = new StreamApi(gateway);
     this.consumerApi = new ConsumerApi(gateway, streamApi);
     this.consumers = new Consumers(gateway, consumerApi);

@@ -85,7 +85,8 @@ class PullQueuePropertyTest {
               chosen.bytes += size;
               queue.onDelivered(size, nowMs);
             }
-            assertThat(queue.advance(PullQueue.Supply.values()[random.nextInt(3)], nowMs))
+            assertThat(
+                    queue.advance(List.of(PullQueue.Supply.values()).get(random.nextInt(3)), nowMs))
                 .isGreaterThan(nowMs);
           }
           queue.endAll("409 Consumer Deleted");
