@@ -74,17 +74,23 @@ final class GossipCases {
                 "--topic", TOPIC, "--listen", listenAddress, "--listen", PeerProcess.LOCAL);
         var foreign =
             PeerProcess.foreign(
-                language, "listen", "--topic", TOPIC, "--seed", addressForBrowsers(kaiku))) {
+                language, "listen", "--topic", TOPIC, "--seed", addressOf(kaiku, false))) {
       awaitMesh(foreign, kaiku.peerId());
       publishFromForeign(burst("theirs", "sign", foreign), foreign, kaiku);
-      publish(kaiku.address(), "sign", List.of(kaiku, foreign));
+      publish(addressOf(kaiku, true), "sign", List.of(kaiku, foreign));
     }
     return summary();
   }
 
-  /** A node lists its addresses for browsers last. */
-  private static String addressForBrowsers(PeerProcess kaiku) {
-    return kaiku.await("ready", is("ready")).path("addresses").path(1).asText();
+  private static String addressOf(PeerProcess kaiku, boolean isPlainTcp) {
+    return kaiku
+        .await("ready", is("ready"))
+        .path("addresses")
+        .valueStream()
+        .map(JsonNode::asText)
+        .filter(address -> address.matches(".*/tcp/\\d+/p2p/.*") == isPlainTcp)
+        .findFirst()
+        .orElseThrow();
   }
 
   /** Connects all foreign peers and a Kaiku node, which is the seed, in a full mesh. */

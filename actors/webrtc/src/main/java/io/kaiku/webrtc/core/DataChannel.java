@@ -234,8 +234,17 @@ final class DataChannel implements MuxStream {
     }
   }
 
+  /**
+   * Departs from the spec, which acknowledges a FIN at once. rust-libp2p fails a stream if it reads
+   * that flag, so a peer that has never sent it gets it only after our own FIN, where its reading
+   * ends.
+   */
+  private boolean mayAcknowledgeFin() {
+    return finAckDue && (finSent || session.knowsFinAck());
+  }
+
   boolean hasFrame() {
-    return resetDue != null || finAckDue || queuedBytes > 0 || (finishing && !finSent);
+    return resetDue != null || mayAcknowledgeFin() || queuedBytes > 0 || (finishing && !finSent);
   }
 
   /** Removes the next frame to send, and returns its messages. {@link #afterSend} must follow. */
@@ -253,7 +262,7 @@ final class DataChannel implements MuxStream {
       resetDue = null;
       return ProtoBytes.encodeDelimited(frame.build());
     }
-    if (finAckDue) {
+    if (mayAcknowledgeFin()) {
       finAckDue = false;
       return FIN_ACK;
     }
@@ -324,7 +333,10 @@ final class DataChannel implements MuxStream {
     ErrorCode code = new ErrorCode(Integer.toUnsignedLong(frame.getErrorCode()));
     switch (frame.getFlag()) {
       case FIN -> onFin();
-      case FIN_ACK -> finAcknowledged = finSent;
+      case FIN_ACK -> {
+        finAcknowledged = finSent;
+        session.onFinAck();
+      }
       case STOP_SENDING -> onStopSending(code);
       case RESET -> onRemoteReset(code);
     }

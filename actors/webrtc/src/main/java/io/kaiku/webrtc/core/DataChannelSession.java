@@ -107,6 +107,7 @@ public final class DataChannelSession {
   private final KeepAlive keepAlive;
   private final boolean dialer;
   private final Map<Integer, DataChannel> channels = new LinkedHashMap<>();
+  private boolean knowsFinAck;
   private final ArrayDeque<DataChannel> scheduled = new ArrayDeque<>(0);
   private final ArrayDeque<DataChannel> unnotified = new ArrayDeque<>(0);
 
@@ -461,6 +462,18 @@ public final class DataChannelSession {
       String detail = "the remote peer is unresponsive: it acknowledged no heartbeat";
       listener.onIncident("connection.dead", detail);
       abort(new End(End.By.NETWORK, ErrorCode.NO_ERROR, detail));
+    }
+  }
+
+  /** Returns whether the remote peer has ever sent a FIN_ACK. */
+  boolean knowsFinAck() {
+    return knowsFinAck;
+  }
+
+  void onFinAck() {
+    if (!knowsFinAck) {
+      knowsFinAck = true;
+      channels.values().forEach(this::schedule);
     }
   }
 

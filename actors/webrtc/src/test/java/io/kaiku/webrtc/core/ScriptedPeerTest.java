@@ -47,7 +47,24 @@ class ScriptedPeerTest {
     peer.message(2, HELLO.slice(1).concat(HELLO, FIN));
 
     assertThat(stream.hasReceived(Bytes.utf8("hellohello")) && stream.finished).isTrue();
-    assertThat(peer.acknowledge()).containsExactly(Bytes.fromHex("02"), FIN_ACK);
+  }
+
+  /** rust-libp2p cannot read that flag. */
+  @Test
+  void aFinIsAcknowledgedAfterOurOwnUntilThePeerHasShownThatItKnowsTheFlag() {
+    RecordingStream first = peer.open(2);
+    peer.open(4);
+    peer.acknowledge();
+    peer.message(2, FIN);
+    peer.message(4, FIN);
+    assertThat(peer.acknowledge()).isEmpty();
+
+    first.close();
+    peer.victim.session.flush(0);
+    assertThat(peer.acknowledge()).containsExactly(FIN, FIN_ACK);
+
+    peer.message(2, FIN_ACK);
+    assertThat(peer.acknowledge()).containsExactly(FIN_ACK);
   }
 
   @Test
