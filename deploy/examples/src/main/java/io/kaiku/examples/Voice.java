@@ -25,14 +25,15 @@ import org.apache.pekko.util.ByteString;
  * callee may start later.
  *
  * <pre>
- * kaiku node --keeper --keep calls
+ * kaiku node --listen /ip4/0.0.0.0/udp/4001/quic-v1 --keeper --keep calls
  * kaiku persona create bob.key
  * kaiku persona card --persona bob.key --durable-channel calls
  * Voice call CARD KEEPER [SEED…]
  * Voice answer bob.key KEEPER [SEED…]
  * </pre>
  *
- * <p>Two further public seeds let each side classify its NAT.
+ * <p>The keeper and the seeds need QUIC addresses. Two further public seeds let each side classify
+ * its NAT.
  */
 public final class Voice {
   private static final String PROTOCOL = "/voice/1.0.0";
@@ -53,6 +54,7 @@ public final class Voice {
     }
     PersonaBuilder builder =
         Persona.builder()
+            .listen("/ip4/0.0.0.0/udp/0/quic-v1")
             .channel(Channel.durable("calls", Duration.ofMinutes(10), arguments[2]))
             .seeds(Arrays.copyOfRange(arguments, 3, arguments.length));
     boolean isCaller = arguments[0].equals("call");

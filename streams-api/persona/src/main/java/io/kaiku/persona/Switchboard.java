@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
@@ -59,6 +60,9 @@ final class Switchboard implements SignallingModule.Listener {
    */
   private static final long RETRY_DELAY_MS = 20_000;
 
+  /** The time in which the seeds report the external address of a persona that has just started. */
+  private static final long WARM_UP_MS = 3_000;
+
   private static final long IDLE_SWEEP_MS = 60_000;
 
   private record Requester(PeerId persona, String service) implements Caller {}
@@ -78,6 +82,7 @@ final class Switchboard implements SignallingModule.Listener {
   private final LogThrottle failureLog = new LogThrottle();
   private final CountDownLatch hasPolicy = new CountDownLatch(1);
   private final CountDownLatch closing = new CountDownLatch(1);
+  private final CompletableFuture<Boolean> warm = new CompletableFuture<>();
   private final Endpoint door;
   private final Slot<SignalCommand> actor;
   private final CallTable table;
@@ -110,6 +115,7 @@ final class Switchboard implements SignallingModule.Listener {
     channels.values().forEach(ChannelDriver::claim);
     channels.values().forEach(channel -> channel.publishThrough(endpoints));
     endpoints.rotate();
+    var unusedTimer = warm.completeOnTimeout(true, WARM_UP_MS, TimeUnit.MILLISECONDS);
     channels.values().forEach(channel -> channel.subscribe(this::deliver, door.tools().alarms()));
     DoorMessages.receive(door, this::deliver);
     sweepIdleLinks();
@@ -246,6 +252,9 @@ final class Switchboard implements SignallingModule.Listener {
   private void answer(SignalEvent.Requested request, CallSetup setup) {
     var caller = new Requester(request.persona(), request.service());
     try (setup) {
+      if (request.route().isStored()) {
+        var unused = warm.join();
+      }
       boolean isStranger = !book.knows(caller);
       Disclose disclose =
           table.hasRoom(caller.persona, isStranger)
