@@ -127,9 +127,9 @@ class DeviceDeliveryTest {
       leaf.sync();
     }
     DurableTopic<String> probe = topicAt(first).durable();
-    done(probe.publish("probe", Meta.none().eventId("probe")));
-    while (done(probe.publish("probe", Meta.none().eventId("probe"))).duplicate()) {
-      Thread.sleep(100);
+    // The window has passed when an ID is stored for the second time.
+    for (int stored = 0; stored < 2; ) {
+      stored += done(probe.publish("probe", Meta.none().eventId("probe"))).duplicate() ? 0 : 1;
     }
     done(first.stop());
     for (int number = 1; number <= 3; number++) {

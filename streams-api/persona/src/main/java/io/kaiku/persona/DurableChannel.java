@@ -25,12 +25,12 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Flow;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -133,7 +133,9 @@ final class DurableChannel implements Channel {
         } finally {
           running.release();
         }
-        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_MS));
+        new CompletableFuture<Boolean>()
+            .completeOnTimeout(true, RETRY_MS, TimeUnit.MILLISECONDS)
+            .join();
       }
     };
   }
@@ -159,15 +161,16 @@ final class DurableChannel implements Channel {
   }
 
   private void read(Peer peer, ChannelRoute route, Receiver receiver) {
+    var stopped = new CountDownLatch(1);
+    var unused = peer.stopped().whenComplete((done, failure) -> stopped.countDown());
     try {
-      while (!peer.stopped().toCompletableFuture().isDone()) {
+      do {
         try {
           readOnce(peer, route, receiver);
         } catch (ExecutionException | KaikuException e) {
           receiver.onFailure(String.valueOf(ApiFutures.cause(e).getMessage()));
         }
-        Thread.sleep(RETRY_MS);
-      }
+      } while (!stopped.await(RETRY_MS, TimeUnit.MILLISECONDS));
     } catch (InterruptedException replaced) {
       Thread.currentThread().interrupt();
     }
