@@ -20,7 +20,9 @@ final class GroupBridge {
   private static final int MAX_BATCH = 256;
   private static final long MAX_BYTES = 16 << 20;
   private static final int EVENT_OVERHEAD_BYTES = 512;
+  private static final long DRAIN_POLL_MS = 1;
 
+  private final Gateway gateway;
   private final Subscription subscription;
   private final Map<Bytes, Message<Bytes>> collected = new LinkedHashMap<>();
 
@@ -32,8 +34,11 @@ final class GroupBridge {
 
   /** Starts to collect the events that a consumer's filter accepts. */
   GroupBridge(Gateway gateway, ConsumerBuilder<Bytes> consumer) {
+    this.gateway = gateway;
     this.subscription =
-        consumer.startBatch(MAX_BATCH, events -> gateway.run(() -> events.forEach(this::collect)));
+        consumer
+            .onMissed(count -> gateway.execute(() -> dropped += count))
+            .startBatch(MAX_BATCH, events -> gateway.run(() -> events.forEach(this::collect)));
   }
 
   private void collect(Message<Bytes> event) {
@@ -61,9 +66,20 @@ final class GroupBridge {
     }
   }
 
-  /** Stops collecting. Call it once the new member has subscribed. */
+  /** Collects what has arrived so far, and stops. Call it once the new member has subscribed. */
   CompletionStage<?> stop() {
-    return subscription.stop();
+    stopAfter(subscription.counts().offered());
+    return subscription.ended();
+  }
+
+  /** Waits for a number of events to leave the buffer, which a close would discard. */
+  private void stopAfter(long offered) {
+    Subscription.Counts counts = subscription.counts();
+    if (counts.waiting() == 0 || counts.offered() - counts.waiting() >= offered) {
+      subscription.close();
+    } else {
+      gateway.schedule(DRAIN_POLL_MS, () -> stopAfter(offered));
+    }
   }
 
   /** Returns the events that the old member has not delivered, in their order. */
