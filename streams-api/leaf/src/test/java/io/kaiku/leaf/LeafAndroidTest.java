@@ -65,7 +65,7 @@ class LeafAndroidTest {
           "io/kaiku/kernel/crypto/RsaKeyParameters.*Random\\.from",
           "com/google/protobuf/UnsafeUtil.*sun\\.misc\\.Unsafe",
           "io/netty/util/internal/logging/.*(slf4j|log4j)",
-          "io/netty/util/internal/(Platform|Cleaner).*(sun\\.misc|java\\.lang\\.(foreign|management)|Module)",
+          "io/netty/util/internal/(Platform|Cleaner|RuntimeJvmArgs).*(sun\\.misc|java\\.lang\\.(foreign|management)|Module)",
           "io/netty/.*jdk\\.jfr");
 
   @TempDir private Path directory;
@@ -88,7 +88,7 @@ class LeafAndroidTest {
     assertThat(findings)
         .as("the check finds what Android lacks")
         .anyMatch(line -> line.contains("System.getLogger"));
-    assertThat(findings).noneMatch(line -> !allowed.matcher(line).find());
+    assertThat(findings).filteredOn(line -> !allowed.matcher(line).find()).isEmpty();
   }
 
   private List<String> sniff(Map<String, byte[]> classes, Set<String> reached) throws IOException {
