@@ -1,7 +1,7 @@
 /**
  * The sockets of the gateway: TCP, TLS and WebSocket on one event loop.
  *
- * <p><b>Internal.</b> Any release may change these types.
+ * <p><b>Internal.</b> Any release may change or remove these types.
  */
 @NullMarked
 package io.kaiku.nats.transport;
