@@ -38,7 +38,7 @@ class ProtectedNodeTest {
     var arguments = new ArrayList<>(List.of("node", "--json", "--listen", KaikuProcess.LOOPBACK));
     arguments.addAll(
         List.of("--topic", "orders", "--dht", "server", "--admin", "0", "--metrics-port", "0"));
-    Pattern.compile("name: KAIKU_(ADMIN_\\w+), value: ([^}]+)}")
+    Pattern.compile("name: KAIKU_(ADMIN_\\w+), value: \"?([^\"}]+)\"?}")
         .matcher(Files.readString(Path.of("../kubernetes/kaiku.yaml")))
         .results()
         .forEach(
