@@ -197,10 +197,9 @@ public final class Link {
     } else {
       var unusedClose =
           channel.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
+      Runnable giveUp = channel::close;
       var unusedTimer =
-          channel
-              .eventLoop()
-              .schedule(() -> channel.close(), CLOSE_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+          channel.eventLoop().schedule(giveUp, CLOSE_TIMEOUT_MS, TimeUnit.MILLISECONDS);
     }
   }
 
