@@ -7,6 +7,8 @@ import io.kaiku.gossipsub.core.rpc.Extension.PushMode;
 import io.kaiku.gossipsub.core.rpc.Rpc.PeerInfo;
 import io.kaiku.gossipsub.core.rpc.Rpc.Prune;
 import io.kaiku.gossipsub.core.rpc.RpcCodec;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -33,6 +35,13 @@ final class Mesh {
    * is needed soon if mesh peers fail.
    */
   private static final long FULL_BACKOFF_MS = 5_000;
+
+  /**
+   * How many offered peers are dialed after a PRUNE with at most that back-off. A starting peer is
+   * still making other connections, and if its mesh stays too small, its next GRAFT brings another
+   * offer.
+   */
+  private static final int PEERS_PER_REPEATED_OFFER = 2;
 
   private static final int OPPORTUNISTIC_PEERS = 2;
 
@@ -201,10 +210,21 @@ final class Mesh {
         prune.peers().stream()
             .filter(info -> !info.peerId().isEmpty() && !info.signedRecord().isEmpty())
             .limit(RpcCodec.MAX_EXCHANGED_PEERS)
+            .filter(this::isStranger)
+            .limit(backoffMs <= FULL_BACKOFF_MS ? PEERS_PER_REPEATED_OFFER : Long.MAX_VALUE)
             .map(info -> new PeerInfo(info.peerId().compact(), info.signedRecord().compact()))
             .toList();
     if (!offered.isEmpty()) {
       context.out.emit(new GossipsubEvent.PeersExchanged(from.id, topic.name, offered));
+    }
+  }
+
+  private boolean isStranger(PeerInfo offered) {
+    try {
+      PeerId peer = PeerId.fromBytes(offered.peerId());
+      return !peer.equals(context.self) && context.peers.get(peer) == null;
+    } catch (MalformedException e) {
+      return false;
     }
   }
 

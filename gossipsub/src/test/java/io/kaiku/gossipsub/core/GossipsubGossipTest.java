@@ -221,6 +221,20 @@ class GossipsubGossipTest {
   }
 
   @Test
+  void takesTwoNewPeersFromAnOfferThatCanSoonBeRepeated() {
+    List<PeerInfo> offered =
+        IntStream.of(2, 1_000, 1_001, 1_002)
+            .mapToObj(number -> new PeerInfo(peer(number).bytes(), Bytes.utf8("record")))
+            .toList();
+    router.join("t").withPeers("t", 1, 2);
+
+    router.receive(1, Rpc.control(List.of(), List.of(), List.of(new Prune("t", 5, offered))));
+
+    assertThat(router.events(PeersExchanged.class).getFirst().peers())
+        .isEqualTo(offered.subList(1, 3));
+  }
+
+  @Test
   void acceptsUpToSixteenExchangedPeersWithRecords() {
     router.join("t").withPeers("t", 1, 1).receive(1, pruneOffering(10_000, Bytes.utf8("record")));
     PeersExchanged exchanged = router.events(PeersExchanged.class).getFirst();
