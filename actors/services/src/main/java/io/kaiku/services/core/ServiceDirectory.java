@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.TokenBucket;
+import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
@@ -49,6 +50,7 @@ public final class ServiceDirectory
 
   private static final long TICK_MS = 1_000;
   private static final int LOOKUP_PEERS = 8;
+  private static final int FEW_OFFERS = 32;
 
   /** The interval at which checksums are compared with each neighbour. */
   private static final long COMPARE_MS = 20_000;
@@ -210,7 +212,7 @@ public final class ServiceDirectory
       case In.Do(SetLocal next) -> setLocal(next);
       case In.Do(Lookup(String protocol)) -> lookUp(protocol);
       case In.Do(Suspect(PeerId provider)) -> suspect(provider);
-      case In.PeerUp(var peer, var link) -> addNeighbour(peer);
+      case In.PeerUp(var peer, var link) -> addNeighbour(peer, link.direction());
       case In.PeerDown(var peer) -> removeNeighbour(peer);
       case In.Asked(var from, long id, var request) -> {
         merge(from, request);
@@ -261,9 +263,14 @@ public final class ServiceDirectory
     flood(self, self, 0);
   }
 
-  private void addNeighbour(PeerId peer) {
+  /**
+   * Sends all offers to a new neighbour. If they are many, the side that has dialed waits for those
+   * of the other side, and then has few left to send.
+   */
+  private void addNeighbour(PeerId peer, Direction direction) {
     var neighbour = new Neighbour(peer, announced, nowMs);
-    neighbour.enqueue(offers.peers(), nowMs);
+    boolean waits = direction == Direction.OUTBOUND && offers.peers().size() > FEW_OFFERS;
+    neighbour.enqueue(offers.peers(), waits ? nowMs + TICK_MS : nowMs);
     neighbours.put(peer, neighbour);
   }
 

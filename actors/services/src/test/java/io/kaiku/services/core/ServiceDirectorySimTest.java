@@ -100,6 +100,23 @@ class ServiceDirectorySimTest {
   }
 
   @Test
+  void twoLargeNetworksThatMeetExchangeAllOffers() {
+    start(80, Topology.line());
+    net.disconnect(net.peer(39), net.peer(40));
+    for (int index = 0; index < 80; index++) {
+      net.command(
+          net.peer(index), new ServiceDirectory.SetLocal(++token, List.of(), Map.of(PRICES, 1)));
+    }
+    net.runForMs(10_000);
+    assertThat(providersKnownTo(39)).isEqualTo(39);
+
+    net.connect(net.peer(39), net.peer(40));
+    net.runForMs(3_000);
+
+    assertThat(List.of(39, 40)).allMatch(index -> providersKnownTo(index) == 79);
+  }
+
+  @Test
   void theOfferOfAKilledPeerExpiresAlsoWhereItArrivesLate() {
     start(3, Topology.line());
     offer(0, Map.of(PRICES, 1));
