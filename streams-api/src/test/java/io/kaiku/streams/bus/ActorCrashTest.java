@@ -171,8 +171,16 @@ class ActorCrashTest {
   }
 
   private void kill(EventBus bus, String actor, Object poison) {
-    Adapter.toClassic(system)
-        .actorSelection("/system/kaiku-" + bus.peer().id() + "-*/" + actor)
-        .tell(poison, ActorRef.noSender());
+    var selection =
+        Adapter.toClassic(system)
+            .actorSelection("/system/kaiku-" + bus.peer().id() + "-*/" + actor);
+    Poll.until(
+        "the actor " + actor + " runs",
+        () ->
+            Poll.done(
+                selection
+                    .resolveOne(Duration.ofSeconds(1))
+                    .handle((found, failure) -> failure == null)));
+    selection.tell(poison, ActorRef.noSender());
   }
 }

@@ -22,8 +22,8 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * The actor of one connected peer, from its first connection to its last. It owns no connection, so
- * stopping it closes none. It has two tasks:
+ * The actor of one connected peer, from shortly after its first connection to its last. It owns no
+ * connection, so stopping it closes none. It has two tasks:
  *
  * <ul>
  *   <li>If the peer does not complete identify in time, it probes which protocols the peer
@@ -63,14 +63,16 @@ final class RemotePeerActor extends AbstractMatchingBehavior<RemotePeerActor.Com
 
   private PeerState state;
 
-  static Behavior<Command> create(SwarmState swarm, PeerId peer) {
+  /** Returns the behavior of an actor that treats connections since {@code earlier} as new. */
+  static Behavior<Command> create(SwarmState swarm, PeerState earlier) {
     return Behaviors.setup(
         actor ->
             Behaviors.withTimers(
                 timers -> {
-                  Optional<PeerState> state = swarm.connections().peer(peer);
+                  Optional<PeerState> state = swarm.connections().peer(earlier.peer());
                   return state.isPresent()
-                      ? new RemotePeerActor(actor, timers, swarm, state.get())
+                      ? new RemotePeerActor(actor, timers, swarm, earlier)
+                          .onMessage(new Changed(state.get()))
                       : Behaviors.stopped();
                 }));
   }

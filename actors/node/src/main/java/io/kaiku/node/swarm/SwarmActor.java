@@ -54,7 +54,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The actor that dials peers, by running the {@link Dialer}, and periodically prunes surplus
- * connections. It has one {@link RemotePeerActor} for each connected peer.
+ * connections. It has one {@link RemotePeerActor} for each peer that stays connected.
  *
  * <p>The connections are kept in the {@link ConnectionManager}, so a restart loses only the dials
  * in progress, which fail with {@link SwarmException.Interrupted}.
@@ -94,6 +94,12 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   private static final Duration SAVE_INTERVAL = Duration.ofMinutes(1);
   private static final Duration RESPAWN_DELAY = Duration.ofMillis(50);
 
+  /**
+   * A peer gets its actor within this fraction of the identify timeout. One that leaves sooner
+   * costs none.
+   */
+  private static final int SPAWNS_PER_IDENTIFY_TIMEOUT = 10;
+
   private final SwarmState swarm;
   private final ConnectionManager connections;
   private final SupervisorStrategy childStrategy;
@@ -101,6 +107,10 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   private final ActorRef<Command> self;
   private final PeerFeed feed;
   private final Map<PeerId, ActorRef<RemotePeerActor.Command>> children = new HashMap<>();
+
+  /** The connected peers that have no actor yet, with their last state. */
+  private final Map<PeerId, PeerState> newPeers = new HashMap<>();
+
   private final Dialer dialer;
   private final Outbox<Void, DialTimer, DialEvent> out = new Outbox<>();
   private final Map<Long, CompletableFuture<Connection>> results = new HashMap<>();
@@ -199,14 +209,24 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
     ActorRef<RemotePeerActor.Command> child = children.get(state.peer());
     if (child != null) {
       child.tell(new RemotePeerActor.Changed(state));
-    } else if (state.connected()) {
-      spawn(state.peer());
+    } else if (!state.connected()) {
+      newPeers.remove(state.peer());
+    } else if (state.connections().size() > 1) {
+      spawn(newPeers.getOrDefault(state.peer(), state));
+    } else if (newPeers.put(state.peer(), state) == null
+        && !timers.isTimerActive(RemotePeerActor.class)) {
+      timers.startSingleTimer(
+          RemotePeerActor.class,
+          new Task(this, () -> List.copyOf(newPeers.values()).forEach(this::spawn)),
+          swarm.settings.identifyTimeout().dividedBy(SPAWNS_PER_IDENTIFY_TIMEOUT));
     }
   }
 
-  private void spawn(PeerId peer) {
+  private void spawn(PeerState earlier) {
+    PeerId peer = earlier.peer();
+    newPeers.remove(peer);
     Behavior<RemotePeerActor.Command> supervised =
-        Behaviors.supervise(RemotePeerActor.create(swarm, peer)).onFailure(childStrategy);
+        Behaviors.supervise(RemotePeerActor.create(swarm, earlier)).onFailure(childStrategy);
     ActorRef<RemotePeerActor.Command> child = getContext().spawn(supervised, "remote-" + peer);
     getContext().watchWith(child, new Task(this, () -> onChildStopped(peer)));
     children.put(peer, child);
