@@ -104,7 +104,10 @@ final class Cluster {
     }
   }
 
-  /** Kafka's clients block in selectors, and load their plug-ins through the context loader. */
+  /**
+   * Creates a platform thread, because Kafka's clients block in selectors. It has this module's
+   * context class loader, through which the clients load their plug-ins.
+   */
   private static Thread newThread(Runnable task) {
     Thread thread = Thread.ofPlatform().daemon().name("kaiku-kafka").unstarted(task);
     thread.setContextClassLoader(Cluster.class.getClassLoader());
@@ -124,7 +127,8 @@ final class Cluster {
   }
 
   /**
-   * Passes a record to the producer. One that has failed for good is replaced for the next record.
+   * Passes a record to the producer. If the producer throws, it is closed, and the next call
+   * creates a new one.
    */
   Future<RecordMetadata> send(ProducerRecord<byte[], byte[]> record, Callback callback) {
     Producer<byte[], byte[]> current = producer();
@@ -172,7 +176,9 @@ final class Cluster {
     }
   }
 
-  /** Describes a failure of Kafka, or passes on one that is already described. */
+  /**
+   * Converts a Kafka exception to a {@link DurableFailure}, and returns an existing one as it is.
+   */
   DurableFailure translate(RuntimeException failure, DurableFailure.Kind kind) {
     if (failure instanceof DurableFailure known) {
       return known;
@@ -234,7 +240,7 @@ final class Cluster {
     try {
       consumer.close(CloseOptions.timeout(timeout));
     } catch (KafkaException e) {
-      // It has released its resources, and its group times the member out.
+      // The consumer has released its resources anyway, and its membership will time out.
     } finally {
       if (wasInterrupted) {
         Thread.currentThread().interrupt();

@@ -38,9 +38,10 @@ record CommitMetadata(
   }
 
   /**
-   * Returns the commit. To fit, it shortens the texts of the failures to half of the space, and
-   * then omits the last failures and finished events, which causes only further attempts and
-   * repeats.
+   * Returns the offset and the metadata to commit, within {@code maxChars}. The failures get at
+   * most half of the space: their texts are truncated, and if that is not enough, the last failures
+   * are omitted. The last ranges of finished events are then omitted as needed. An omission only
+   * causes extra attempts and redeliveries.
    */
   OffsetAndMetadata encode(int maxChars) {
     int maxBytes = (maxChars - PREFIX.length()) / 4 * 3;
@@ -107,7 +108,7 @@ record CommitMetadata(
         : text.substring(0, text.offsetByCodePoints(0, chars));
   }
 
-  /** Returns null if another client of Kafka has set the offset. */
+  /** Parses a commit, or returns null if a client other than Kaiku has set the offset. */
   static @Nullable CommitMetadata decode(OffsetAndMetadata commit, KafkaPartition partition) {
     if (!commit.metadata().startsWith(PREFIX)) {
       return null;

@@ -75,7 +75,8 @@ final class Committer {
   }
 
   /**
-   * Commits if there is progress, if jobs wait for that, or to renew the lease.
+   * Commits if the positions have changed, if jobs wait for a commit, or to renew the lease. The
+   * lease is the time for which the member may start jobs after a successful commit.
    *
    * @param blocks whether to wait for the response, because the consumer cannot be polled
    */
@@ -131,8 +132,9 @@ final class Committer {
   }
 
   /**
-   * A rebalance can wait long for the call of another member, and accepts no commit meanwhile. The
-   * partitions that this member keeps go on for as long as the coordinator still lists it.
+   * Extends the lease if the group coordinator still lists this member. Kafka accepts no commits
+   * during a rebalance, which can wait long for another member's handler, so the partitions that
+   * this member keeps would otherwise stall.
    */
   private void renewInRebalance() {
     long nowMs = member.nowMs();
@@ -184,7 +186,10 @@ final class Committer {
     released.keySet().removeAll(indexes);
   }
 
-  /** Returns whether Kafka has the last states of all released partitions. It blocks. */
+  /**
+   * Commits the last states of the released partitions, and returns whether that has succeeded. It
+   * blocks.
+   */
   boolean commitReleased() {
     KafkaException cause = released.isEmpty() ? null : tryCommit(released);
     if (cause != null) {

@@ -52,14 +52,14 @@ final class ControlLog implements AutoCloseable {
   private final NavigableMap<String, JsonNode> entries = new TreeMap<>();
   private final Map<String, @Nullable JsonNode> unwritten = new LinkedHashMap<>();
 
-  /** The part of those changes that is being written in the background, and its result. */
+  /** The entries of {@link #unwritten} that the {@link #background} task is writing. */
   private Map<String, @Nullable JsonNode> writing = Map.of();
 
   private CompletableFuture<?> background = CompletableFuture.completedFuture(true);
 
   /** The kinds of a {@link Mark}. */
   enum Kind {
-    /** A recent committed offset, for the case that Kafka lets those of the group expire. */
+    /** A copy of a recent committed offset, in case Kafka expires the group's offsets. */
     POSITION,
     /** A failing event that an operator has given up. */
     SKIP,
@@ -241,7 +241,7 @@ final class ControlLog implements AutoCloseable {
     try {
       Cluster.await(background);
     } catch (KafkaException e) {
-      // Its changes are still unwritten.
+      // The changes of the failed background write are written again below.
     }
     write(unwritten);
     unwritten.clear();

@@ -43,7 +43,7 @@ final class EventRecords {
   /**
    * Returns the record for an event or a dead letter.
    *
-   * @throws InvalidRecordException if there is none
+   * @throws InvalidRecordException if the event cannot be represented as a record of this topic
    */
   static ProducerRecord<byte[], byte[]> toRecord(TopicInfo topic, Batch.Entry event) {
     if (DeadLetterRecord.isDeadLetters(topic.name())) {
@@ -108,7 +108,10 @@ final class EventRecords {
         new StoredEvent(origin, 0, new Batch.Entry(attributes.encode(), payload)), attributes);
   }
 
-  /** Returns null for a record that is not a dead letter, which its codec then reports. */
+  /**
+   * Parses the dead letter in a record, or returns null if its headers are missing or malformed.
+   * The consumer's codec then reports the record as unreadable.
+   */
   private static @Nullable DeadLetterRecord letterOf(
       String topic, EventAttributes record, Bytes payload) {
     Map<String, String> given = record.headers();

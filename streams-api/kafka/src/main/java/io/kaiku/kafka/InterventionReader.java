@@ -14,8 +14,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Carries out the skips and the retries that the control log has for a member's partitions. A retry
- * reads the original record, because any consumer can also write a dead letter. Only the member's
- * thread uses it.
+ * reads the original record instead of trusting the copy in the dead letter, which any consumer can
+ * write. Only the member's thread uses it.
  */
 final class InterventionReader implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(InterventionReader.class);
@@ -33,7 +33,10 @@ final class InterventionReader implements AutoCloseable {
     this.fetcher = new RecordFetcher(member.admin.cluster);
   }
 
-  /** Applies the requests, and records those that are done with the control log's next flush. */
+  /**
+   * Applies the pending skips and retries. Completed ones are recorded by the control log's next
+   * flush.
+   */
   void step(long generation) {
     recordResolved();
     subscription

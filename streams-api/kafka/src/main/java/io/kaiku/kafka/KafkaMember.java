@@ -18,8 +18,8 @@ import org.apache.kafka.common.KafkaException;
 
 /**
  * The thread of one member of a subscription on Kafka. It opens the subscription, and runs one
- * {@link MemberSession} after the other until the member ends. Its queue outlasts them, so that a
- * call that is still running keeps its key waiting.
+ * {@link MemberSession} after the other until the member ends. The queue survives across sessions,
+ * so a handler call from an earlier session still blocks the later events of its key.
  */
 final class KafkaMember {
   private static final long PAUSE_MS = 1_000;

@@ -103,7 +103,7 @@ final class KafkaReplay implements TopicBackend.Reader {
     }
   }
 
-  /** Passes on the next records, and returns whether it has come further. */
+  /** Queues the next records, and returns whether the position in any partition has advanced. */
   private boolean poll(TopicInfo topic, Consumer<byte[], byte[]> consumer) {
     ConsumerRecords<byte[], byte[]> records = ConsumerRecords.empty();
     try {

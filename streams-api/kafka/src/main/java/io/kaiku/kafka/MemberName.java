@@ -11,7 +11,10 @@ import java.util.regex.Pattern;
 record MemberName(PeerId peer, long id) {
   private static final Pattern FORM = Pattern.compile("kaiku-(\\w+)-(\\p{XDigit}{16})");
 
-  /** Returns the identity in a client ID. Another client of Kafka has no peer. */
+  /**
+   * Parses a client ID. A client other than Kaiku gets {@link KafkaPartition#AUTHOR} in place of a
+   * peer ID.
+   */
   static MemberName parse(String clientId) {
     Matcher parts = FORM.matcher(clientId);
     try {

@@ -106,7 +106,10 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
     var unused = attempt(() -> reader.poll(isFlowing ? POLL : SHORT_POLL));
   }
 
-  /** Runs a part of the work, whose outage must not hold up the rest. Returns false after one. */
+  /**
+   * Runs one step and returns its result. A temporary outage is logged and yields false, so that
+   * the other steps still run.
+   */
   private boolean attempt(BooleanSupplier part) {
     try {
       return part.getAsBoolean();

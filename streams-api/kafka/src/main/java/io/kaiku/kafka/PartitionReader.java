@@ -83,7 +83,8 @@ final class PartitionReader {
   }
 
   /**
-   * Pauses the partitions whose queue is full, resumes the others, and returns whether all read.
+   * Pauses the partitions whose queue is full, resumes the others, and returns whether none is
+   * paused.
    */
   boolean resumeWithRoom() {
     Set<Integer> open = member.runner.read(member.dispatcher::withRoom);
@@ -96,7 +97,10 @@ final class PartitionReader {
     return paused.isEmpty();
   }
 
-  /** Queues what arrives within a time, and returns whether it has subscribed. */
+  /**
+   * Queues the records of one poll. If the consumer is not subscribed, it only waits, and returns
+   * false.
+   */
   boolean poll(Duration timeout) {
     if (consumer.subscription().isEmpty()) {
       member.admin.cluster.pause(timeout.toMillis());

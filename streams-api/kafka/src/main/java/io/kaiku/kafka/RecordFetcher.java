@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 final class RecordFetcher implements AutoCloseable {
   private static final long TIMEOUT_MS = 5_000;
 
-  /** Each response has one batch, and none waits at the end of a partition. */
+  /** Limits each fetch to one record batch, and makes it return at once if there is none. */
   private static final Map<String, String> PROPERTIES =
       Map.of(
           "max.partition.fetch.bytes", "1",

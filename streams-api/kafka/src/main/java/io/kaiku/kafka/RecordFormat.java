@@ -76,7 +76,7 @@ final class RecordFormat {
     return record;
   }
 
-  /** Kafka's producer only reads the array. */
+  /** Avoids a copy if possible, which is safe because Kafka's producer only reads the array. */
   private static byte[] arrayOf(Bytes bytes) {
     return bytes.size() == bytes.array().length ? bytes.array() : bytes.toArray();
   }
@@ -117,7 +117,10 @@ final class RecordFormat {
     return name.startsWith(from) ? to + name.substring(from.length()) : name;
   }
 
-  /** Returns UTF-8 as text, and other bytes in Base64, in which case it adds the name to a set. */
+  /**
+   * Decodes valid UTF-8. Other bytes are returned in Base64, and the name is added to {@code
+   * binary}.
+   */
   private static String toText(String name, byte @Nullable [] bytes, Set<String> binary) {
     binary.remove(name); // An earlier header may have had the same name.
     String text = bytes == null ? "" : new String(bytes, UTF_8);

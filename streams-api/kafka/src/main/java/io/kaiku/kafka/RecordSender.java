@@ -22,8 +22,8 @@ import org.apache.kafka.common.errors.RecordTooLargeException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Passes the events of one topic to Kafka's producer in their order. It has a thread while there
- * are any, because the producer can block. Thread-safe.
+ * Passes the events of one topic to Kafka's producer in their order. It runs its own thread while
+ * events are queued, because the producer can block. Thread-safe.
  */
 final class RecordSender {
   /** How long an event may wait for the topic, or behind others, before it is sent. */
@@ -188,7 +188,10 @@ final class RecordSender {
           partition.stream(), 0, new Receipt(number, offset, metadata.timestamp(), Bytes.EMPTY));
     }
 
-    /** The producer calls back on the sender's thread for a record that it has not accepted. */
+    /**
+     * Reports a failed send. {@code wasAccepted} is false if the producer has rejected the record
+     * before buffering it, in which case the producer calls back on the sending thread.
+     */
     void onFailed(Exception cause, boolean wasAccepted) {
       DurableFailure failure =
           admin.cluster.translate(

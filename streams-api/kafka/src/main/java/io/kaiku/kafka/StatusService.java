@@ -8,8 +8,8 @@ import org.apache.kafka.common.Uuid;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Responds to the requests for the status of one topic. Those that arrive together share a report,
- * and its thread keeps its Kafka consumers for a while, because consoles and health checks poll.
+ * Responds to the requests for the status of one topic. Concurrent requests share one report. The
+ * thread keeps its Kafka consumers open between requests, because consoles and health checks poll.
  * Thread-safe.
  */
 final class StatusService {
@@ -38,7 +38,9 @@ final class StatusService {
     return next.minimalCompletionStage();
   }
 
-  /** Returns null, and ends the thread's turn, if no request arrives in time. */
+  /**
+   * Waits for the next request. After {@link #IDLE_MS} it returns null, and the thread must end.
+   */
   private synchronized @Nullable CompletableFuture<KafkaReport> take() {
     try {
       long deadlineMs = Cluster.nowMs() + IDLE_MS;

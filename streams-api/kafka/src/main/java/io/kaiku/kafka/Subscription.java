@@ -27,7 +27,8 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
 
   /**
    * Creates the subscription unless it exists. The start offsets are read before the last existence
-   * check, so that a concurrent creation cannot skip events published after the first.
+   * check, so that the later of two concurrent creations cannot skip the events published since the
+   * earlier one.
    */
   ControlLog.Definition open(List<String> subjects, StartPoint start) {
     if (log.existing(name).isEmpty()) {
@@ -68,11 +69,14 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
     try {
       Cluster.await(admin.cluster.admin().deleteConsumerGroups(List.of(group())).all());
     } catch (GroupNotEmptyException | GroupIdNotFoundException e) {
-      // Its members end, and its commits belong to a generation that is over.
+      // Remaining members stop by themselves, and the commits of an old generation are ignored.
     }
   }
 
-  /** The time makes concurrent changes differ, so that the members follow the last one. */
+  /**
+   * Returns the next generation. It is based on the clock, so that concurrent changes get different
+   * generations and the members follow the last one.
+   */
   private static long successorOf(ControlLog.Definition earlier) {
     return Math.max(earlier.generation() + 1, System.currentTimeMillis());
   }

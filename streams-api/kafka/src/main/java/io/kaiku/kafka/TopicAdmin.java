@@ -113,7 +113,7 @@ final class TopicAdmin {
     }
   }
 
-  /** Describes a topic that must exist. It creates that of the dead letters if necessary. */
+  /** Describes a topic that must exist. A missing dead-letter topic is created. */
   TopicInfo require(String topic) {
     Optional<TopicInfo> found = find(topic);
     if (found.isEmpty() && !topic.equals(name)) {
@@ -132,8 +132,8 @@ final class TopicAdmin {
   }
 
   /**
-   * Returns the latest description without blocking, and renews it in the background. After a pause
-   * there is none, because the topic may have been replaced meanwhile.
+   * Returns the latest description without blocking, and renews it in the background. An old
+   * description is not returned, because the topic may have been replaced meanwhile.
    */
   Optional<TopicInfo> recent(String topic) {
     Known last = known.get(topic);
@@ -209,8 +209,8 @@ final class TopicAdmin {
   }
 
   /**
-   * The brokers that are running may be only a part of their cluster, whereas the replication of
-   * the consumers' offsets shows how many it is meant to have.
+   * Returns the default replication factor. If few brokers are running, others may be down, so the
+   * replication factor of Kafka's offsets topic is taken as the intended size of the cluster.
    */
   private int defaultReplicas() {
     Collection<Node> brokers = Cluster.await(cluster.admin().describeCluster().nodes());
@@ -283,7 +283,10 @@ final class TopicAdmin {
     }
   }
 
-  /** A new partition that refuses a producer's first batch and takes its second reorders them. */
+  /**
+   * Waits until the leaders of new partitions respond. Otherwise a partition could reject a
+   * producer's first batch and accept its second, which would reorder the events.
+   */
   private void awaitLeaders(List<TopicPartition> partitions) {
     for (long deadlineMs = Cluster.nowMs() + READY_MS; ; cluster.pause(PAUSE_MS)) {
       try {

@@ -70,7 +70,7 @@ public final class NatsGatewayBuilder {
     return this;
   }
 
-  /** Serves WebSocket at an address, which has the form of that of {@link #listen}. */
+  /** Serves WebSocket at an address, which is written as for {@link #listen}. */
   public NatsGatewayBuilder webSocket(String address) {
     webSocket = parse("webSocket", address);
     return this;
@@ -133,8 +133,9 @@ public final class NatsGatewayBuilder {
   }
 
   /**
-   * Names the subjects on which clients answer the requests of other peers and gateways. A
-   * responder's subscription looks like any other, so other subjects get only local requests.
+   * Declares the subjects on which this gateway's clients respond to requests from other peers and
+   * gateways. The gateway cannot distinguish a responder's subscription from any other, so on
+   * undeclared subjects a responder receives only the requests of this gateway's own clients.
    *
    * @param patterns such as {@code prices} or {@code api.>}. A subscription with wildcards serves
    *     only the subjects that are named here without wildcards.
@@ -164,8 +165,8 @@ public final class NatsGatewayBuilder {
    * Starts the gateway, and blocks until it listens. It first waits a few seconds at most for the
    * bus to join its network, so that its first clients find the keepers.
    *
-   * @throws KaikuException.Misconfigured if it has no address, cannot listen, or would admit any
-   *     host without having been told to
+   * @throws KaikuException.Misconfigured if the gateway has no address, cannot listen, or would
+   *     accept unauthenticated clients beyond loopback without {@link #allowAnonymous}
    */
   public NatsGateway start() {
     boolean checksCertificates = tls != null && PeerAccess.trustOf(bus.peer()).isPresent();
@@ -236,7 +237,10 @@ public final class NatsGatewayBuilder {
     }
   }
 
-  /** A request fails for lack of responders only once the neighbours have sent their directory. */
+  /**
+   * Waits until the neighbours have sent their service directory. It sends a request that has no
+   * responder, which fails only after the directory has arrived.
+   */
   private void awaitNetwork() {
     var unused =
         bus.requests("kaiku.nats.start", Codec.bytes(), Codec.bytes())

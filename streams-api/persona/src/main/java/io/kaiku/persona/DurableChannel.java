@@ -36,9 +36,9 @@ import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
 /**
- * A channel on a durable topic, whose events are the bare messages. The transport identity reads
- * it. Every reader sees the author of a stored event, so each message is published by a peer that
- * does nothing else.
+ * A channel on a durable topic, whose events are the bare messages. The persona's transport
+ * identity reads the topic. Every reader sees the author of a stored event, so each message is
+ * published by a new peer that is used for nothing else.
  */
 final class DurableChannel implements Channel {
   private static final Duration MAX_WAIT = Duration.ofDays(1);
@@ -83,7 +83,7 @@ final class DurableChannel implements Channel {
     return "durable/" + topicName;
   }
 
-  /** It includes the start of a peer and its handshake with the keepers. */
+  /** The delay includes the start of the publishing peer and its handshake with the keepers. */
   @Override
   public Duration maxDelay() {
     return Duration.ofSeconds(2);
@@ -98,8 +98,8 @@ final class DurableChannel implements Channel {
   }
 
   /**
-   * Names the keepers to a peer. It would otherwise dial any member that claims to keep the topic,
-   * and so show it its address.
+   * Adds the keepers to a peer's settings. The peer would otherwise dial any member that claims to
+   * keep the topic, and so reveal its address to that member.
    */
   PeerBuilder configure(PeerBuilder builder) {
     if (keepers.isEmpty()) {
@@ -112,8 +112,8 @@ final class DurableChannel implements Channel {
 
   /**
    * Returns a function that publishes each message through a new peer, and blocks until it is
-   * stored. A caller waits for much longer than it retransmits, so a sealed message is tried again
-   * for as long as its call may be open.
+   * stored. A caller stops retransmitting long before its call times out, so a sealed message that
+   * fails is retried here until the channel's {@code wait} has passed. An offer is not retried.
    */
   Function<Bytes, CompletionStage<Void>> publisher(
       Function<UnaryOperator<PeerBuilder>, Endpoint> start, Consumer<String> onFailure) {

@@ -22,9 +22,9 @@ import org.springframework.core.ResolvableType;
 import org.springframework.util.ClassUtils;
 
 /**
- * Creates the JSON codecs of an application. A property selects whether its own mapper or Kaiku's
- * writes. Both read, so stored events stay readable, and services can switch one at a time.
- * Thread-safe.
+ * Creates the JSON codecs of an application. A property selects whether the application's mapper or
+ * Kaiku's writes the JSON. Both mappers are used for reading, so stored events stay readable, and
+ * services can switch one at a time. Thread-safe.
  */
 final class ApplicationJson {
   private static final String PROPERTY = "kaiku.bus.codecs.application-mapper";

@@ -127,7 +127,10 @@ final class AttributeResolver {
     }
   }
 
-  /** Returns the YAML list that a placeholder names, for which Spring would use its default. */
+  /**
+   * Returns the YAML list that a placeholder names, or an empty list. Spring cannot resolve a
+   * placeholder to such a list, and would use the placeholder's default.
+   */
   private List<String> indexedValues(String text) {
     Matcher placeholder = PLACEHOLDER.matcher(text);
     if (!placeholder.matches()

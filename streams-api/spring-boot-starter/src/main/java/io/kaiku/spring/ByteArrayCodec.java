@@ -31,7 +31,7 @@ final class ByteArrayCodec implements Codec<byte[]>, ContentTypeDecoder<byte[]> 
 
   /**
    * Returns the variant of a codec for calls and plain events, which are decoded without a content
-   * type. It does not send bytes unchanged that the receiver would take for the JSON form.
+   * type. Raw bytes that the receiver would mistake for the JSON form are sent in Base64 instead.
    */
   @SuppressWarnings("unchecked") // The variant has the same type.
   static <T> Codec<T> selfDescribing(Codec<T> codec) {

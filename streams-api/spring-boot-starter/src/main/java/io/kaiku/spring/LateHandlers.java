@@ -5,7 +5,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 
-/** Reports each class with handlers of which a bean is created after the handlers have started. */
+/** Reports the beans with handlers that are created too late to be started, once for each class. */
 final class LateHandlers implements BeanPostProcessor {
   private final Set<Class<?>> checked = ConcurrentHashMap.newKeySet();
   private final Consumer<String> log;

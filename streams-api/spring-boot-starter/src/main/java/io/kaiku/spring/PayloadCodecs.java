@@ -40,7 +40,10 @@ final class PayloadCodecs implements SmartInitializingSingleton {
     return type -> configure(CodecResolver.defaults().codecOf(type));
   }
 
-  /** Returns the codec of an event. A subtype has that of its sealed type, whose JSON names it. */
+  /**
+   * Returns the codec of an event. A subtype uses the codec of its sealed root type, which writes
+   * the subtype's name into the JSON.
+   */
   @SuppressWarnings("unchecked") // It is given only values of its type.
   Codec<Object> of(Type type) {
     return (Codec<Object>)

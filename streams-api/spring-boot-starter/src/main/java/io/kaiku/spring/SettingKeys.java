@@ -80,7 +80,10 @@ final class SettingKeys {
     return ELEMENT.matcher(name).results().map(MatchResult::group).toList();
   }
 
-  /** Returns the paths of the names that only a variable has spelt, each with that variable. */
+  /**
+   * Maps the path of each name that occurs only in an environment variable, and whose spelling is
+   * therefore assumed, to that variable.
+   */
   Map<List<String>, String> assumed() {
     return assumed;
   }
@@ -93,7 +96,10 @@ final class SettingKeys {
         .toList();
   }
 
-  /** Translates a property. Exact ones must come first, because variables take their spelling. */
+  /**
+   * Translates a property. Exact properties must be translated first, because environment variables
+   * take the spelling of names from them.
+   */
   Key translate(SettingProperty property) {
     List<String> rest = new ArrayList<>(property.elements());
     List<String> path = new ArrayList<>();
@@ -165,8 +171,8 @@ final class SettingKeys {
   }
 
   /**
-   * Removes the elements that spell one of some keys, and returns that key. In a variable, an
-   * underscore can also stand for punctuation within a key, so the longest match wins.
+   * Removes the elements that spell one of some keys, and returns that key. In an environment
+   * variable, an underscore can also stand for punctuation within a key, so the longest match wins.
    */
   private static @Nullable String takeKnown(
       Set<?> keys, List<String> rest, SettingProperty property) {

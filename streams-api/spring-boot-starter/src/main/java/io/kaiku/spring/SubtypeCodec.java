@@ -89,7 +89,10 @@ final class SubtypeCodec implements Codec<Object> {
     }
   }
 
-  /** An unknown name may be a new subtype of the listener's own type, unless that is final. */
+  /**
+   * Returns whether to skip an event with an unknown type name. This is safe only if the listener's
+   * type is final or an enum, because the name could otherwise be a new subtype of that type.
+   */
   private boolean skipsUnknown(String name) {
     String own = SealedTypes.nameOf(wanted);
     if (!(Modifier.isFinal(wanted.getModifiers()) || wanted.isEnum())

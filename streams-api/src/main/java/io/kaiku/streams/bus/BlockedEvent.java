@@ -23,9 +23,9 @@ public final class BlockedEvent {
   }
 
   /**
-   * Returns the text by which it is skipped. That is its {@link #offset}, or if it has none, its
-   * {@link Message#from}, {@link Message#epoch} and {@link Message#sequence}, separated by slashes.
-   * On Kafka, the first of these is {@code kafka}.
+   * Returns the ID of the event for {@link EventLog#skip}. The ID is its {@link #offset}, or if it
+   * has none, its {@link Message#from}, {@link Message#epoch} and {@link Message#sequence},
+   * separated by slashes. On Kafka, the first of these is {@code kafka}.
    */
   public String id() {
     return offset() == 0 ? place().toString() : Long.toString(offset());

@@ -20,7 +20,7 @@ public final class ConsumerStatus {
     return HexFormat.of().toHexDigits(member.id());
   }
 
-  /** Returns the peer ID of its service, or an empty string for another client of Kafka. */
+  /** Returns the peer ID of its service, or an empty string for a Kafka client other than Kaiku. */
   public String peer() {
     return KafkaPartition.textOf(member.peer());
   }

@@ -42,8 +42,8 @@ final class DeclarationQueue {
   }
 
   /**
-   * Returns the turns that begin now. In an outage those are all, so that their timeouts do not add
-   * up.
+   * Ends a declaration, and returns the waiting ones that may start now. During an outage all of
+   * them start, so that their timeouts do not add up.
    */
   private synchronized List<CompletableFuture<Boolean>> finish(@Nullable Throwable failure) {
     boolean isOutage =

@@ -96,7 +96,10 @@ final class DemandTarget<T> implements DurableApplication.Target<T>, Flow.Subscr
     started.request(requested);
   }
 
-  /** A stream that fails for an event only cancels its source. */
+  /**
+   * Treats any cancellation as a failure, because a stream that fails on an event signals only a
+   * cancellation to its source.
+   */
   @Override
   public boolean isBroken() {
     return subscriber == null;

@@ -43,9 +43,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Feeds a member of a queue group from a live subscription. It takes every event at once, because
- * the member also keeps those of the others. The member applies the consumer's buffer to its own
- * share.
+ * Feeds a member of a queue group from a live subscription. It requests all events without
+ * back-pressure, because the member also keeps the events that are assigned to other members. The
+ * member applies the consumer's buffer limits only to its own share.
  */
 final class GroupReceiver implements ElementReceiver, QueueGroup.Application<Element> {
   private static final Logger LOG = LoggerFactory.getLogger(ConsumerBuilder.class);

@@ -38,7 +38,9 @@ final class Interventions {
     return log.call(SKIPPING, () -> skipAt(subscription, place));
   }
 
-  /** An offset does not name its stream, so the place comes from the status. */
+  /**
+   * Skips the blocked event at an offset. The status supplies its stream, which an offset lacks.
+   */
   private CompletionStage<Boolean> skipAt(LogStatus status, String subscription, long offset) {
     if (status.keepers().stream().noneMatch(LogStatus.Keeper::reported)) {
       throw log.unavailable(

@@ -103,7 +103,7 @@ final class LiveApplication<T> {
       try {
         List<Message<T>> messages = decode(task, gap);
         if (!messages.isEmpty()) {
-          // A call that can be repeated has reported the gap only when it has succeeded.
+          // If a failed call can be repeated, the gap counts as reported only after a success.
           gap = policy.maxAttempts() > 1 || messages.size() > 1 ? gap : 0;
           handler.on(messages);
           gap = 0;

@@ -26,8 +26,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Feeds a {@link KeyedQueue} from a live subscription. The queue is the front part of the
- * subscription's buffer: it takes events up to the buffer's capacity, and spilled ones stay behind.
- * The runner's lock guards all state.
+ * subscription's buffer: it takes events up to the buffer's capacity, and the events that spill
+ * beyond it stay in the subscription. The runner's lock guards all state.
  */
 final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueReceiver.LiveJob> {
   private static final Logger LOG = LoggerFactory.getLogger(EventHandler.class);
@@ -65,7 +65,7 @@ final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueRecei
     OPEN,
     /** Buffered and queued events get their first attempt, but no retry, which might never end. */
     ENDING,
-    /** The same, but only for the queued events. */
+    /** Only the queued events get their first attempt. Buffered ones are dropped. */
     DRAINING,
     /** No further call starts. */
     DISCARDING
@@ -226,7 +226,10 @@ final class QueueReceiver implements ElementReceiver, ProgressTracker<QueueRecei
     return wakes;
   }
 
-  /** Events that wait for their key use only bytes, so that they do not keep other keys out. */
+  /**
+   * Returns whether the queue can take another event. Events that wait behind another of their key
+   * count only towards the byte limit, so that they do not block other keys.
+   */
   private boolean hasRoom(Buffer buffer) {
     return buffer.overflow() == Overflow.DROP_OLDEST
         || (queue.ready() < buffer.events() && bytes < buffer.bytes());

@@ -19,8 +19,8 @@ import org.slf4j.LoggerFactory;
  * Feeds a {@link KeyedQueue} from a replay. A replay is serial and ends at its first failure, so
  * its events need no state of their own, and one job stands for a whole stored batch.
  *
- * <p>The replay reads ahead and bounds the memory. Each task therefore queues only its successor,
- * which needs no second thread, and keeps the handler on one.
+ * <p>The replay reads ahead and bounds the memory. Each task therefore queues only the next one.
+ * This needs no feeding thread, and keeps the handler on a single thread.
  */
 final class ReplayConsumer<T> {
   private static final Logger LOG = LoggerFactory.getLogger(EventReplay.class);

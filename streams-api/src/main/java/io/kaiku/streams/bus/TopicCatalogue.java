@@ -35,7 +35,8 @@ import org.slf4j.LoggerFactory;
  * <p>Some peer must keep such topics, by calling {@link EventBusBuilder#keepOrdered} without
  * arguments. Only the peers that its setting {@code kaiku.durable.catalogue.managers} admits can
  * create, change and delete topics. Other peers can read the catalogue, but see at most themselves
- * in each access list. A topic that the settings of its keepers name is changed and removed there.
+ * in each access list. A topic that is defined in the settings of its keepers must be changed or
+ * removed in those settings.
  *
  * <p>For a topic that this peer's settings put on Kafka, the requests go to its brokers instead.
  *
@@ -188,7 +189,10 @@ public final class TopicCatalogue {
     return wanted.applyTo(current);
   }
 
-  /** Lists differ between releases during a deployment, so only a missing list is a failure. */
+  /**
+   * Fails if the topic lacks a declared access list, and only warns of other differences, because
+   * the lists of two releases can differ during a deployment.
+   */
   private void compare(TopicDefinition declared, TopicDefinition actual) {
     List<String> missing = declared.listsMissingFrom(actual);
     if (!missing.isEmpty()) {

@@ -6,8 +6,9 @@ import java.util.Iterator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The open pull requests of one JetStream consumer. They take turns, and end with the statuses by
- * which clients count what is still due. It has no clock. Not thread-safe.
+ * The open pull requests of one JetStream consumer. The requests receive messages in round-robin
+ * order. A request that ends early gets a status with its undelivered messages and bytes, which
+ * clients need for their accounting. It has no clock. Not thread-safe.
  *
  * @param <R> the receiver of a request
  */
@@ -89,7 +90,11 @@ public final class PullQueue<R> {
       return limits.heartbeatMs == 0 ? Long.MAX_VALUE : signalledMs + limits.heartbeatMs;
     }
 
-    /** One without a delivery never ends because of a block, or an idle client would spin. */
+    /**
+     * Returns when the request ends before its expiry. Unless it is {@code noWait}, {@link
+     * Supply#BLOCKED} ends it only after a delivery, because an idle client would otherwise pull in
+     * a busy loop.
+     */
     long earlyEndMs(Supply supply) {
       boolean ends =
           limits.noWait

@@ -209,7 +209,10 @@ public final class Session {
     return true;
   }
 
-  /** Reports a message that was dropped. With any other text, clients would close for good. */
+  /**
+   * Reports a dropped message as a permissions violation, because clients close the connection
+   * permanently on other errors.
+   */
   public void refusePublish(String subject, String reason) {
     writeError("Permissions Violation for Publish to \"" + subject + "\": " + reason);
   }

@@ -45,7 +45,7 @@ public final class TopicNames {
         : new Address(subject.substring(0, end), subject.substring(end + 1));
   }
 
-  /** Returns whether subjects can name a topic. */
+  /** Returns whether some NATS subject maps to this topic. */
   public boolean isReachable(String topic) {
     return Subjects.isLiteral(topic) && addressOf(topic).subject.isEmpty();
   }

@@ -108,7 +108,10 @@ final class Access {
     return trust == null || trust.authorizer().allowsActing(ownService, service, wanted);
   }
 
-  /** Returns whether the events and calls of a service must name it. */
+  /**
+   * Returns whether a service differs from the gateway's own. Its events and calls then need a
+   * header that names it.
+   */
   boolean isOther(String service) {
     return !service.equals(ownService);
   }

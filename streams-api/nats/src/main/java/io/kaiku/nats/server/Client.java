@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /** One connected client. It ties the {@link Session} to its socket and to the bus. */
 final class Client implements Session.Host, Link.Listener {
-  /** Clients decide by this which requests they may use. */
+  /** The server version in {@code INFO}, from which clients infer the supported API requests. */
   private static final String PROTOCOL_VERSION = "2.10.0";
 
   /** A client is dropped when this much output waits, or it has taken none for this time. */
@@ -29,7 +29,10 @@ final class Client implements Session.Host, Link.Listener {
 
   private static final long MAX_STALL_MS = 10_000;
 
-  /** The input stops while this much awaits the bus. Each message counts with an overhead. */
+  /**
+   * Reading pauses while the bus has not finished this many bytes of the client's messages. Each
+   * message counts with {@link #MESSAGE_OVERHEAD_BYTES} added.
+   */
   private static final long MAX_BACKLOG_BYTES = 4 << 20;
 
   private static final int MESSAGE_OVERHEAD_BYTES = 256;

@@ -102,12 +102,15 @@ final class Clients {
     inputBytes += bytes;
   }
 
-  /** Returns whether output should no longer wait for more that could share its write. */
+  /** Returns whether output memory is so scarce that messages must be flushed without batching. */
   boolean isOutputScarce() {
     return outputBytes > MAX_OUTPUT_BYTES / 2;
   }
 
-  /** Returns whether one task has written so much that no client may get more. */
+  /**
+   * Returns whether the hard limit on output is exceeded. A single task of the event loop can write
+   * that much before {@link #dropLargestIfOverfull} runs.
+   */
   boolean isOutputExhausted() {
     return outputBytes > MAX_OUTPUT_BYTES * 5 / 4;
   }

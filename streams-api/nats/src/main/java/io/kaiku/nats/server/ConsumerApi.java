@@ -245,8 +245,8 @@ final class ConsumerApi {
   }
 
   /**
-   * Makes the keepers store what a subscription's consumer here has acknowledged. It does not
-   * block.
+   * Commits the acknowledgements of this gateway's consumer of a subscription to the keepers. It
+   * does not block.
    */
   CompletableFuture<Void> commit(Consumers.Key key) {
     return module.commit(key.topic(), key.name());

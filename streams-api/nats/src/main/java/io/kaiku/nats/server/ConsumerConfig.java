@@ -20,8 +20,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The configuration of a JetStream consumer, with all defaults filled in. Keepers store that of a
- * durable one with its subscription, so that every gateway runs it alike. Immutable.
+ * The configuration of a JetStream consumer, with all defaults filled in. Keepers store the
+ * configuration of a durable consumer with its subscription, so that every gateway runs it alike.
+ * Immutable.
  */
 final class ConsumerConfig {
   /** The most messages that a consumer of the bus can leave unacknowledged. */
@@ -51,7 +52,7 @@ final class ConsumerConfig {
           "filter_subjects",
           "deliver_subject");
 
-  /** The fields that only a new consumer can have other values of. */
+  /** The fields that cannot change after a consumer has been created. */
   private static final List<String> FIXED =
       List.of("deliver_policy", "opt_start_seq", "opt_start_time", "ack_policy");
 
@@ -69,8 +70,9 @@ final class ConsumerConfig {
   }
 
   /**
-   * Checks the configuration in a request, or throws {@link ApiError}. It keeps the values beyond
-   * the limits of the gateway, because clients compare them with their own at each start.
+   * Checks the configuration in a request, or throws {@link ApiError}. Values that exceed the
+   * gateway's limits are stored unchanged, and are capped only on use, because clients compare the
+   * stored configuration with their own at each start.
    */
   static ConsumerConfig of(String name, JsonNode given) {
     Json.refuseAny(given, "consumer", UNSUPPORTED);
@@ -120,7 +122,7 @@ final class ConsumerConfig {
     if (!json.has("deliver_subject")) {
       json.put("max_waiting", maxWaiting == 0 ? PullQueue.MAX_WAITING : maxWaiting);
     }
-    // A number compares equal only to one of its own type, which parsing chooses.
+    // Parsing normalises the numbers, because an IntNode never equals a LongNode.
     return new ConsumerConfig(Json.parse(Json.encode(json))).checked();
   }
 
@@ -184,7 +186,7 @@ final class ConsumerConfig {
         || !addresses.stream().allMatch(address -> address.topic().equals(topic))) {
       throw ApiError.invalid("each filter must be a valid subject that begins with " + topic);
     }
-    // No filter of the bus matches an event without a subject, so the gateway filters alone then.
+    // No bus filter matches an event without a subject. To get those, only the gateway filters.
     return addresses.size() < filters.size()
             || addresses.stream().anyMatch(address -> address.subject().isEmpty())
         ? List.of()
@@ -206,7 +208,7 @@ final class ConsumerConfig {
     return switch (deliverPolicy()) {
       case "new" -> lastOffset + 1;
       case "last" -> lastOffset;
-      // The beginning includes the events from before a conversion, which have no offset.
+      // Sequence 1 includes the events stored before the topic was ordered, which have no offset.
       case "by_start_sequence" ->
           json.path("opt_start_seq").asLong() > 1 ? json.path("opt_start_seq").asLong() : 0;
       default -> 0;
@@ -226,10 +228,7 @@ final class ConsumerConfig {
     }
   }
 
-  /**
-   * Returns a field other than the filters by which this differs from an existing consumer, but
-   * cannot change.
-   */
+  /** Returns the first of the {@link #FIXED} fields whose value differs in an existing consumer. */
   Optional<String> conflictWith(ConsumerConfig existing) {
     return FIXED.stream()
         .filter(field -> !json.path(field).equals(existing.json.path(field)))
@@ -272,7 +271,7 @@ final class ConsumerConfig {
     return limitHeartbeat(Json.millis(json, "idle_heartbeat"));
   }
 
-  /** Returns an interval of heartbeats, or 0 for none, that cannot keep the loop busy. */
+  /** Raises a heartbeat interval to the minimum, which protects the event loop. 0 means none. */
   static long limitHeartbeat(long intervalMs) {
     return intervalMs == 0 ? 0 : Math.max(intervalMs, MIN_HEARTBEAT_MS);
   }

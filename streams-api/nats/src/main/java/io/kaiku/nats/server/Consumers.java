@@ -106,9 +106,9 @@ final class Consumers {
   }
 
   /**
-   * Ends the ordered consumers beyond the limit that read ahead, first those that have waited
-   * longest for their client. That loses nothing, because clients create them again. Returns how
-   * many stay.
+   * Limits the number of ordered consumers that read ahead, and returns how many remain. It first
+   * ends those that have delivered nothing for the longest time. No event is lost, because their
+   * clients create them again.
    */
   int limitReadAhead() {
     List<OrderedConsumer> reading =
@@ -370,7 +370,7 @@ final class Consumers {
     return running.values().stream().anyMatch(consumer -> consumer.progress().unacknowledged() > 0);
   }
 
-  /** Ends all consumers. The future completes when they have passed their share on. */
+  /** Ends all consumers. The future completes when they have left their subscriptions. */
   CompletableFuture<Void> endAll() {
     List<JetStreamConsumer> all = List.copyOf(running.values());
     all.forEach(consumer -> consumer.end("409 Server Shutdown"));

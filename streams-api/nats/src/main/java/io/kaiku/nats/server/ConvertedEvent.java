@@ -18,8 +18,8 @@ record ConvertedEvent(Delivery message, HeaderBlock headers) {
   }
 
   /**
-   * Returns the NATS subject of an event. Only its publisher has checked its subject, so one that
-   * would break the frame is omitted.
+   * Returns the NATS subject of an event. Only the publisher has validated the event's subject, so
+   * an invalid one, which could corrupt the frame, is replaced by the bare topic name.
    */
   static String subjectOf(Message<?> event) {
     return event.subject().isEmpty() || !Subjects.isLiteral(event.subject())

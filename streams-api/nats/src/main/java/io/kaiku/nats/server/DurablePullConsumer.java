@@ -22,12 +22,13 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The gateway's member of a named subscription. Without pulls, it keeps only the buckets of the
- * unacknowledged messages, and ends after those, so that other consumers get the keys.
+ * The gateway's member of a named subscription. When clients stop pulling, it keeps only the key
+ * buckets that have unacknowledged messages, and ends once those are settled, so that other
+ * consumers take over the keys.
  *
- * <p>It holds the next events ready. Their deadline begins when they are sent, and they are
- * returned after a short time, so waiting for a pull neither costs an attempt nor delays a
- * hand-over for long.
+ * <p>It prefetches events. Their acknowledgement deadline starts only when they are sent to a
+ * client, and unsent ones are released after {@link #MAX_HOLD_MS}. Waiting for a pull therefore
+ * neither counts as an attempt nor delays a hand-over for long.
  */
 final class DurablePullConsumer extends JetStreamConsumer {
   private static final long MAX_HOLD_MS = 2_000;
@@ -46,7 +47,7 @@ final class DurablePullConsumer extends JetStreamConsumer {
 
   private static final int MAX_LATE = 4_096;
 
-  /** It covers the leases of a gateway that has crashed. */
+  /** How long a late acknowledgement is kept. This outlasts the leases of a crashed gateway. */
   private static final long LATE_MS = 15_000;
 
   private final ConsumerApi api;
@@ -75,7 +76,9 @@ final class DurablePullConsumer extends JetStreamConsumer {
 
   /** Names an event, so that the late acknowledgement of one attempt settles the next. */
   private record MessageId(long sequence, long timeNanos) {
-    /** Returns the ID of an event that has an offset. That of any other matches no delivery. */
+    /**
+     * Returns the ID of an event that has an offset. Without an offset, the ID matches no delivery.
+     */
     static MessageId of(Message<?> event) {
       return new MessageId(event.offset(), timeNanosOf(event));
     }
@@ -329,7 +332,8 @@ final class DurablePullConsumer extends JetStreamConsumer {
   }
 
   /**
-   * Takes a report of the keepers. With another configuration, the next pull starts a new member.
+   * Applies a status report of the keepers. If the configuration has changed, this consumer ends,
+   * and the next pull starts a new one.
    */
   void onReport(ConsumerApi.Durable found) {
     lastOffset = Math.max(lastOffset, found.lastOffset());

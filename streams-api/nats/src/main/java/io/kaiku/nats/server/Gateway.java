@@ -36,7 +36,7 @@ public final class Gateway {
 
   private static final long TICK_MS = 1_000;
 
-  /** It exceeds the time for which a list waits for a keeper that does not respond. */
+  /** The wait for the first list of topics. It exceeds the timeout for an unresponsive keeper. */
   private static final long FIRST_LIST_MS = 5_000;
 
   /** How long a stopping gateway waits for acknowledgements, and then for its consumers. */
@@ -154,7 +154,7 @@ public final class Gateway {
     var unused = timer(delayMs, task);
   }
 
-  /** Does the same, and returns the timer. */
+  /** Schedules a task like {@link #schedule}, and returns its timer. */
   ScheduledFuture<?> timer(long delayMs, Runnable task) {
     return loop.schedule(() -> execute(task), delayMs, TimeUnit.MILLISECONDS);
   }
@@ -175,7 +175,7 @@ public final class Gateway {
     return await(CompletableFuture.supplyAsync(task, loop));
   }
 
-  /** Does the same for a task without a result. */
+  /** Runs a task on the loop, and waits for it. The loop itself must not call this. */
   void run(Runnable task) {
     var unused = await(CompletableFuture.runAsync(task, loop));
   }

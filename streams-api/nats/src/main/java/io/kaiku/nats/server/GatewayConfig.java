@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * The options of a gateway, apart from its sockets.
  *
  * @param services the patterns of the subjects on which clients answer requests from other peers
- * @param tokens returns the service of a token, or null if no tokens are accepted
+ * @param tokens maps a token to its service; null if the gateway accepts no tokens
  * @param isOpen whether a client may connect without credentials
  */
 public record GatewayConfig(

@@ -12,9 +12,9 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Collects the events of a queue group while its only member leaves and joins again, which no
- * member would otherwise receive. It overlaps with both members, and so recognizes their events by
- * ID.
+ * Collects the events that a queue group would lose while its only member leaves and joins again.
+ * The bridge's subscription overlaps with the old and the new member, so duplicates are removed by
+ * event ID.
  */
 final class GroupBridge {
   private static final int MAX_BATCH = 256;

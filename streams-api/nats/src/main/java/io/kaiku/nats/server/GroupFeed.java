@@ -34,10 +34,10 @@ final class GroupFeed {
   /** The patterns of the member, where an empty one stands for the events without a subject. */
   private Set<String> patterns = Set.of();
 
-  /** Completes when the member has the patterns of the subscribers, and is null if it has them. */
+  /** Completes when the member has rejoined with new patterns. Null if no change is under way. */
   private @Nullable CompletableFuture<Void> change;
 
-  /** Covers the change of a member that has no other beside it. */
+  /** Collects the events during a rejoin, if the group has no other member. */
   private @Nullable GroupBridge bridge;
 
   /** The events that the last bridge has delivered, which the new member may receive too. */

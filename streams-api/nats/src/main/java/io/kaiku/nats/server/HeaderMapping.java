@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * The key and the headers of an event or a call, which it converts from and to NATS headers.
  *
- * <p>Kaiku's headers have one value for each name in lower case. If that would lose something, the
- * header {@value #LAYOUT} has a line for each NATS header: only its name if Kaiku's header has the
- * value, and otherwise its name, a colon and its value.
+ * <p>Kaiku's header names are in lower case and have one value each. If the conversion would lose
+ * information, the header {@value #LAYOUT} has a line for each NATS header. The line is the
+ * original name if a Kaiku header holds the value, and otherwise {@code name:value}.
  */
 record HeaderMapping(String key, Map<String, String> headers) {
   static final HeaderMapping NONE = new HeaderMapping("", Map.of());
@@ -34,7 +34,7 @@ record HeaderMapping(String key, Map<String, String> headers) {
   private static final String MISSED = "Kaiku-Missed";
   private static final String MESSAGE_ID = "Nats-Msg-Id";
 
-  /** The headers of an event that clients do not get, or not from this source. */
+  /** The event headers that are not copied to clients. The gateway sets some of them itself. */
   private static final Set<String> HIDDEN =
       Stream.of(GATEWAY, LAYOUT, KEY, SERVICE, MISSED, Authorizer.ACTING_FOR_HEADER)
           .map(HeaderMapping::lower)

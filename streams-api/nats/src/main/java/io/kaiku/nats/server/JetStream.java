@@ -16,7 +16,7 @@ final class JetStream {
   private static final String API = "$JS.API.";
   private static final String NEXT = API + "CONSUMER.MSG.NEXT.";
 
-  /** It limits a client to 64 requests at a time. */
+  /** What a request adds to a client's backlog. This limits it to about 64 requests at a time. */
   static final long REQUEST_WEIGHT = 64 << 10;
 
   final Consumers consumers;
@@ -49,7 +49,7 @@ final class JetStream {
     } else if (subject.startsWith(NEXT) && tokens.length == 7) {
       consumers.onPull(client, tokens[5], tokens[6], message);
     } else if (subject.startsWith(API + "DIRECT.")) {
-      // A client would take any payload for a stored message.
+      // The error is a status, because a client would mistake a JSON body for a stored message.
       String status = "501 " + ApiError.unsupported("access to messages by sequence").getMessage();
       client.reply(Delivery.of(message.reply(), HeaderBlock.ofStatus(status)));
     } else {

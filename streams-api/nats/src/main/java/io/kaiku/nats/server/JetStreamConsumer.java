@@ -40,7 +40,11 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   /** When it last had a pull. */
   long usedMs = Gateway.nowMs();
 
-  /** Distinguishes the events from before a conversion, which all have the sequence 0. */
+  /**
+   * Is added to the timestamp in the reply subjects of events without an offset, which were stored
+   * before their topic became ordered. They all have the stream sequence 0, so the reply subjects
+   * of different consumer instances could otherwise collide.
+   */
   private final long salt = ThreadLocalRandom.current().nextInt(1_000_000);
 
   private long delivered;
@@ -99,7 +103,7 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
 
   abstract PullQueue.Supply supply(long nowMs);
 
-  /** Does what is due by time, which may end the consumer. */
+  /** Runs the periodic work, such as timeouts, which may end the consumer. */
   abstract void maintain(long nowMs);
 
   /** Applies an acknowledgement of any kind, and returns false if that is too late. */
@@ -216,7 +220,10 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
     return TimeUnit.MILLISECONDS.toNanos(event.publishedAt().orElse(Instant.EPOCH).toEpochMilli());
   }
 
-  /** Go's client takes an empty message with the header {@code Status} for one of the server. */
+  /**
+   * Returns the headers of a delivery. In an empty message, {@code Status} is renamed, because the
+   * Go client would mistake the message for a status from the server.
+   */
   private HeaderBlock headersOf(Message<Bytes> event) {
     HeaderBlock headers =
         HeaderMapping.withMissed(HeaderMapping.of(event).toBlock(event.service()), missed);

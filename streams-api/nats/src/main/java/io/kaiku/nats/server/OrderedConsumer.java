@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 final class OrderedConsumer extends JetStreamConsumer {
   static final String FLOW_PREFIX = "$JS.FC.";
 
-  /** The events that wait for a pull. None counts as more than half, so that any two fit. */
+  /** The limit on buffered events. An event counts as at most half of it, so any two fit. */
   private static final int MAX_BUFFER_BYTES = 512 << 10;
 
   private static final int EVENT_OVERHEAD_BYTES = 1_024;
@@ -36,7 +36,9 @@ final class OrderedConsumer extends JetStreamConsumer {
   /** The bytes after which a push consumer asks its client to confirm. It stops at twice that. */
   private static final int FLOW_WINDOW_BYTES = 1 << 20;
 
-  /** How long it stays after its client has disconnected, which is likely to create another. */
+  /**
+   * The longest idle time after the owner has disconnected, as it usually creates a new consumer.
+   */
   private static final long ABANDONED_MS = 30_000;
 
   final Client owner;

@@ -44,7 +44,7 @@ final class Publications {
   private final Map<String, Route> routes = new HashMap<>();
   private @Nullable Burst burst;
 
-  /** What follows from a subject. */
+  /** The cached topic, permission and local subscribers of a subject. */
   private static final class Route {
     final TopicNames.Address address;
     final Topics.Handle topic;
@@ -64,7 +64,9 @@ final class Publications {
     }
   }
 
-  /** Consecutive live events of one client on one topic, for which the last result stands. */
+  /**
+   * Consecutive live events of one client on one topic. Only the result of the last one is awaited.
+   */
   private static final class Burst {
     final Client client;
     final Topics.Handle topic;
@@ -100,7 +102,7 @@ final class Publications {
     }
   }
 
-  /** Runs an action with the headers of a message, and reports why either is refused. */
+  /** Parses the headers and runs an action. A failure of either step is reported to the client. */
   private static void guard(Client client, Command.Publish message, Consumer<HeaderBlock> action) {
     try {
       action.accept(HeaderBlock.parse(message.headers()));

@@ -38,13 +38,13 @@ import org.jspecify.annotations.Nullable;
  * and otherwise becomes a call. Inboxes never leave the gateway.
  */
 final class Requests {
-  /** A client does not send its timeout. */
+  /** The timeout of calls. It is fixed, because the NATS protocol does not carry the client's. */
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   /** How long the last responder stays for the calls that were sent before it was withdrawn. */
   private static final long LINGER_MS = 200;
 
-  /** It limits a client to 1,024 calls at a time. */
+  /** What a call adds to a client's backlog. This limits it to about 1,024 calls at a time. */
   private static final long CALL_WEIGHT = 4 << 10;
 
   private static final int MAX_REMEMBERED = 4_096;
@@ -88,7 +88,9 @@ final class Requests {
     this.services = services;
   }
 
-  /** Returns whether a subject or a pattern belongs to the inboxes, whose prefix can be longer. */
+  /**
+   * Returns whether a subject or a pattern is an inbox, also with a prefix like {@code _INBOX_a}.
+   */
   static boolean isInbox(String subject) {
     return subject.startsWith("_INBOX");
   }
@@ -102,7 +104,7 @@ final class Requests {
     return services.stream().anyMatch(pattern -> Subjects.matches(pattern, subject));
   }
 
-  /** Returns whether a subject is likely to have a responder, and so is no stream's. */
+  /** Returns whether a subject is likely to have a responder, and so is not a stream. */
   boolean hasResponder(String subject) {
     return answered.contains(subject) || !respondersOf(subject).isEmpty();
   }
@@ -138,10 +140,10 @@ final class Requests {
   /**
    * Sends a message to each subscriber outside queue groups, and to one of each group.
    *
-   * @param service the sender's, or null if the reply subject is the gateway's. Another service
-   *     gets a sealed reply subject, because it would otherwise publish where the sender has
-   *     chosen.
-   * @return whether any has taken it
+   * @param service the sender's service, or null if the gateway has created the reply subject. A
+   *     subscriber of another service gets a sealed reply subject, because the sender could
+   *     otherwise make it publish to any subject.
+   * @return whether any subscriber has received the message
    */
   private boolean deliver(
       List<Subscriber> subscribers,

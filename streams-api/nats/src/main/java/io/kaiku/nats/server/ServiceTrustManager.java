@@ -39,7 +39,7 @@ final class ServiceTrustManager implements X509TrustManager {
     throw new CertificateException("the gateway is no TLS client");
   }
 
-  /** Names no CA, because a client may have an intermediate one. */
+  /** Returns no issuers, because a client's certificate may come from an intermediate CA. */
   @Override
   public X509Certificate[] getAcceptedIssuers() {
     return new X509Certificate[0];

@@ -62,7 +62,9 @@ final class StreamApi {
     }
   }
 
-  /** Throws {@link ApiError} unless a client has one of some permissions, and names the first. */
+  /**
+   * Throws {@link ApiError}, which names {@code first}, if a client has none of the permissions.
+   */
   void require(Client client, Permission first, Permission... others) {
     if (Stream.of(others).noneMatch(other -> gateway.access.allows(client.service(), other))) {
       String denial = gateway.access.denial(client.service(), first);
@@ -143,7 +145,7 @@ final class StreamApi {
         topic -> describe(client, TopicNames.streamOf(topic), find(TopicNames.streamOf(topic))));
   }
 
-  /** Returns the page of a list that a request asks for. Its entries are described side by side. */
+  /** Returns the page of a list that a request asks for. Its entries are fetched concurrently. */
   static ObjectNode page(
       String field, List<String> names, JsonNode request, Function<String, JsonNode> describer) {
     long offset = Json.positive(request, "offset");
@@ -284,7 +286,7 @@ final class StreamApi {
     LogStatus status = seesState(client, name) ? Gateway.await(durable(name).status()) : null;
     ObjectNode response =
         Json.object().put("created", Json.NO_TIME).put("ts", Instant.now().toString());
-    // Without the status, it is the least that the topic's rule allows.
+    // Without the status, report the smallest group whose majority has the required copies.
     long replicas =
         status == null
             ? Math.max(1, 2 * topic.copies() - 1)

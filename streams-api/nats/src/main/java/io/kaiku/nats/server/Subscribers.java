@@ -94,7 +94,7 @@ final class Subscribers {
       String queue = subscriber.interest.queue();
       EventTopic<Bytes> live = gateway.topics.get(topic).live;
       if (!subscriber.address.subject().isEmpty()) {
-        // A pattern that the bus refuses would keep the member of all subscribers from joining.
+        // Validate the pattern now, or the member that the subscribers share would fail to join.
         var unused = live.consumer().subject(subscriber.address.subject());
       }
       subscriber.getsEvents = true;
@@ -109,7 +109,7 @@ final class Subscribers {
     }
   }
 
-  /** Returns whether a subscription can be there for requests alone. */
+  /** Returns whether a subscriber may serve requests, which needs no right to read events. */
   private boolean mayServe(Subscriber subscriber) {
     String service = subscriber.client.service();
     return Stream.concat(Stream.of(subscriber.interest.pattern()), subscriber.served.stream())
@@ -131,7 +131,7 @@ final class Subscribers {
     subscriber.client.session.refuse(subscriber.interest, String.valueOf(reason));
   }
 
-  /** Ends a subscription. Until the bus has taken note, it gets what is already on its way. */
+  /** Ends a subscription. It still receives in-flight messages until the bus has applied that. */
   void remove(Session.Interest interest) {
     Subscriber subscriber = all.remove(interest);
     if (subscriber == null) {

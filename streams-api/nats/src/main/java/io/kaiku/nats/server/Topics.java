@@ -41,7 +41,10 @@ final class Topics {
   private final DurableModule module;
   private final Map<String, Handle> handles = new LinkedHashMap<>(16, 0.75f, true);
 
-  /** The ordered topics. An outage does not remove one, so its events are never only live. */
+  /**
+   * The ordered topics. An outage removes none of them, because their events would then be
+   * published without being stored.
+   */
   private final Set<String> ordered = ConcurrentHashMap.newKeySet();
 
   private long listedMs = Gateway.nowMs() - LIST_INTERVAL_MS;
@@ -66,7 +69,7 @@ final class Topics {
       return ordered.contains(live.name());
     }
 
-    /** Returns whether its events are stored, in any order. */
+    /** Returns whether the topic is durable, whether or not it is an ordered topic. */
     boolean isDurable() {
       if (checkedMs != listedMs) {
         checkedMs = listedMs;

@@ -64,7 +64,9 @@ public final class Link {
     /** The memory that the connection holds may have changed. */
     void onBuffersChanged();
 
-    /** The socket has taken output. It must not use the connection. */
+    /**
+     * The socket has accepted output. The listener must not write to the connection or close it.
+     */
     void onOutputSent();
 
     /** The connection is no longer {@linkplain #isBusy busy}. */

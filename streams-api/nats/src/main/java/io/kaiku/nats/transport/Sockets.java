@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The listening sockets of a gateway, and the one event loop on which all its work runs. */
 public final class Sockets {
-  /** A client puts all that it has published in one turn into one frame. */
+  /** The limit is high, because a client sends all its pending publishes in one WebSocket frame. */
   private static final int MAX_FRAME_BYTES = 16 << 20;
 
   private static final int MAX_HANDSHAKE_BYTES = 8 << 10;

@@ -46,7 +46,7 @@ final class CommitOrder {
 
   private record Failure(Location location, long nanos) {}
 
-  /** It keeps a service with many topics from waiting and warning once for each. */
+  /** The last failed installation, so that a service does not wait and warn once for each topic. */
   private static volatile @Nullable Failure lastFailure;
 
   private CommitOrder() {}

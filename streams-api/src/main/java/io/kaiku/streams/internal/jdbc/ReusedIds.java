@@ -6,8 +6,8 @@ import java.util.SequencedMap;
 import org.slf4j.LoggerFactory;
 
 /**
- * Warns if a skipped event is no copy, but a new event that has inherited the ID of a recent one.
- * That happens when a handler passes its headers on. Thread-safe.
+ * Warns if an event that was skipped as a duplicate is in fact a new event that has inherited the
+ * ID of a recent one. That happens when a handler passes its headers on. Thread-safe.
  */
 final class ReusedIds {
   private static final int MAX_RECENT = 256;

@@ -134,7 +134,11 @@ public final class BestFitReader implements JsonMapping.Reader<Object> {
       compare(input, parse(output));
     }
 
-    /** A class that collects unknown properties drops none, but the wrong mapper adds its own. */
+    /**
+     * Prefers the result that keeps more of the input, and then the one that adds less. The tie
+     * occurs with a class that collects unknown properties: neither mapper drops any, but the wrong
+     * one adds its own names.
+     */
     boolean isBetterThan(Fit rival) {
       return kept > rival.kept || (kept == rival.kept && dropped == 0 && added < rival.added);
     }

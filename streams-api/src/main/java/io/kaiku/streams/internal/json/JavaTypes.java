@@ -25,8 +25,8 @@ public final class JavaTypes {
   private JavaTypes() {}
 
   /**
-   * Returns whether a type does not declare what it contains, as the run-time class of a list or of
-   * a generic record does not.
+   * Returns whether a type leaves the types of its contents unknown, as the run-time class of a
+   * list or of a generic record does.
    */
   public static boolean isErased(Type type) {
     return partsOf(resolve(type))

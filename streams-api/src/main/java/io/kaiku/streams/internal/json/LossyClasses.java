@@ -80,7 +80,10 @@ final class LossyClasses {
     }
   }
 
-  /** Returns the sealed type that a class extends through a non-sealed one, and is unknown to. */
+  /**
+   * Returns the sealed ancestor that a class extends through a non-sealed type. That ancestor does
+   * not list the class among its permitted subtypes.
+   */
   static Optional<Class<?>> openAncestorOf(Class<?> type) {
     return SealedTypes.rootOf(type) != type
         ? Optional.empty()

@@ -139,7 +139,10 @@ final class ReadBackCheck extends BeanSerializerModifier {
       }
     }
 
-    /** A value that differs from itself, because a getter reads the clock, shows no loss. */
+    /**
+     * Compares the JSON of a value and its copy. If the value's own JSON changes between two
+     * writes, as when a getter reads the clock, no loss is assumed.
+     */
     private boolean hasSameContent(Object value, Object copy) throws IOException {
       Object content = contentOf(value);
       return content.equals(contentOf(copy)) || !content.equals(contentOf(value));

@@ -38,8 +38,9 @@ public final class Subtype {
   }
 
   /**
-   * Returns whether a subscriber that declares the subtype can still read a value that has its
-   * name. If not, it warns once, unless the values identify the subtype by themselves.
+   * Returns whether the type name can be added to a value without breaking the subscribers that
+   * declare the subtype itself. If not, it warns once, unless the subtype is an enum whose
+   * constants are unique in the sealed hierarchy.
    *
    * @param isObject whether the value is a JSON object, in which the name is one more property
    */

@@ -10,9 +10,9 @@ import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers the peer that has last announced each keeper service. An entry outlasts the offer, and
- * a restart with a data directory, because a topic stays durable while its keepers are down. It
- * expires, because a peer may have kept the topic by mistake. Thread-safe.
+ * Remembers the peer that has last announced each keeper service. An entry remains after the offer
+ * is withdrawn, and with {@link #storeIn} also after a restart, because a topic stays durable while
+ * its keepers are down. It expires, because a peer may have kept the topic by mistake. Thread-safe.
  */
 final class AnnouncedKeepers {
   static final long MEMORY_MS = 7 * 86_400_000L;

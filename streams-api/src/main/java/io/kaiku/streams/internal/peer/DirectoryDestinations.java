@@ -61,8 +61,8 @@ public final class DirectoryDestinations implements Destinations {
   private final SequencedMap<Lookup, CompletionStage<?>> lookups = new LinkedHashMap<>();
 
   /**
-   * It is repeated for the first subscriber, whose subscription can arrive before the offers that
-   * it knows.
+   * The key of a lookup. A topic is looked up again when it gets its first subscriber, because the
+   * subscription can arrive before that peer's entries of the service directory.
    */
   private record Lookup(String topic, boolean hasSubscribers) {}
 

@@ -63,8 +63,8 @@ public final class KeeperGroups {
   }
 
   /**
-   * Founds a group unless it exists. All its keepers must respond, because a silent one may be a
-   * member of a group that a wiped one has forgotten.
+   * Founds a group unless it exists. All its keepers must respond, because an unreachable keeper
+   * may belong to an existing group, which the others have forgotten if their data was erased.
    *
    * @param names the keepers; if it is empty, those in this peer's settings
    */
@@ -162,7 +162,8 @@ public final class KeeperGroups {
   }
 
   /**
-   * Begins to convert a topic, and returns what that waits for, or an empty string once it is done.
+   * Begins to convert a topic to an ordered one, and returns what the conversion waits for, or an
+   * empty string once it is done.
    */
   public String convert(String topic, boolean isForced) {
     return begin(progress -> catalogue.convert(topic, isForced, progress));

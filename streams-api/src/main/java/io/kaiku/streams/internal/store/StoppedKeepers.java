@@ -46,7 +46,8 @@ public final class StoppedKeepers {
     }
 
     /**
-     * Returns the directory of the group's log, also if a store within a data directory is named.
+     * Returns the directory of the group's log. The given directory may be a data directory, a
+     * separate store, or the store inside a data directory.
      */
     private Path log() {
       Path given = directory.toAbsolutePath().normalize();
@@ -111,8 +112,8 @@ public final class StoppedKeepers {
   }
 
   /**
-   * Returns a store unless its keeper runs. Its lock would refuse that too, but with a remedy for a
-   * second keeper.
+   * Returns the given store, or throws if its keeper is running. The store's lock would also
+   * prevent the operation, but its error message is meant for a second keeper.
    */
   private static String stopped(String store) {
     Optional<Path> directory = logStoreIn(store);
