@@ -34,7 +34,10 @@ public final class ChildProcess implements AutoCloseable {
     }
   }
 
-  /** Blocks in a child until its parent has ended or closed the child's input, and then exits. */
+  /**
+   * Blocks until the standard input ends, and then exits this JVM. A child process calls it so that
+   * it does not outlive its parent.
+   */
   public static void exitWithParent() throws IOException {
     System.in.transferTo(OutputStream.nullOutputStream());
     System.exit(0);

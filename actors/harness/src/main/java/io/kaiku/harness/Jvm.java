@@ -13,7 +13,10 @@ public final class Jvm {
     return Path.of(System.getProperty("java.home"), "bin", "java").toString();
   }
 
-  /** Returns {@code java} with options, and with those that Netty needs to run without warnings. */
+  /**
+   * Returns the {@code java} command with the given options, and with the options that Netty needs
+   * to run without warnings.
+   */
   public static List<String> command(List<String> options) {
     var command = new ArrayList<>(List.of(executable(), "--enable-native-access=ALL-UNNAMED"));
     if (Runtime.version().feature() >= 23) {

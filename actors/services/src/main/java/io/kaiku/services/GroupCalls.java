@@ -70,7 +70,7 @@ final class GroupCalls implements Carrier<GroupStatus> {
   /**
    * Offers the group.
    *
-   * @param machine takes a request, or returns false if no actor is running
+   * @param machine passes a request to the member's actor, or returns false if no actor is running
    */
   Services.Served serve(
       Predicate<In<Command, GroupStatus, Tick>> machine, Supplier<CompletionStage<Void>> onDrain) {

@@ -104,7 +104,10 @@ final class TopicOrder {
     stream.offsets.set((int) offset, offset > 0);
   }
 
-  /** An event without an offset gets -1, so that it cannot have one later. */
+  /**
+   * Records the offset of an event, and returns whether a different one was recorded before. A
+   * missing offset is stored as -1, so that a later offset counts as different.
+   */
   private boolean hasOtherOffset(Event event, long offset) {
     int value = offset == 0 ? -1 : Math.toIntExact(offset);
     int known = columnsOf(event).offset.setIfAbsent(event, value);
@@ -115,7 +118,10 @@ final class TopicOrder {
     return misplaced;
   }
 
-  /** Returns the number of events that are not delivered, but whose ID is. */
+  /**
+   * Returns the number of expected events that were not delivered, although another event with the
+   * same ID was.
+   */
   long replaced(Predicate<Event> isExpected, Predicate<Event> isDelivered) {
     return twins.values().stream()
         .filter(events -> events.stream().anyMatch(isDelivered))

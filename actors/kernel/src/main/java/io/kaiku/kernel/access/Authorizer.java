@@ -13,8 +13,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes every access decision of a peer. A permission needs both the access list of its target, if
- * there is one, and the policy, if the network uses certificates.
+ * Makes every access decision of a peer. A permission must be granted both by the access list of
+ * its target, if there is one, and by the policy, if the network uses certificates.
  *
  * <p>It is an immutable snapshot of the policy and of the verified service names, so any thread may
  * use it. The methods named {@code check} report what the policy denies to an {@link Observer}.
@@ -97,7 +97,7 @@ public final class Authorizer {
   }
 
   /**
-   * Returns a copy that knows other peers.
+   * Returns a copy in which the given peers replace the known ones.
    *
    * @param verified the service name of each peer whose credential is valid and not revoked
    * @param listed the peers on the member list
@@ -159,14 +159,18 @@ public final class Authorizer {
     return list.test(peer) ? check(peer, wanted) : unlisted(peer, wanted);
   }
 
-  /** Does the same for a list that is null if it allows all peers. */
+  /**
+   * Returns why a peer lacks a permission by an access list or the policy, or null. A null list
+   * allows all peers.
+   */
   public @Nullable Denial check(PeerId peer, Permission wanted, @Nullable Collection<PeerId> list) {
     return list == null || list.contains(peer) ? check(peer, wanted) : unlisted(peer, wanted);
   }
 
   /**
-   * Returns whether a peer that offers something may be chosen for it. An offer can outlive the
-   * credential of its peer, so only the denial of a known peer is reported.
+   * Returns whether a peer that has announced an offer in the service directory may be selected. An
+   * offer can outlive the credential of its peer, so a denial is reported only for an admitted
+   * peer.
    */
   public boolean selects(PeerId peer, Permission wanted, Predicate<PeerId> list) {
     return admits(peer)
@@ -195,7 +199,10 @@ public final class Authorizer {
         policy.isAudit() && !policy.revokes(service));
   }
 
-  /** Returns why a node may not use a permission for a service, which may be its own, or null. */
+  /**
+   * Returns why a node may not use a permission on behalf of a service, or null if it may. The
+   * service can be the node's own.
+   */
   public @Nullable Denial checkActing(String node, String service, Permission wanted) {
     Denial denial =
         service.equals(node) ? null : checkService(node, new Permission(Right.ACT_FOR, service));

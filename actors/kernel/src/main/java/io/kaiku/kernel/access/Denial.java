@@ -19,7 +19,7 @@ public record Denial(Kind kind, String subject, Permission permission) {
     NOT_GRANTED
   }
 
-  /** Returns whether the decision may change without a new policy. */
+  /** Returns whether the denial may end once the first policy or the peer's credential arrives. */
   public boolean isTemporary() {
     return kind == Kind.NO_POLICY || kind == Kind.UNIDENTIFIED;
   }

@@ -65,7 +65,9 @@ final class NameSet {
     return false;
   }
 
-  /** Takes the earliest occurrence of each inner text, so it never backtracks. */
+  /**
+   * Matches each literal between two wildcards at its earliest occurrence, so it never backtracks.
+   */
   private static boolean matches(List<String> pattern, String name) {
     if (!name.startsWith(pattern.getFirst())) {
       return false;

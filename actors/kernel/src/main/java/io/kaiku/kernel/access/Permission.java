@@ -5,9 +5,10 @@ import io.kaiku.kernel.text.Printable;
 /**
  * A right together with what it is needed for.
  *
- * @param target the name of a topic or a service, {@link #ALL}, or empty for at least one
+ * @param target the name of a topic or a service, {@link #ALL}, or empty if a grant for any target
+ *     is sufficient
  * @param subscription for {@link Right#CONSUME}, the name of a subscription or a queue group, or
- *     empty for at least one
+ *     empty if a grant for any of them is sufficient
  */
 public record Permission(Right right, String target, String subscription) {
   /** The target that only a grant for all names covers. */
@@ -23,7 +24,9 @@ public record Permission(Right right, String target, String subscription) {
     return new Permission(Right.CONSUME, topic, subscription);
   }
 
-  /** Returns it as a line of a policy has it, such as {@code consume orders as billing}. */
+  /**
+   * Returns the permission in the syntax of a policy, such as {@code consume orders as billing}.
+   */
   @Override
   public String toString() {
     return right.keyword()

@@ -66,7 +66,10 @@ public final class Policy {
     return policy;
   }
 
-  /** A comment may be in any encoding, but a {@code #} in quotes does not begin one. */
+  /**
+   * Returns a line without its comment, which may be in any encoding. If the first {@code #} is in
+   * quotes, it does not begin a comment, and the whole line is returned.
+   */
   private static String contentOf(TextReader.Line line) throws MalformedException {
     String beforeComment = line.textBeforeComment();
     return beforeComment.chars().filter(c -> c == '"').count() % 2 == 0
@@ -121,7 +124,8 @@ public final class Policy {
   private static BigInteger parseSerial(PolicyLine line, PolicyLine.Word word)
       throws MalformedException {
     String digits = word.text().replaceFirst("^(serial=|0x)", "").replace(":", "");
-    // Serial numbers have at most 20 bytes, so 32 are a fingerprint, which would revoke nothing.
+    // Serial numbers have at most 20 bytes. 64 digits are a SHA-256 fingerprint, which would
+    // revoke nothing.
     if (!SERIAL.matcher(digits).matches() || digits.length() == 64) {
       throw line.error(
           PolicyLine.quote(word)

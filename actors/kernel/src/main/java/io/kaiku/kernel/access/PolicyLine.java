@@ -54,13 +54,15 @@ final class PolicyLine {
     return next == words.size();
   }
 
-  /** Returns whether the word at a distance from the next one is a keyword. */
+  /**
+   * Returns whether the word {@code distance} positions after the next one is the given keyword.
+   */
   boolean has(int distance, String keyword) {
     return next + distance < words.size()
         && words.get(next + distance).equals(new Word(keyword, false));
   }
 
-  /** Consumes the next word if it is a keyword. */
+  /** Consumes the next word if it is the given keyword, and returns whether it was. */
   boolean take(String keyword) {
     boolean matches = has(0, keyword);
     next += matches ? 1 : 0;

@@ -15,12 +15,12 @@ public record Backoff(long minMs, long maxMs) {
     }
   }
 
-  /** Returns the delay that follows a number of earlier delays; the first one follows none. */
+  /** Returns the delay after a number of earlier delays. For 0, it returns {@code minMs}. */
   public long delayMs(int earlierDelays) {
     return doubled(minMs, Math.clamp(earlierDelays, 0, Long.SIZE - 1));
   }
 
-  /** Returns twice the previous delay, within the bounds. The first delay follows a delay of 0. */
+  /** Returns twice the previous delay, within the bounds. Pass 0 to get the first delay. */
   public long nextMs(long previousMs) {
     return doubled(Math.max(0, previousMs), 1);
   }

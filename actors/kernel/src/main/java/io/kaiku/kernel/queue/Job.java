@@ -3,8 +3,8 @@ package io.kaiku.kernel.queue;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An event in a {@link KeyedQueue}, or a notice such as that of a gap. Each source has its own
- * subclass.
+ * An event in a {@link KeyedQueue}, or a notice to the application, such as a report of missed
+ * events. Each source of events has its own subclass.
  *
  * @param <J> that subclass
  */
@@ -60,8 +60,8 @@ public abstract class Job<J extends Job<J>> {
   }
 
   /**
-   * Returns whether this is no event. A notice is never part of a batch, and never becomes a dead
-   * letter.
+   * Returns whether this job is a notice rather than an event. A notice is never part of a batch,
+   * and never becomes a dead letter.
    */
   public boolean isNotice() {
     return false;

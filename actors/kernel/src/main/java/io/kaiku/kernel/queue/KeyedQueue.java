@@ -14,11 +14,12 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A job is ready when no earlier job of its key is left, and ready jobs start in the order of
  * their arrival. A job that has failed therefore delays only its key. A failed batch is halved
- * until one job fails alone, and only that counts as an attempt.
+ * until one job fails alone, and only the failure of a single job counts as an attempt.
  *
- * <p>The source divides the keys into 64 <em>buckets</em>, so that a {@code long} holds a set of
- * them. It pauses a bucket before it passes that on to another consumer. The source also keeps
- * {@link #bytes} within its limit, because only it knows whether an event can be read again.
+ * <p>The <em>source</em> is the component that adds the jobs, such as a member of a queue group. It
+ * divides the keys into 64 <em>buckets</em>, so that a {@code long} holds a set of them, and pauses
+ * a bucket before handing it over to another consumer. The source also keeps {@link #bytes} within
+ * its limit, because only it knows whether an event can be read again.
  */
 public final class KeyedQueue<J extends Job<J>> {
   public static final int BUCKETS = Long.SIZE;
@@ -30,7 +31,8 @@ public final class KeyedQueue<J extends Job<J>> {
   public static final int MAX_FAILING_KEYS = 16;
 
   /**
-   * The least delay before a dead letter or a notice is tried again, which happens without a limit.
+   * The minimum delay before retrying a notice or the storing of a dead letter. The number of these
+   * retries is unlimited.
    */
   private static final long MIN_REPEAT_MS = 1_000;
 
@@ -103,7 +105,10 @@ public final class KeyedQueue<J extends Job<J>> {
     }
   }
 
-  /** Gives up a job, unless a call that is still within its deadline succeeds. */
+  /**
+   * Gives up a job, so that it gets no further attempt. A running call for the job can still
+   * succeed if it is within its deadline.
+   */
   public void giveUp(J job, String cause, long nowMs) {
     if (job.givenUp) {
       return;
@@ -195,7 +200,7 @@ public final class KeyedQueue<J extends Job<J>> {
     return task;
   }
 
-  /** Moves the deadline of a task. Returns false if that is too late. */
+  /** Moves the deadline of a task. Returns false if the task is already settled or overdue. */
   public boolean extend(Task<J> task, long deadlineMs) {
     if (task.settled || task.overdue) {
       return false;
@@ -266,9 +271,9 @@ public final class KeyedQueue<J extends Job<J>> {
   }
 
   /**
-   * Enforces the deadlines, and returns the tasks that have passed theirs since the last call. One
-   * that only lacks its acknowledgement has failed. A running call becomes {@linkplain
-   * Task#isOverdue overdue}, and can still succeed.
+   * Enforces the deadlines, and returns the tasks that have passed theirs since this method last
+   * ran. A task whose call has returned without an acknowledgement fails. A running call becomes
+   * {@linkplain Task#isOverdue overdue}, and can still succeed.
    */
   public List<Task<J>> expire(long nowMs) {
     if (nowMs < expiryMs) {
@@ -324,8 +329,8 @@ public final class KeyedQueue<J extends Job<J>> {
   }
 
   /**
-   * Returns when time alone next gives {@link #expire} or {@link #poll} something to do, or {@link
-   * Long#MAX_VALUE}.
+   * Returns the next time at which a deadline or a retry is due for {@link #expire} or {@link
+   * #poll}, or {@link Long#MAX_VALUE}.
    */
   public long nextTimerMs(long nowMs) {
     return Math.min(expiryMs, Math.min(futureDueMs(retrying, nowMs), futureDueMs(dead, nowMs)));
@@ -435,7 +440,7 @@ public final class KeyedQueue<J extends Job<J>> {
     return running;
   }
 
-  /** Returns the buckets of those jobs. */
+  /** Returns the buckets that have a job in an unsettled task. */
   public long busy() {
     return busy;
   }

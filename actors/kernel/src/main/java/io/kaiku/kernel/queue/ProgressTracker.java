@@ -1,8 +1,8 @@
 package io.kaiku.kernel.queue;
 
 /**
- * The part of a source that follows what happens to its jobs. The queue calls it, so it must not
- * change the queue.
+ * The callbacks through which a {@link KeyedQueue} reports the progress of jobs to their source.
+ * They run within the queue's methods, so they must not change the queue.
  */
 public interface ProgressTracker<J> {
 

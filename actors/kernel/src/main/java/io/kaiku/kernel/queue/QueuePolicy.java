@@ -7,8 +7,8 @@ import io.kaiku.kernel.limit.Backoff;
  *
  * @param concurrency the most calls at a time
  * @param maxBatch the most events in a call
- * @param maxUnacknowledged 0 if the return of a call settles it; otherwise the application does
- *     that, and may have this many calls unsettled
+ * @param maxUnacknowledged 0 if a call is settled when it returns; otherwise the application
+ *     acknowledges each call explicitly, and may have this many calls unacknowledged
  * @param maxAttempts the number of failed attempts at which an event is given up, or {@link
  *     #UNLIMITED}
  * @param backoffMs the delay after the first failed attempt; it doubles up to a minute
@@ -56,8 +56,8 @@ public record QueuePolicy(
   }
 
   /**
-   * Returns when a call that ignores its interrupt has used the time of all the attempts of its
-   * event.
+   * Returns when to abandon an overdue call that ignores its interrupt: after one timeout for each
+   * remaining attempt of its event, but no sooner than {@link #GRACE_MS} after its deadline.
    */
   long abandonMs(long deadlineMs, int earlierAttempts) {
     return maxAttempts == UNLIMITED

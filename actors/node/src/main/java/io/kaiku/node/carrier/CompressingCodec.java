@@ -6,15 +6,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A codec whose messages a {@link LinkCarrier} compresses on their way to other data centres. No
- * message may start with a zero byte, which is true of protobuf. The methods are called in the
- * actor.
+ * A codec whose messages a {@link LinkCarrier} compresses on their way to other data centres. An
+ * encoded message must not start with a zero byte, which marks compressed messages; a protobuf
+ * message never does. The methods are called in the actor.
  */
 public interface CompressingCodec<M> extends LinkCodec<M> {
   /** Returns whether the local peer has a data centre, and so accepts compressed messages. */
   boolean hasDataCentre();
 
-  /** Returns the data centre of a peer if it is another than the local one, or else null. */
+  /** Returns the data centre of a peer if it differs from the local one, or else null. */
   @Nullable String remoteDataCentreOf(PeerId peer);
 
   /**

@@ -102,7 +102,9 @@ final class LinkCompression<M> {
             stage));
   }
 
-  /** Returns how a frame is written to a peer, or null if that is in no other data centre. */
+  /**
+   * Returns how a frame is written to a peer, or null unless the peer is in another data centre.
+   */
   @SuppressWarnings("ReferenceEquality") // A message for several peers is encoded once.
   @Nullable Encoding encodingOf(M message, Bytes framed, PeerId to) {
     String dataCentre = codec.remoteDataCentreOf(to);

@@ -10,13 +10,19 @@ import java.util.concurrent.Executor;
  */
 @FunctionalInterface
 public interface LoopAffinity {
-  /** The size of the largest such message. Larger ones gain more from a second processor. */
+  /**
+   * The size of the largest message that is handled on an event loop. Larger ones gain more from
+   * running on a second processor.
+   */
   int MAX_BYTES = 8 << 10;
 
   /** Returns whether the actor may run on an event loop that has input for it. Thread-safe. */
   boolean mayRunOn(Executor loop);
 
-  /** Passes an input of this size from a connection to the actor of a codec. */
+  /**
+   * Runs {@code tell}, which sends an input to the codec's actor. If the input is small and the
+   * codec allows it, an idle actor handles the input on the connection's event loop.
+   */
   static void pass(LinkCodec<?> codec, Connection from, int bytes, Runnable tell) {
     if (bytes <= MAX_BYTES
         && codec instanceof LoopAffinity affinity

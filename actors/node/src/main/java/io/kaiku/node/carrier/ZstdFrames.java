@@ -24,7 +24,10 @@ final class ZstdFrames {
   /** The room for the length prefix, the zero byte and the original size. */
   private static final int HEADER_BYTES = 11;
 
-  /** Bounds the work that a sender can cause with each byte. A smaller message is padded. */
+  /**
+   * The highest compression ratio, which bounds the work that a sender can cause with each byte. A
+   * message that compresses better is padded.
+   */
   private static final int MAX_RATIO = 64;
 
   private static final int SKIPPABLE_FRAME = 0x184d2a50;
@@ -32,7 +35,10 @@ final class ZstdFrames {
 
   private static final int SAMPLE_BYTES = 256;
 
-  /** A random sample has 162 ± 5 different bytes, and one of text fewer than 100. */
+  /**
+   * The number of distinct byte values from which a sample counts as random. Random data has 162 ±
+   * 5, and text has fewer than 100.
+   */
   private static final int RANDOM_FROM_VALUES = 145;
 
   private ZstdFrames() {}
@@ -94,7 +100,7 @@ final class ZstdFrames {
     var values = new BitSet(256);
     int stride = section.size() / SAMPLE_BYTES;
     for (int i = 0; i < SAMPLE_BYTES; i++) {
-      // An even stride could meet the same field in every event.
+      // A constant stride could sample the same field of every event.
       values.set(section.at(i * stride + i * i % stride) & 0xff);
     }
     return values.cardinality() >= RANDOM_FROM_VALUES;

@@ -17,12 +17,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The executor of the default dispatcher in {@code kaiku-pekko.conf}: Pekko's fork-join pool,
- * except that the sender of a message can name another executor for the turn that it causes.
+ * except that the sender of a message can name another executor for the <em>turn</em> (the run of
+ * the actor's mailbox) that the message triggers.
  *
- * <p>Waking a thread costs more than handling a small message. An idle actor therefore handles one
- * on the event loop that has read it, or that will write its result. If that turn leaves messages
- * in the mailbox, the actor continues in the pool. In an application's own ActorSystem, every turn
- * runs in the pool.
+ * <p>Waking a thread costs more than handling a small message. An idle actor therefore handles such
+ * a message on the event loop that has read it, or that will write its result. If that turn leaves
+ * messages in the mailbox, the actor continues in the pool. In an application's own ActorSystem,
+ * every turn runs in the pool.
  */
 public final class ActorThreads extends ExecutorServiceConfigurator {
   private static final ThreadLocal<@Nullable Executor> PREFERRED = new ThreadLocal<>();

@@ -111,7 +111,10 @@ public final class HandlerRunner<J extends Job<J>> {
     }
   }
 
-  /** Settles a task for the application. Returns false if that is too late. */
+  /**
+   * Settles a task for the application. Returns false if the task is already settled or the runner
+   * is closed.
+   */
   public boolean settle(Task<J> task, Outcome outcome) {
     boolean isSettled = updateIfOpen(() -> queue.settle(task, outcome, clock.getAsLong()));
     if (isSettled && outcome instanceof Outcome.Failed failed) {
@@ -122,7 +125,10 @@ public final class HandlerRunner<J extends Job<J>> {
     return isSettled;
   }
 
-  /** Sets the deadline of a task to some time from now. Returns false if that is too late. */
+  /**
+   * Sets the deadline of a task to some time from now. Returns false if the task is settled or
+   * overdue, or the runner is closed.
+   */
   public boolean extend(Task<J> task, long durationMs) {
     return updateIfOpen(() -> queue.extend(task, clock.getAsLong() + durationMs));
   }
@@ -149,14 +155,14 @@ public final class HandlerRunner<J extends Job<J>> {
   }
 
   /**
-   * From now on, no task starts. A call that throws in time leaves its event to the next consumer,
-   * because a shutdown is the likely cause.
+   * Stops starting tasks. A running call that throws before its deadline then leaves its event to
+   * the next consumer without counting an attempt, because a shutdown is the likely cause.
    */
   public void onHandOver() {
     handingOver = true;
   }
 
-  /** Returns whether a call of the handler runs on a thread. */
+  /** Returns whether the given thread is one of those that call the handler. */
   public boolean runsOn(Thread thread) {
     return read(() -> workers.stream().anyMatch(worker -> thread.equals(worker.thread)));
   }
@@ -332,7 +338,10 @@ public final class HandlerRunner<J extends Job<J>> {
       return handingOver ? Outcome.RELEASED : new Outcome.Failed(cause.toString());
     }
 
-    /** The task counts towards the concurrency meanwhile, which limits the load on the database. */
+    /**
+     * Waits after an outage. The task counts towards the concurrency meanwhile, which limits the
+     * load on the database.
+     */
     private void pause() {
       long delayMs;
       synchronized (lock) {

@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Holds back the inbound substreams of a connection until its peer is authenticated. They are not
- * refused, because the remote peer may have admitted this one a moment earlier. Thread-safe.
+ * refused, because the remote peer may have admitted the local peer a moment earlier. Thread-safe.
  */
 final class SubstreamGate implements SubstreamHandler {
   private static final int MAX_HELD = 64;

@@ -65,7 +65,7 @@ public final class CertificateAuthenticator implements Authenticator {
             .in(
                 TIMEOUT_MS,
                 () -> result.complete(Optional.of("it has shown no certificate in time")));
-    // Other implementations may not tolerate a request that follows an unanswered proposal.
+    // Other implementations may not tolerate a request before protocol negotiation has finished.
     CompletionStage<Substream> opened =
         isListed
             ? connection.open(List.of(Handshake.PROTOCOL))

@@ -8,9 +8,15 @@ import io.kaiku.node.trust.core.Authorities;
 import io.kaiku.node.trust.core.Credential;
 import io.kaiku.node.trust.core.TrustRules;
 
-/** This peer's certificate, and the credential that it renews with it. Not thread-safe. */
+/**
+ * This peer's certificate, and the short-lived credential that is signed with its key and renewed
+ * periodically. Not thread-safe.
+ */
 final class OwnCredential {
-  /** Early enough for several repairs, and for a short outage, before the previous one expires. */
+  /**
+   * The age at which the credential is renewed. It leaves time for several repair rounds of the
+   * trust exchange, and for a short outage, before the previous credential expires.
+   */
   private static final long RENEWAL_MS = Credential.LIFETIME_MS / 3;
 
   private final TrustFiles files;

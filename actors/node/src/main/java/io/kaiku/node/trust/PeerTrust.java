@@ -36,10 +36,13 @@ import org.slf4j.LoggerFactory;
 public final class PeerTrust {
   private static final Logger LOG = LoggerFactory.getLogger(PeerTrust.class);
 
-  /** The files of a certificate and its key may be read on either side of their replacement. */
+  /**
+   * The number of consecutive failed reloads that are not logged. During a renewal, a poll may read
+   * the new key with the old certificate, or the reverse.
+   */
   private static final int TOLERATED_POLLS = 2;
 
-  /** The share of a certificate's lifetime at which its renewal is overdue. */
+  /** The remaining share of a certificate's lifetime below which its renewal is overdue. */
   private static final double OVERDUE_SHARE = 0.15;
 
   private static final long EXPIRY_WARNING_MS = 3_600_000;
@@ -89,7 +92,10 @@ public final class PeerTrust {
     refresh(members, false);
   }
 
-  /** Certificates follow the time of day, also when that is corrected backwards. */
+  /**
+   * Returns the wall-clock time, on which the validity of certificates depends. It can jump
+   * backwards.
+   */
   static long timeMs() {
     return System.currentTimeMillis();
   }
@@ -145,7 +151,8 @@ public final class PeerTrust {
   }
 
   /**
-   * Signs a policy with this peer's certificate, and puts it into effect, from where it spreads.
+   * Signs a policy with this peer's certificate, and puts it into effect locally. The trust
+   * exchange then sends it to other peers.
    *
    * @throws MalformedException if this peer's service is no administrator
    */
@@ -270,7 +277,10 @@ public final class PeerTrust {
     }
   }
 
-  /** A policy is stored before it takes effect. Listeners run without the lock. */
+  /**
+   * Publishes the changes of the state, and releases the lock. A policy is stored before it takes
+   * effect. Listeners run without the lock.
+   */
   @SuppressWarnings("ReferenceEquality") // A change makes a new instance.
   private void publishAndUnlock() {
     boolean hasChanged;

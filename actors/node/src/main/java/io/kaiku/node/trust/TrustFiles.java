@@ -24,7 +24,10 @@ public final class TrustFiles {
   /** The names that Kaiku's CA and cert-manager use. */
   public static final Layout STANDARD = new Layout("tls.crt", "tls.key", "ca.crt");
 
-  /** The names of the SPIFFE helper, and those of {@code spire-agent api fetch}, follow. */
+  /**
+   * The known layouts: the standard one, the SPIFFE helper's, and that of {@code spire-agent api
+   * fetch}.
+   */
   private static final List<Layout> LAYOUTS =
       List.of(
           STANDARD,

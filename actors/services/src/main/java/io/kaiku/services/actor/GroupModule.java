@@ -43,7 +43,7 @@ public final class GroupModule implements ProtocolModule<GroupModule.Command> {
   }
 
   /**
-   * Starts the actor of a member. If that stops, it is replaced, until the registration is closed.
+   * Starts the actor of a member. An actor that stops is replaced until the registration is closed.
    */
   public <C, M, T, E> Registration start(
       PeerHandle peer,

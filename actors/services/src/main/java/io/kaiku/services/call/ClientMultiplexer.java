@@ -30,7 +30,10 @@ final class ClientMultiplexer {
   private final MultiplexLimit limit;
   private final Map<Long, Call> unanswered = new ConcurrentHashMap<>();
 
-  /** Keeps the frames in the order in which their contexts were compared. */
+  /**
+   * Makes comparing a call's context and enqueuing its frame atomic, because a frame omits a
+   * context that equals the previous one.
+   */
   private final ReentrantLock sending = new ReentrantLock();
 
   private long lastId;
@@ -49,7 +52,7 @@ final class ClientMultiplexer {
     return multiplexer;
   }
 
-  /** Returns whether the substream delivers enough to take a request. */
+  /** Returns whether the substream's measured throughput allows one more request. */
   boolean admits(CallRequest request) {
     long bytes = 0;
     for (Bytes message : request.messages()) {
@@ -62,7 +65,9 @@ final class ClientMultiplexer {
     return closed;
   }
 
-  /** Returns the channel for one call, or null if the window has had no room for a second. */
+  /**
+   * Returns the channel for one call, or null if the window is still full after waiting one second.
+   */
   @Nullable CallChannel tryOpen(int bytes, Deadline deadline) throws CallFailure {
     if (!deadline.tryAcquire(window, bytes, "max-buffered-bytes")) {
       return null;

@@ -151,7 +151,8 @@ final class ServerMultiplexer {
           caller.release(bytes);
         }
         caller.handleMultiplexed(call);
-        // Keeping the turn bounds a caller's unread responses over all of its substreams.
+        // Holding the handler slot while waiting bounds a caller's unread responses over all of
+        // its substreams.
         shared.awaitRoom(Deadline.NONE);
       } catch (CallFailure refusal) {
         respond(refusal.status());

@@ -28,7 +28,7 @@ final class Departure<E> {
    * Begins to pass on all buckets.
    *
    * @param noMoreEvents whether the subscription has ended. Until then, a bucket is passed on only
-   *     once this member has received all that its successor has not.
+   *     once this member has received all events that precede those of its successor.
    */
   void begin(boolean noMoreEvents, long nowMs) {
     if (!self.leaving) {
@@ -50,7 +50,10 @@ final class Departure<E> {
     }
   }
 
-  /** A member that is alone does not wait for the end of the grace if no attempt is due in it. */
+  /**
+   * Returns whether a failed event gets no retry, because its next attempt is due after the grace
+   * period. A member that is alone decides this without waiting for the period to end.
+   */
   private boolean isTooLate(GroupJob<E> failed) {
     return failed.dueMs() >= self.graceEndMs
         && (self.isGraceOver() || (roster.all().isEmpty() && hasHandedOver()));

@@ -17,8 +17,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps those events of a {@link Backlog} in a {@link KeyedQueue} that the local member may handle
- * now, and follows what happens to them. Not thread-safe.
+ * Fills a {@link KeyedQueue} with the events of a {@link Backlog} that the local member may handle
+ * now, and tracks their progress. Not thread-safe.
  */
 final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
   final KeyedQueue<GroupJob<E>> queue;
@@ -192,7 +192,7 @@ final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
   private void drop(GroupJob<E> job, Loss cause, long nowMs) {
     backlog.finish(job);
     miss(cause, 1, nowMs);
-    missed -= job.delivered ? 1 : 0; // Each event has one place in the counts.
+    missed -= job.delivered ? 1 : 0; // An event counts as delivered or missed, never both.
   }
 
   /** See {@link GroupMember#succeed}. */
@@ -287,7 +287,8 @@ final class GroupDispatcher<E> implements ProgressTracker<GroupJob<E>> {
   }
 
   /**
-   * A running event cannot be withdrawn, so it may be queued although it is no longer scheduled.
+   * Returns whether an event may still run here. A running event cannot be withdrawn, so it may
+   * remain in the queue after its bucket has become inactive.
    */
   private boolean isScheduled(GroupJob<E> job) {
     return isActive(job.bucket())

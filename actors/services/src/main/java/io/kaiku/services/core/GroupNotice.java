@@ -20,7 +20,7 @@ public record GroupNotice(Kind kind, PeerId peer, String declared) implements Gr
     STALLED,
     /** The member has stopped responding without leaving. */
     SILENT,
-    /** The peer is ignored, because the group has its most members. */
+    /** The peer is ignored, because the group has reached its maximum size. */
     FULL
   }
 }

@@ -109,7 +109,10 @@ final class GroupRoster {
         .toList();
   }
 
-  /** Records a status, and returns its sender. An earlier run of it must have been removed. */
+  /**
+   * Records a status, and returns its sender. If the sender has restarted, the caller must first
+   * remove its earlier incarnation.
+   */
   RemoteMember update(PeerId from, GroupStatus status, long nowMs) {
     GroupFilter declared = status.filter();
     if (declared == null && !members.containsKey(from)) {

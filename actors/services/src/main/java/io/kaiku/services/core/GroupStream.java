@@ -9,9 +9,10 @@ import java.util.stream.Stream;
 /**
  * What a member of a queue group knows of one publisher's stream. Not thread-safe.
  *
- * <p>The events of a bucket finish out of order. All are finished up to its <em>position</em>, and
- * so are those up to its <em>frontier</em>, apart from the <em>open</em> ones. This state grows
- * with the unfinished events, and not with those that overtake a failing key.
+ * <p>The events of a bucket finish out of order. All events up to the bucket's <em>position</em>
+ * are finished. Between the position and the <em>frontier</em>, all are finished except those
+ * listed as <em>open</em>. This state grows with the unfinished events, and not with those that
+ * overtake a failing key.
  */
 final class GroupStream {
   final Bytes id;

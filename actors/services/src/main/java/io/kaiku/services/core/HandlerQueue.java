@@ -8,9 +8,10 @@ import org.jspecify.annotations.Nullable;
  * Limits the handlers that run for one caller of a service. Thread-safe.
  *
  * <p>A multiplexed call waits, in the order of arrival, until fewer handlers run than the limit. A
- * call with its own substream has already waited at the caller. It starts at once, up to twice the
- * limit, because handlers can outlast their callers' deadlines. Such abandoned handlers count only
- * against twice the limit.
+ * call with its own substream has already waited at the caller. It starts at once unless twice the
+ * limit is reached. This margin exists because a handler can keep running after its call was
+ * cancelled or has timed out. Such <em>abandoned</em> handlers count towards the doubled limit
+ * only.
  *
  * @param <T> a multiplexed call
  */

@@ -5,7 +5,10 @@ package io.kaiku.services.core;
  * thread-safe.
  */
 final class LocalMember {
-  /** How long a leaving member retries the events that it cannot pass on exactly. */
+  /**
+   * How long a leaving member retries the failed events that it cannot hand over without losing or
+   * repeating events.
+   */
   static final long RETRY_GRACE_MS = 3_000;
 
   final long id;
@@ -20,7 +23,7 @@ final class LocalMember {
   /** The counter of its latest status. */
   long counter;
 
-  /** The counter of the first status that has the last change made here. */
+  /** The counter of the first status that includes the latest local change. */
   long dueCounter;
 
   boolean leaving;
@@ -44,8 +47,8 @@ final class LocalMember {
   }
 
   /**
-   * Returns whether a member that was last sent the status with a counter should be sent the next
-   * at once.
+   * Returns whether the status with the given counter lacks the latest local change, so that its
+   * recipient needs a new status at once.
    */
   boolean isOutdated(long sentCounter) {
     return sentCounter < dueCounter;

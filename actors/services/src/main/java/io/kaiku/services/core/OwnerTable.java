@@ -22,7 +22,10 @@ final class OwnerTable {
     /** Whether events of other streams have overtaken a placeholder in this term. */
     boolean overtaken;
 
-    /** The latest subject that this member accepts and another rejects, and how long it counts. */
+    /**
+     * The latest subject that this member accepts and another rejects. Until {@code
+     * disputedUntilMs}, members that reject it are not assigned the bucket.
+     */
     String disputedSubject = "";
 
     long disputedUntilMs;

@@ -14,13 +14,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides which buckets a member of a queue group takes and passes on. Not thread-safe.
  *
- * <p>Only the owner passes a bucket on. It does so when no event of the bucket is running, and the
- * successor has received all that it leaves and can be told exactly which those are, so each event
- * is handled once. The bucket of a member that has fallen silent goes to the oldest member, which
- * has received the most. That one repeats what was handled after the last status.
+ * <p>Only the owner passes a bucket on. It does so when no event of the bucket is running, the
+ * successor receives all events that remain in it, and a status can list exactly which events are
+ * unfinished. Each event is therefore handled once. The bucket of a member that has fallen silent
+ * goes to the oldest member, which has received the most events. The new owner repeats the events
+ * that were handled after the silent member's last status.
  *
- * <p>A bucket leaves its assigned member while that cannot handle its events: because its filter
- * rejects the next one, a stream does not reach it, or its handler is stuck.
+ * <p>A bucket leaves its assigned member while that member cannot handle its events: because its
+ * filter rejects the next one, a stream does not reach it, or its handler is stuck.
  */
 final class Rebalancer<E> {
   /** How long an event waits for a successor that knows nothing of its stream. */
@@ -123,7 +124,10 @@ final class Rebalancer<E> {
         .orElse(self.stuck ? assigned : null);
   }
 
-  /** Shares the buckets among some members. The result is null for those that no other one gets. */
+  /**
+   * Assigns the buckets to the given members, and to the local member if {@code withThis} is set.
+   * The returned function yields null for a bucket that no remote member gets.
+   */
   private IntFunction<@Nullable RemoteMember> assignment(
       List<RemoteMember> others, boolean withThis) {
     if (others.isEmpty()) {
@@ -230,8 +234,9 @@ final class Rebalancer<E> {
   }
 
   /**
-   * Returns whether this member has received each of its streams up to where another one begins.
-   * That is not known yet for an active stream of which the other has nothing.
+   * Returns whether this member has received each stream up to the first event that the successor
+   * has received, so that a hand-over leaves no gap. It returns false for an active stream of which
+   * the successor has received nothing yet.
    */
   private boolean meets(int bucket, RemoteMember successor) {
     return streams.all().stream()
@@ -266,8 +271,8 @@ final class Rebalancer<E> {
   }
 
   /**
-   * Returns at most how many events of a stream a failed owner has left in a bucket that this
-   * member has not received.
+   * Returns an upper bound on the events of a stream that a failed owner has left unfinished in a
+   * bucket and that this member has not received.
    */
   private long giveUpGap(GroupStream source, int bucket) {
     long handled = source.position(bucket) > 0 ? source.position(bucket) : source.firstReported - 1;

@@ -14,7 +14,10 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** What a member of a queue group knows of one run of another member. Not thread-safe. */
+/**
+ * What a member of a queue group knows of one incarnation of another member. In the comments below,
+ * "it" is that other member. Not thread-safe.
+ */
 final class RemoteMember {
   /** How long a member counts as stalled after the last event of the stream that it lacks. */
   private static final long STALL_MEMORY_MS = 60_000;
@@ -146,8 +149,8 @@ final class RemoteMember {
   }
 
   /**
-   * Marks the stream of an event as stalled if the event has waited for a time, in which the member
-   * has received nothing of that stream.
+   * Marks the stream of an event as stalled if the member lacks the event, the event has waited for
+   * {@code timeoutMs}, and the member has received nothing of that stream for as long.
    */
   void checkStall(GroupJob<?> job, long timeoutMs, long nowMs) {
     if (nowMs - job.receivedMs >= timeoutMs
@@ -166,7 +169,7 @@ final class RemoteMember {
     return stalls.containsKey(job.source) && received(job.source) < job.sequence;
   }
 
-  /** Returns the buckets of those among some events for which {@link #isStalledBefore} holds. */
+  /** Returns the buckets of the given events for which {@link #isStalledBefore} holds. */
   long stalledBuckets(Stream<? extends GroupJob<?>> jobs) {
     return isStalled()
         ? jobs.filter(this::isStalledBefore)

@@ -3,8 +3,8 @@ package io.kaiku.services.core;
 /**
  * The limit on the events that arrive for one member's share of a queue group.
  *
- * @param events the most that wait for their first call
- * @param bytes the memory of all unfinished ones
+ * @param events the maximum number of events that wait for their first call
+ * @param bytes the maximum memory of all unfinished events
  */
 public record ShareLimit(WhenFull whenFull, int events, long bytes) {
   static final ShareLimit NONE = new ShareLimit(WhenFull.SPILL, Integer.MAX_VALUE, Long.MAX_VALUE);

@@ -28,7 +28,7 @@ final class StatusExchanges {
     this.self = self;
   }
 
-  /** Returns those of some peers that are to be sent a status now, and forgets all other peers. */
+  /** Returns the given peers that must be sent a status now, and forgets all other peers. */
   List<PeerId> due(Set<PeerId> peers, long nowMs) {
     latest.keySet().retainAll(peers);
     return peers.stream().filter(peer -> isDue(latest.get(peer), nowMs)).toList();

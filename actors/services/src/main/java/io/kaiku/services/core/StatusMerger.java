@@ -23,7 +23,8 @@ final class StatusMerger<E> {
   private static final long STALL_MS = 3_000;
 
   /**
-   * The same for an owner of release 1.0, whose buckets can only be taken with a risk of repeats.
+   * Replaces {@link #STALL_MS} for an owner of release 1.0, whose buckets can only be taken at the
+   * risk of repeating events.
    */
   private static final long SEIZE_MS = 10_000;
 
@@ -173,7 +174,8 @@ final class StatusMerger<E> {
   }
 
   /**
-   * Queues the skipped events that a member now wants, or delegates them if their turn has passed.
+   * Queues the skipped events that a member now wants, or delegates them to that member if the
+   * bucket's position has passed them.
    */
   private void reviewSkipped() {
     for (int bucket = 0; bucket < Buckets.COUNT; bucket++) {

@@ -46,8 +46,8 @@ final class StatusWriter<E> {
     List<Claim> claims = new ArrayList<>();
     rows.forEach(
         (row, buckets) -> claims.add(new Claim(buckets, row.term(), row.owner(), row.positions())));
-    // Release 1.0 would return the buckets of a stuck member, unless it takes that for a leaving
-    // one.
+    // Release 1.0 would return the buckets of a stuck member to it, so it is reported as
+    // leaving.
     boolean leaving = self.leaving || (self.stuck && recipient != null && recipient.isOldRelease());
     return new GroupStatus(
         self.id,
@@ -64,8 +64,9 @@ final class StatusWriter<E> {
   }
 
   /**
-   * Returns whether an unknown peer may be the new owner of a bucket, or the first to tell it. The
-   * owner would repeat events if it started from the positions.
+   * Returns whether a bucket must be omitted from the status for an unknown peer, which is sent
+   * only positions. That peer may be the new owner, or the first to notify the new owner, which
+   * would then repeat the events that are finished beyond the positions.
    */
   private boolean couldMisleadOwner(int bucket) {
     return !table.owns(bucket) && streams.openEvents(bucket) > 0;

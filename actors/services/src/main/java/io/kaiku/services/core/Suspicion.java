@@ -28,7 +28,10 @@ public final class Suspicion {
     }
   }
 
-  /** Records a response. One to a call from before the failure does not shorten the pause. */
+  /**
+   * Records a response. A response during the pause is ignored, because its call may precede the
+   * failure.
+   */
   public void onResponse(long nowMs) {
     failed &= nowMs < pauseEndMs;
   }

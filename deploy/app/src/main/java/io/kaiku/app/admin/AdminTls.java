@@ -8,7 +8,10 @@ import java.nio.file.Path;
 import javax.net.ssl.SSLEngine;
 import org.eclipse.jetty.util.ssl.SslContextFactory;
 
-/** Gives each TLS connection of the admin server the certificate that its files have then. */
+/**
+ * Gives each TLS connection of the admin server the certificate that the PEM files currently
+ * contain.
+ */
 final class AdminTls extends SslContextFactory.Server {
   private final ReloadingTls tls;
 

@@ -12,7 +12,9 @@ final class BlockingRequests {
   private final String plural;
   private final Semaphore permits = new Semaphore(MAX_RUNNING);
 
-  /** Creates a limit for the requests that a plural noun names. */
+  /**
+   * Creates a limit. {@code plural} names the requests in the error message, such as "searches".
+   */
   BlockingRequests(String plural) {
     this.plural = plural;
   }

@@ -23,10 +23,11 @@ import org.jspecify.annotations.Nullable;
  * The consumer of one HTTP client, with the deliveries that the client has not settled.
  * Thread-safe.
  *
- * <p>It keeps the deadlines itself, because silence may mean a slow event or a dead host, to which
- * writes can succeed for minutes. The first deadline that passes ends the stream, and releases the
- * deliveries. If timeouts count, the overdue one fails an attempt instead. A slow event then
- * becomes a dead letter, while a dead client costs a single attempt.
+ * <p>It keeps the deadlines itself, because a missing acknowledgement may mean a slow event or a
+ * dead host, and writes to a dead host can succeed for minutes. The first deadline that passes ends
+ * the stream, and releases the deliveries. If {@code countsTimeouts} is set, the overdue delivery
+ * is not released but counts as a failed attempt. A slow event then becomes a dead letter, while a
+ * dead client costs a single attempt.
  */
 final class HttpConsumer {
   private final EventStreams.Client client;
@@ -91,7 +92,9 @@ final class HttpConsumer {
     return true;
   }
 
-  /** Applies a result to a delivery. Returns false if that is not pending here. */
+  /**
+   * Applies a result to a delivery. Returns false if the delivery is not pending in this consumer.
+   */
   synchronized boolean settle(String id, Predicate<AcknowledgeableMessage<Bytes>> result) {
     Pending delivery = pending.remove(id);
     if (delivery == null) {

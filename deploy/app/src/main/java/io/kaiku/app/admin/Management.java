@@ -73,8 +73,8 @@ final class Management {
   }
 
   /**
-   * Fails if the topic exists and contradicts the request, which would otherwise seem to have
-   * applied.
+   * Creates a topic. Fails if the topic exists with other settings, because the caller would
+   * otherwise assume that the requested settings apply.
    */
   private JsonFields create(String name, HttpParameters given) {
     TopicDefinition wanted = TopicFormat.apply(given, TopicDefinition.of(name));

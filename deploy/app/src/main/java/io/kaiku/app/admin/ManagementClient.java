@@ -58,7 +58,7 @@ public final class ManagementClient implements AutoCloseable {
     return admin != null || options.canFindDurableTopics();
   }
 
-  /** Returns whether the arguments themselves do. */
+  /** Returns whether the command line itself, ignoring the environment, leads to keepers. */
   public boolean hasTypedTarget() {
     return OptionDefaults.isTyped(command, "--admin") || hasTypedPeer();
   }
@@ -77,7 +77,7 @@ public final class ManagementClient implements AutoCloseable {
     if (topic.isEmpty() && request.path.contains("{topic}")) {
       throw new CommandException(ExitCode.USAGE, "the name of the topic is empty");
     }
-    // A node's container has both in its environment.
+    // The environment of a node's container sets both --admin and --seed, so a typed option wins.
     if (admin != null && (OptionDefaults.isTyped(command, "--admin") || !hasTypedPeer())) {
       return sendTo(
           AdminClient.at(admin, options.hasProxy(), authorities), request, topic, parameters);

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /**
- * The {@code --nats} options, which start a {@link NatsGateway}. Its tokens are like the admin
- * server's.
+ * The {@code --nats} options, which start a {@link NatsGateway}. Its token files have the same
+ * format as those of the admin server.
  */
 public final class NatsService {
   private static final String TOKEN_FILE = "--nats-token-file";

@@ -118,7 +118,9 @@ final class PageEndpoint {
       this.page = new PageCollector<>(after, new Size(limit, MAX_PAGE_BYTES), MAX_SCAN);
     }
 
-    /** Returns the page. If keepers or events are missing, that is what could be read. */
+    /**
+     * Returns the page. If keepers or events are unavailable, the page contains what could be read.
+     */
     List<R> run(EventLog<T> log) {
       try {
         var replay = log.replay(start).onUnreadable(skipped -> {});

@@ -29,10 +29,16 @@ final class RequestReader {
   private static final String IGNORED_HEADER = "Kaiku-Ignored";
   private static final int MAX_IGNORED_CHARS = 500;
 
-  /** It has room for the IDs of all deliveries that one consumer can have pending. */
+  /**
+   * The size limit of a body with parameters. It has room for the IDs of all deliveries that one
+   * consumer can have pending.
+   */
   private static final int MAX_FORM_BYTES = 256 << 10;
 
-  /** The parameters that mean nothing on other routes, where the URL of a webhook may have them. */
+  /**
+   * The parameters that have a meaning only on the routes that declare them. They are left out of
+   * the vocabulary, because the URL of a webhook may use the same names.
+   */
   private static final Set<String> LOCAL_NAMES =
       Set.of("delivery", "event", "letter", "reason", "eventid", "match", "page");
 
@@ -101,7 +107,11 @@ final class RequestReader {
             });
   }
 
-  /** Where it could be meant as a start, only the short names on a read count as cache busters. */
+  /**
+   * Returns whether a parameter is a timestamp that only serves as a cache buster. On a route that
+   * takes {@code from}, it could be meant as the start time, so only {@code t} and {@code ts} in a
+   * GET request qualify.
+   */
   private static boolean isHarmlessTimestamp(HttpRoute route, String name) {
     return TIMESTAMP.matcher(name).matches()
         && (!route.parameters().contains("from") || (route.isGet() && name.length() <= 2));

@@ -69,7 +69,10 @@ public abstract class TimeConverter<T> implements ITypeConverter<T> {
     }
   }
 
-  /** A time or {@code now}. It may be in the future, so an age would be ambiguous. */
+  /**
+   * A time or {@code now}. It may be in the future, so a relative time such as {@code 1h} would be
+   * ambiguous.
+   */
   public static final class Time extends TimeConverter<Instant> {
     public Time() {
       super(

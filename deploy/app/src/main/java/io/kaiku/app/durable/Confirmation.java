@@ -14,7 +14,7 @@ final class Confirmation {
       description = "Do it. Without this, the command only states what would be lost.")
   private boolean yes;
 
-  /** Ends the command with a description of the loss, unless that is confirmed. */
+  /** Ends the command with a description of the loss, unless {@code --yes} was given. */
   void require(Supplier<String> loss) {
     if (!yes) {
       throw new CommandException(

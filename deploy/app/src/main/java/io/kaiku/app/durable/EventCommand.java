@@ -13,7 +13,7 @@ import java.util.Map;
  * A shell command that handles events. It gets the payload on stdin and the metadata in variables,
  * so that the shell never interprets a publisher's text.
  *
- * @param attempts how often it runs for an event before that becomes a dead letter
+ * @param attempts how often the command runs for an event before the event becomes a dead letter
  */
 public record EventCommand(String line, int attempts) {
 

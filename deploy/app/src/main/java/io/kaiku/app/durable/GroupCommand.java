@@ -112,7 +112,10 @@ public final class GroupCommand extends CommandGroup {
       return ExitCode.OK;
     }
 
-    /** Ignores the view of a member that is behind, for which the previous plan may be complete. */
+    /**
+     * Returns the current state of the group, or {@code last} if none is as recent. A member that
+     * is behind could otherwise report the previous plan as complete.
+     */
     private JsonNode poll(JsonNode last) {
       return keepers
           .send(ManagementRequest.LIST_GROUPS, "", JsonFields.document())

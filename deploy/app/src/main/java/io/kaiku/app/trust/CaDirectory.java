@@ -34,7 +34,10 @@ public record CaDirectory(Path path) {
   private static final TrustFiles.Layout FILES = TrustFiles.STANDARD;
   private static final String KEY = "ca.key";
 
-  /** TLS clients, unlike peers, tolerate no clock that is behind the issuer's. */
+  /**
+   * How long before its issue a certificate becomes valid. Unlike peers, a TLS client whose clock
+   * is behind the issuer's would otherwise reject a new certificate.
+   */
   private static final long BACKDATING_MS = 60_000;
 
   /** Creates the CA, unless the directory has one. */
@@ -112,7 +115,7 @@ public record CaDirectory(Path path) {
   }
 
   /**
-   * Issues a certificate with a new key, which replace those of the service.
+   * Issues a certificate with a new key, and replaces the service's files with them.
    *
    * @param hosts empty to keep those of the certificate that it replaces
    */

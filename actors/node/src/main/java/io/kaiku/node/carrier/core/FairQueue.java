@@ -37,8 +37,8 @@ public final class FairQueue<T> {
   /**
    * Adds an item.
    *
-   * @param flow null if the item must not overtake any other. If the queue holds only such items
-   *     from when it was empty, none is overtaken either
+   * @param flow null if the item must not overtake any other. If only such items have been added
+   *     since the queue was last empty, they leave in FIFO order
    */
   public void add(T item, @Nullable Object flow, int bytes) {
     long start = virtualTime;
@@ -61,7 +61,7 @@ public final class FairQueue<T> {
       return null;
     }
     Place<T> next = byTurn.first();
-    // Time passes even if only new flows are served, or they could starve a backlog.
+    // Virtual time advances even if only new flows are served, or they could starve a backlog.
     virtualTime =
         Math.max(next.start, virtualTime + (next.end - next.start) / Math.max(1, backlogs.size()));
     remove(next.item);

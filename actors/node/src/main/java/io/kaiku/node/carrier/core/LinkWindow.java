@@ -12,10 +12,15 @@ import org.jspecify.annotations.Nullable;
  * idle link holds nothing, and stalled links together hold no more than the budget.
  */
 public final class LinkWindow {
-  /** The window as a multiple of what the path holds, if a queue on it has lasted a whole round. */
+  /**
+   * The window as a multiple of the bandwidth-delay product, if every acknowledgement of a
+   * measurement round shows queueing delay.
+   */
   private static final double GAIN = 1.25;
 
-  /** The same otherwise, when the path may hold much more. */
+  /**
+   * The multiple after a round without lasting queueing delay, when the path may hold much more.
+   */
   private static final double PROBING_GAIN = 2;
 
   /**
@@ -28,7 +33,9 @@ public final class LinkWindow {
 
   private static final int BORROW_STEP_BYTES = 256 << 10;
 
-  /** The least time between two measurements of the round trip for which the link is drained. */
+  /**
+   * The minimum interval at which the link is drained to measure its round trip without queueing.
+   */
   private static final long DRAIN_INTERVAL_MS = 10_000;
 
   /** A link that takes longer to drain could be taken for stalled. */
@@ -74,7 +81,7 @@ public final class LinkWindow {
   }
 
   /**
-   * Measures the delivery rate, and returns the memory that is no longer needed.
+   * Measures the delivery rate, and releases to the budget the bytes that are no longer needed.
    *
    * @param delayMs how long this acknowledgement has taken
    * @param roundTripMs the round trip without queueing

@@ -29,7 +29,7 @@ public record Authorities(List<X509Certificate> certificates) {
    * A valid chain.
    *
    * @param authority the trusted certificate in which it ends
-   * @param expiresMs when its first certificate expires, including the authority's
+   * @param expiresMs the earliest expiry of the certificates in the chain and of the authority
    */
   public record Validated(
       String service, X509Certificate leaf, X509Certificate authority, long expiresMs) {}
@@ -92,7 +92,10 @@ public record Authorities(List<X509Certificate> certificates) {
         && one.getPublicKey().equals(other.getPublicKey());
   }
 
-  /** A CA that has been renewed with the same key may be listed twice. */
+  /**
+   * Returns the trusted certificate of a CA that expires last. A CA that has been renewed with the
+   * same key may be listed twice.
+   */
   private X509Certificate latestLike(X509Certificate authority) {
     X509Certificate latest = authority;
     for (X509Certificate other : certificates) {
@@ -101,7 +104,10 @@ public record Authorities(List<X509Certificate> certificates) {
     return latest;
   }
 
-  /** PKIX does not check the validity period of a trust anchor. */
+  /**
+   * Returns the currently valid trust anchors that may have issued {@code top}. PKIX itself does
+   * not check the validity period of a trust anchor.
+   */
   private Set<TrustAnchor> anchorsFor(X509Certificate top, String subject, long timeMs)
       throws MalformedException {
     Set<TrustAnchor> anchors = new LinkedHashSet<>();

@@ -14,7 +14,8 @@ import java.util.List;
 
 /**
  * A payload with a signature by the key of a certificate, and that certificate's chain. The signed
- * bytes begin with a domain, so a signature serves neither another purpose nor a TLS handshake.
+ * bytes begin with a domain separator, so a signature cannot be reused for another purpose or in a
+ * TLS handshake.
  */
 public record Certified(Bytes payload, List<X509Certificate> chain, Bytes signature) {
 
@@ -23,7 +24,7 @@ public record Certified(Bytes payload, List<X509Certificate> chain, Bytes signat
     /** Returns the certificate, followed by those of its intermediate CAs. */
     List<X509Certificate> chain();
 
-    /** Signs with {@link Certificates#algorithmOf} the key. */
+    /** Signs data with the algorithm that {@link Certificates#algorithmOf} returns for the key. */
     Bytes sign(Bytes data);
   }
 
@@ -39,7 +40,7 @@ public record Certified(Bytes payload, List<X509Certificate> chain, Bytes signat
     return ProtoBytes.encode(message.build());
   }
 
-  /** Decodes one without verifying anything. */
+  /** Decodes a signed payload without verifying its signature or its chain. */
   static Certified decode(Bytes encoded) throws MalformedException {
     CertifiedMessage message =
         TrustLimits.CERTIFIED_MESSAGE.parse(encoded, CertifiedMessage.parser());

@@ -104,7 +104,10 @@ public record Credential(
     return Sha256.of(Certificates.encode(certificate));
   }
 
-  /** Returns what a policy has revoked of it, as a sentence, or null. */
+  /**
+   * Returns a message if a policy revokes this credential's peer, service or certificate, or else
+   * null.
+   */
   @Nullable String revocationBy(Policy policy) {
     if (policy.revokes(peer)) {
       return "the policy has revoked the peer " + peer;

@@ -13,7 +13,10 @@ import org.jspecify.annotations.Nullable;
 
 /** The latest credential of each peer, numbered in the order of arrival. */
 final class CredentialTable {
-  /** One certificate can make any number of credentials, and must not displace other services. */
+  /**
+   * The size limit for the credentials of one service. One certificate can sign any number of
+   * credentials, which must not displace those of other services.
+   */
   private static final int MAX_SERVICE_BYTES = 8 << 20;
 
   private static final int MAX_BYTES = 64 << 20;

@@ -11,8 +11,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A policy whose signature matches its certificate. {@link TrustRules} decides whether that is an
- * administrator's.
+ * A policy whose signature matches its certificate. {@link TrustRules} decides whether the
+ * certificate belongs to an administrator.
  *
  * @param version the time of signing, in milliseconds since 1970. A higher one replaces a lower one
  * @param signer the service name in the certificate
@@ -81,7 +81,10 @@ public record SignedPolicy(
     return Pem.format(PEM_LABEL, encoded);
   }
 
-  /** Returns what a policy has revoked of this one's signer, as a sentence, or null. */
+  /**
+   * Returns a message if {@code other} revokes the service or the certificate that has signed this
+   * policy, or else null.
+   */
   @Nullable String revocationBy(Policy other) {
     return Credential.revocationBy(other, signer, chain.getFirst().getSerialNumber().abs());
   }

@@ -94,10 +94,10 @@ public final class TrustExchange
     /** The number of the last credential that it has been offered. */
     long cursor;
 
-    /** The version that it has reported, or -1. */
+    /** The policy version that the neighbour has reported, or -1. */
     long version = -1;
 
-    /** The versions that this peer has last reported and pushed to it. */
+    /** The policy versions that this peer has last reported and pushed to the neighbour. */
     long reported = -1;
 
     long pushed;
@@ -184,7 +184,7 @@ public final class TrustExchange
       for (PeerId peer : neighbour.asked) {
         Long issuedMs = neighbour.offered.remove(peer);
         if (issuedMs != null && lacks(peer, issuedMs)) {
-          neighbours.putLast(from, neighbour); // Empty offers must not keep others from their turn.
+          neighbours.putLast(from, neighbour); // It did not deliver, so others are asked first.
         }
       }
       endRequest(neighbour);
@@ -255,7 +255,10 @@ public final class TrustExchange
     }
   }
 
-  /** The own credential is offered to all, because they would disconnect when it expires. */
+  /**
+   * Repeats what may have been lost. The local credential is offered to every neighbour, because a
+   * neighbour disconnects when its copy expires.
+   */
   private void repair(Outbox<TrustMessage, Timer, Event> out) {
     Credential own = state.credentialOf(self);
     List<Offer> offers = own == null ? List.of() : List.of(new Offer(self, own.issuedMs()));

@@ -41,7 +41,10 @@ public record TrustMessage(
     PLAIN,
     /** The response to a request for credentials, even if it has none. */
     RESPONSE,
-    /** The sender's rules have changed, so it wants all offers and the policy again. */
+    /**
+     * The sender requests all offers and the policy again, because the receiver is a new neighbour
+     * or the sender's rules have changed.
+     */
     RESTART;
 
     int code() {

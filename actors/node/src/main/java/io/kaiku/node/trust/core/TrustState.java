@@ -119,7 +119,10 @@ public final class TrustState {
     return Credential.verify(encoded, rules.authorities(), rules.network(), nowMs);
   }
 
-  /** Does the same for a credential that a peer presents as its own. */
+  /**
+   * Verifies a credential as {@link #verify} does, and checks that it belongs to the peer that
+   * presents it.
+   */
   Credential verifyOf(PeerId peer, Bytes encoded, long nowMs) throws MalformedException {
     Credential known = credentials.get(peer);
     if (known != null && known.encoded().equals(encoded) && known.expiresMs() > nowMs) {
@@ -136,7 +139,7 @@ public final class TrustState {
     return credential;
   }
 
-  /** Returns what the policy has revoked of a credential, or null. */
+  /** Returns a message if the policy revokes a credential, or else null. */
   @Nullable String revocationOf(Credential credential) {
     return policy == null ? null : credential.revocationBy(policy.policy());
   }
@@ -150,7 +153,10 @@ public final class TrustState {
     accept(verify(encoded, nowMs));
   }
 
-  /** Does the same for this peer's own, which replaces a later one if its clock was set back. */
+  /**
+   * Verifies and stores this peer's own credential. It also replaces one with a later time of
+   * issue, which exists if the clock has been set back.
+   */
   public void acceptOwn(Bytes encoded, long nowMs) throws MalformedException {
     Credential own = verify(encoded, nowMs);
     isAuthorizerStale |=
