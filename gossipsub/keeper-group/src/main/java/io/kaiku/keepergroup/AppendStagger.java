@@ -15,7 +15,7 @@ final class AppendStagger {
   /** On a shorter path, the times vary too much for a phase to last. */
   static final long MIN_ROUND_TRIP_MS = 20;
 
-  /** A longer time shows a stall, and a delay would endanger the heartbeats. */
+  /** A longer round trip indicates a stall, and a further delay could make heartbeats late. */
   private static final long MAX_ROUND_TRIP_MS = 300;
 
   private @Nullable Request latest;
@@ -32,7 +32,7 @@ final class AppendStagger {
       return 0;
     }
     Request other = latest;
-    // The other follower stands in for this one meanwhile, which a much slower one could not.
+    // During the delay, commits depend on the other follower, so its round trip must be similar.
     boolean isInPhase =
         other != null
             && !other.follower.equals(follower)

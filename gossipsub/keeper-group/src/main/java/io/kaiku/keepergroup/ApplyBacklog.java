@@ -39,8 +39,9 @@ final class ApplyBacklog {
   }
 
   /**
-   * Returns whether there is room for more entries within a timeout. There always is if none of the
-   * entries is committed, because their commit may depend on further ones.
+   * Waits up to a timeout for room for more entries, and returns whether there is room. There is
+   * always room if none of the entries is committed, because their commit may depend on further
+   * ones.
    */
   synchronized boolean awaitRoom(long commitIndex, long timeoutMs) throws InterruptedException {
     long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMs);

@@ -23,8 +23,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sends the requests of one of Ratis's log appenders. While the follower is unreachable or
- * backlogged, it holds the appender and sends empty probes. The appender would repeat whole
- * requests, log a stack trace for each failure, and not even pause between snapshots.
+ * backlogged, it blocks the appender and sends empty probes. Otherwise the appender would repeat
+ * whole requests, log a stack trace for each failure, and not even pause between snapshots.
  */
 final class FollowerLink {
   private static final Logger LOG = LoggerFactory.getLogger(FollowerLink.class);
@@ -32,10 +32,15 @@ final class FollowerLink {
   private static final long MAX_PAUSE_MS = 400;
   private static final long WARN_AFTER_MS = 10_000;
 
-  /** Leaves room on the substream for the appender's requests. */
+  /**
+   * The most commit notices in flight, which leaves room on the substream for the appender's
+   * requests.
+   */
   private static final int MAX_NOTICES = 8;
 
-  /** Larger requests show that throughput matters more than the wait for the next one. */
+  /**
+   * Larger requests are never delayed, because they show that throughput matters more than latency.
+   */
   private static final int MAX_STAGGERED_BYTES = 512 << 10;
 
   final LogAppender appender;
@@ -210,8 +215,9 @@ final class FollowerLink {
   }
 
   /**
-   * Reports a follower's term. The appender would take the server's lock for that, which Ratis
-   * holds for five seconds while it steps down and waits for the appender.
+   * Reports a follower's term to Ratis, and returns the exception to throw. If the appender
+   * reported the term, it would take the server's lock, which Ratis holds for five seconds while it
+   * steps down and waits for the appender.
    */
   private IOException deposed(long term) {
     try {

@@ -172,7 +172,10 @@ final class InboundRpc {
     return RaftFrames.encode(hasRoom ? RaftFrames.REPLY : RaftFrames.BACKLOGGED, reply);
   }
 
-  /** Ratis abandons the futures of its writes when it closes. */
+  /**
+   * Waits for a reply while the server runs. Ratis never completes the futures of its pending
+   * writes once it closes.
+   */
   private <R> R await(CompletableFuture<R> reply)
       throws Rejection, ExecutionException, InterruptedException {
     while (true) {
@@ -186,8 +189,8 @@ final class InboundRpc {
 
   /**
    * Lets a new member take part in elections. Ratis waits for a leader's heartbeat first, but there
-   * may be no leader without this member's vote. The heartbeat that stands in for it changes
-   * neither the term nor the log.
+   * may be no leader without this member's vote. This method passes Ratis a synthetic heartbeat,
+   * which changes neither the term nor the log.
    */
   private void becomeVoter(RaftRpcRequestProto header) throws IOException {
     DivisionInfo info = division.getInfo();
@@ -203,8 +206,9 @@ final class InboundRpc {
   }
 
   /**
-   * Fixes the names, so that abandoned transfers do not pile up. It also removes the leader's
-   * current configuration, which Ratis would report as committed even if it is not.
+   * Passes a snapshot chunk to Ratis under a constant request ID and file name, so that abandoned
+   * transfers do not pile up. It also removes the leader's current configuration, which Ratis would
+   * report as committed even if it is not.
    */
   private InstallSnapshotReplyProto install(InstallSnapshotRequestProto request)
       throws Rejection, IOException {

@@ -63,7 +63,8 @@ record LogDirectory(Path root, LogVolume volume) {
   }
 
   /**
-   * Returns whether the log, or without one the copy that was set aside, may be that of a group.
+   * Returns whether the log may belong to the group. If there is no log, it checks the copy that
+   * was set aside.
    */
   boolean holds(Bytes group) throws IOException {
     Path latest = Files.notExists(log()) ? aside() : log();

@@ -193,8 +193,9 @@ final class LogRecovery {
   }
 
   /**
-   * Ratis counts all that it reads as synced. After a failed sync, the page cache can hold data
-   * that no later sync writes unless it has been written again.
+   * Writes the intact part of the open segment again and syncs it, because Ratis treats all that it
+   * reads as synced. After a failed sync, the page cache can hold data that no later sync writes
+   * unless it has been written again.
    */
   private void rewriteTail(Path file) throws IOException {
     try (OutputStream out = Files.newOutputStream(file, StandardOpenOption.WRITE)) {

@@ -54,7 +54,10 @@ final class LogServer implements LogStateMachine.Observer {
    */
   private static final long COMMIT_NOTICE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-  /** A follower that has responded this recently is spared a snapshot. */
+  /**
+   * Entries are retained for a follower that has responded this recently, so that it needs no
+   * snapshot.
+   */
   private static final long RETAIN_FOR_MS = 10_000;
 
   final ServerFate fate;
@@ -235,7 +238,7 @@ final class LogServer implements LogStateMachine.Observer {
     }
   }
 
-  /** Returns whether a command has succeeded. */
+  /** Runs a command on the command thread. The result is whether the command has succeeded. */
   private CompletableFuture<Boolean> submit(
       CheckedSupplier<CompletableFuture<RaftClientReply>, IOException> command) {
     return CompletableFuture.completedFuture(command)
@@ -314,8 +317,8 @@ final class LogServer implements LogStateMachine.Observer {
   }
 
   /**
-   * Deletes the segments that a snapshot replaces. Until the next one, it spares those that a
-   * follower still needs.
+   * Deletes the segments that a snapshot replaces. Segments that a follower still needs are kept
+   * until the next snapshot.
    */
   private void purge() {
     long needed =
@@ -339,7 +342,7 @@ final class LogServer implements LogStateMachine.Observer {
     commands.shutdown();
     inbound.drain();
     server.close();
-    // That returns at once if Ratis has begun to close itself.
+    // server.close() returns at once if Ratis has begun to close itself.
     while (division.getInfo().getLifeCycleState() == LifeCycle.State.CLOSING) {
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(ServerWatchdog.CHECK_MS));
     }

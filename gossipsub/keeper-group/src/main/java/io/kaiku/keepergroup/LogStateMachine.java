@@ -160,8 +160,8 @@ final class LogStateMachine extends BaseStateMachine {
 
   /**
    * Takes over a received snapshot, before Ratis deletes the entries that it replaces. A new server
-   * then starts from it, because this one would keep entries that contradict the snapshot, and lose
-   * track of those that follow it.
+   * then starts from it, because the running server would keep entries that contradict the
+   * snapshot, and lose track of those that follow it.
    */
   @Override
   public void pause() {
@@ -184,7 +184,7 @@ final class LogStateMachine extends BaseStateMachine {
     return storage.snapshots.latest();
   }
 
-  /** Ratis would continue to report that it runs, but never write again. */
+  /** Stops the server. Ratis would otherwise still report that it runs, but never write again. */
   @Override
   public void notifyLogFailed(Throwable cause, @Nullable LogEntryProto entry) {
     fate.fail(cause);

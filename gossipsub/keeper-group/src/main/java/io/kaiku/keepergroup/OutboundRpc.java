@@ -116,7 +116,8 @@ final class OutboundRpc implements RaftServerRpc, ServerFactory {
   @Override
   public LogAppender newLogAppender(
       RaftServer.Division division, LeaderState leader, FollowerInfo follower) {
-    // Ratis replaces a voter's appender if that cannot read the log, and would do so endlessly.
+    // Ratis replaces a voter's appender when the appender cannot read the log, and would do so
+    // endlessly.
     if (leader.isFollowerBootstrapping(follower)
         && division.getRaftConf().getPeer(follower.getId()) != null) {
       fate.fail(new IOException("the entries for another keeper cannot be read"));
@@ -195,8 +196,9 @@ final class OutboundRpc implements RaftServerRpc, ServerFactory {
   }
 
   /**
-   * Waits for a reply only while this member has a role. A former candidate responds to no request
-   * until its own requests have ended, and one of them is usually for a leader that has frozen.
+   * Sends a request, and waits for the reply only while {@code hasRole} is true. A former candidate
+   * responds to no request until its own requests have ended, and one of them is usually for a
+   * leader that has frozen.
    */
   private <R> R call(
       RaftRpcRequestProto header, Bytes request, Parser<R> parser, BooleanSupplier hasRole)
@@ -219,7 +221,10 @@ final class OutboundRpc implements RaftServerRpc, ServerFactory {
     }
   }
 
-  /** After a failure, the server is stopped or the thread interrupted, so nothing is sent. */
+  /**
+   * Runs a storage operation. If it fails, the server is stopped or the thread is already
+   * interrupted, so the caller's request is not sent.
+   */
   private void useStorage(CheckedRunnable<IOException> action) {
     try {
       action.run();

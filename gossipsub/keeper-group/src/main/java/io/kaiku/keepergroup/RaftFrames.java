@@ -37,7 +37,10 @@ final class RaftFrames {
   /** A response with Ratis's reply. */
   static final byte REPLY = 0;
 
-  /** The same, from a follower that wants no more entries until it has sent a {@link #REPLY}. */
+  /**
+   * A response with Ratis's reply, from a follower that wants no more entries until it has sent a
+   * {@link #REPLY}.
+   */
   static final byte BACKLOGGED = 1;
 
   /** A response with a reason in UTF-8. */

@@ -218,7 +218,10 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
     }
   }
 
-  /** Returns whether the disk is full, after giving up the copy that has been set aside. */
+  /**
+   * Returns whether the disk is too full to open the log. If so, it deletes the copy that has been
+   * set aside, so that the next call may find enough space.
+   */
   private boolean lacksSpace() {
     try {
       if (directory.volume().usableBytes(directory.root()) >= MIN_FREE_BYTES) {

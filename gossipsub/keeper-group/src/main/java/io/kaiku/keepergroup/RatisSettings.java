@@ -17,7 +17,7 @@ import org.apache.ratis.util.TimeDuration;
 record RatisSettings(long minTimeoutMs, long maxTimeoutMs, int segmentBytes) {
   static final RatisSettings DEFAULT = new RatisSettings(800, 1_300, 8 << 20);
 
-  /** The entries of one request, of which one per follower is in flight. */
+  /** The most bytes of entries in one request. One request per follower is in flight. */
   static final int APPEND_BYTES = 4 << 20;
 
   static final int APPEND_ENTRIES = 4_096;
@@ -63,7 +63,8 @@ record RatisSettings(long minTimeoutMs, long maxTimeoutMs, int segmentBytes) {
     RaftServerConfigKeys.Log.setSegmentCacheNumMax(properties, 1);
     RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
     RaftServerConfigKeys.Log.setWriteBufferSize(properties, SizeInBytes.valueOf(APPEND_BYTES + 8));
-    // Ratis writes zeros ahead. That speeds up small syncs, but more would double large ones.
+    // Ratis writes zeros ahead. That speeds up small syncs, but a larger preallocation would double
+    // the cost of large ones.
     RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf(128 << 10));
     // An entry for each commit would double the syncs. Heartbeats and the watermark replace it.
     RaftServerConfigKeys.Log.setLogMetadataEnabled(properties, false);

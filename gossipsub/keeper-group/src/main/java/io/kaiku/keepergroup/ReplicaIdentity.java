@@ -17,8 +17,8 @@ import org.apache.ratis.protocol.RaftPeerId;
  * format.
  *
  * @param isFounder whether this copy began as the only voter
- * @param inheritedIndex what the keeper had applied from earlier copies, and this one may still
- *     lack
+ * @param inheritedIndex the last index that the keeper had applied from earlier copies, which this
+ *     copy may still lack
  */
 record ReplicaIdentity(Bytes group, Voter voter, boolean isFounder, long inheritedIndex) {
   private static final int VERSION = 1;

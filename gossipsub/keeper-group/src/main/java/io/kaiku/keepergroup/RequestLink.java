@@ -33,7 +33,10 @@ final class RequestLink implements FrameReader.Sink {
 
   private static final long CHECK_MS = 1_000;
 
-  /** The checks after which a silent connection is replaced, because TCP retransmits ever later. */
+  /**
+   * The number of checks after which a silent connection is replaced, because TCP's retransmission
+   * delay keeps growing.
+   */
   private static final int SILENT_CHECKS = 5;
 
   /** The checks without a response after which the substream ends, whether it is idle or stuck. */
@@ -118,7 +121,8 @@ final class RequestLink implements FrameReader.Sink {
   }
 
   /**
-   * Counts checks instead of time, so that a pause of this process is not held against the peer.
+   * Detects an unresponsive peer. It counts checks instead of time, so that a pause of this process
+   * causes no timeout.
    */
   private void check(Connection connection, long earlierBytes, int silentChecks) {
     if (ended.isDone()) {

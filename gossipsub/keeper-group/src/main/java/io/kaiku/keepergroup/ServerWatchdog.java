@@ -71,8 +71,9 @@ final class ServerWatchdog {
   }
 
   /**
-   * Returns whether this member leads in vain. Ratis notices a lost majority only while nothing is
-   * proposed. A keeper that has stopped polling never learns that it leads, so it cannot hand over.
+   * Returns whether this member leads but has lost its majority, or its keeper has stopped polling.
+   * Ratis notices a lost majority only while nothing is proposed. A keeper that has stopped polling
+   * never learns that it leads, so it cannot hand over.
    */
   boolean shouldStepDown() {
     DivisionInfo info = division.getInfo();

@@ -98,7 +98,10 @@ final class SubstreamTransport implements RaftTransport {
         .call(request);
   }
 
-  /** A member that is not admitted yet is dialed, and checked with the next request. */
+  /**
+   * Returns why the policy denies a peer membership, or null. A peer that is not admitted yet is
+   * not denied, so that it can be dialed; it is checked with the next request.
+   */
   private @Nullable Denial denialOf(PeerId member) {
     Authorizer authorizer = Authorizers.of(swarm);
     return authorizer.admits(member) ? authorizer.check(member, GroupLogProvider.MEMBERSHIP) : null;

@@ -22,9 +22,10 @@ import java.util.function.UnaryOperator;
  * Manages ordered topics and keeper groups; see {@link CatalogueOperations} and {@link
  * GroupOperations}. Thread-safe.
  *
- * <p>Each future completes in an actor, or fails with a {@link DurableFailure}. Cancelling it ends
- * the request, but not what the keepers have begun. Operators and consumers of progress run in an
- * actor and must not block. An exception that they throw fails the future.
+ * <p>Each future completes in an actor, or fails with a {@link DurableFailure}. Cancelling a future
+ * ends the request, but not a change that the keepers have begun. The functions and progress
+ * callbacks that the caller passes run in an actor and must not block. An exception that they throw
+ * fails the future.
  */
 public final class CatalogueClient {
   private final DurableModule module;
@@ -43,7 +44,7 @@ public final class CatalogueClient {
         .withSettingsVersion(0);
   }
 
-  /** Returns whether this peer may order topics, or another announces that it may. */
+  /** Returns whether this peer, or a peer that it has discovered, can keep ordered topics. */
   public boolean knowsCatalogue() {
     return settings.allowsOrder(module.keptTopics()) || module.finder.knowsOrderingKeeper();
   }

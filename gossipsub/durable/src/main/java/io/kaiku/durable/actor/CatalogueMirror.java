@@ -13,8 +13,8 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * The ordered topics of this peer's keeper, without their dead letters, for other threads. Only the
- * keeper's actor updates it.
+ * A copy of the manifests of the keeper's ordered topics, which other threads can read. It omits
+ * dead-letter topics. Only the keeper's actor updates it.
  */
 final class CatalogueMirror {
   private final TopicLists lists;

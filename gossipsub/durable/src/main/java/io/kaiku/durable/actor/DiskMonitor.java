@@ -36,7 +36,8 @@ final class DiskMonitor {
   /**
    * Measures the file system as {@code df} does. It may block.
    *
-   * @return whether it has warned, which it does again only after substantial growth
+   * @return whether a warning was logged; the warning is repeated only after usage has grown
+   *     further
    */
   boolean sample() {
     try {

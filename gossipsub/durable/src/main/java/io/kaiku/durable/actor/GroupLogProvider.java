@@ -49,8 +49,8 @@ public interface GroupLogProvider {
   void read(Path directory, Bytes group, Consumer<GroupLog.Event> consumer) throws IOException;
 
   /**
-   * Returns whether a directory has a log of a group, also one that has been set aside or is too
-   * damaged to name its group. It blocks.
+   * Returns whether a directory holds a log of the group. A log that has been set aside counts, as
+   * does one whose group ID is unreadable. It blocks.
    */
   boolean holds(Path directory, Bytes group) throws IOException;
 

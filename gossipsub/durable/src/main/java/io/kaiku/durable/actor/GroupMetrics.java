@@ -26,8 +26,8 @@ final class GroupMetrics {
   private record Series(String name, Map<String, String> tags) {}
 
   /**
-   * Creates the metrics. A keeper that is not meant to order topics has none, because it lacks no
-   * leader.
+   * Creates the metrics. A keeper that is not configured for ordered topics exports none, because
+   * they would wrongly report a missing leader.
    */
   GroupMetrics(PeerId self, boolean isExported) {
     this.self = self;

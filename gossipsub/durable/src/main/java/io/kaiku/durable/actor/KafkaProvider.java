@@ -25,12 +25,15 @@ public interface KafkaProvider {
   Clients open(Map<String, KafkaSettings> topics, PeerId self, String dataCentre);
 
   /**
-   * The Kafka clients of one peer. Unless a method says otherwise, it also takes the name of a
-   * topic's dead letters. The rules of {@link TopicBackend} apply.
+   * The Kafka clients of one peer. Unless a method says otherwise, it also accepts the name of a
+   * dead-letter topic. The rules of {@link TopicBackend} apply.
    */
   interface Clients {
 
-    /** Sends an event behind the earlier ones of its topic. The caller limits their number. */
+    /**
+     * Sends an event behind the earlier ones of its topic. The caller limits the number of events
+     * in flight.
+     */
     void send(String topic, Batch.Entry event, TopicBackend.Outcome outcome);
 
     /** Runs a member until its host has ended. */

@@ -16,7 +16,10 @@ import org.jspecify.annotations.Nullable;
  * stored. Thread-safe.
  */
 final class KafkaPublisher implements TopicBackend.Publisher {
-  /** These events are gossiped in any case, because the peer may still be joining its network. */
+  /**
+   * The number of events that are gossiped although no subscriber is known, because the peer may
+   * still be joining its network.
+   */
   private static final int FIRST_EVENTS = 1_024;
 
   /** How long events are still gossiped for subscribers that may return and repair their gaps. */

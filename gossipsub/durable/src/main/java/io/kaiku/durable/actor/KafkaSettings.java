@@ -28,13 +28,13 @@ public record KafkaSettings(
     boolean isCompacted,
     boolean sendsLiveEvents,
     TopicSpec defaults) {
-  /** What follows the name of a Kafka topic in that of the topic with its subscriptions. */
+  /** The suffix that turns a Kafka topic's name into the name of its subscription control topic. */
   public static final String CONTROL_SUFFIX = ".kaiku-subscriptions";
 
   /** Why a compacted topic refuses a retention. */
   public static final String COMPACTED = "a compacted topic has no max-age or max-bytes";
 
-  /** It leaves room for the suffixes of the topics that belong to it. */
+  /** A valid Kafka topic name that leaves room for the dead-letter and control suffixes. */
   private static final Pattern NAME = Pattern.compile("(?!\\.\\.?$)[A-Za-z0-9._-]{1,229}");
 
   private static final int MAX_PARTITIONS = 4_096;

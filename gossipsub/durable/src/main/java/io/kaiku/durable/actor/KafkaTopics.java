@@ -64,7 +64,7 @@ public final class KafkaTopics implements TopicBackend {
             .open(settings, self, module.dataCentre);
   }
 
-  /** Returns whether a topic, or the topic of some dead letters, is on Kafka. */
+  /** Returns whether a topic is on Kafka. A dead-letter topic is wherever its source topic is. */
   public boolean has(String topic) {
     return !settings.isEmpty() && settings.containsKey(DeadLetterRecord.originOf(topic));
   }
@@ -74,7 +74,7 @@ public final class KafkaTopics implements TopicBackend {
     return settings.keySet();
   }
 
-  /** Returns why the access lists of a topic's live events keep it from Kafka, or null. */
+  /** Returns why a topic's live access lists rule out storing it on Kafka, or null. */
   public @Nullable String objectionToLists(String topic) {
     return has(topic) && !module.lists().liveListsOf(topic).equals(TopicAccess.OPEN)
         ? "the topic has a list of publishers or subscribers, which Kafka cannot enforce for the"

@@ -14,7 +14,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a keeper connected to the other keepers of its topics and its group, and reports rivals.
+ * Keeps a keeper connected to the other keepers of its topics and its group, and warns of peers
+ * that keep one of its topics independently.
  */
 final class KeeperConnections {
   private final KeeperFinder finder;
@@ -23,7 +24,7 @@ final class KeeperConnections {
   private final Map<PeerId, Registration> protections = new HashMap<>();
 
   /**
-   * Creates it for the topics in the settings.
+   * Creates an instance for the topics in the settings.
    *
    * @param listed the keepers that may add this one to a group
    */
@@ -72,7 +73,7 @@ final class KeeperConnections {
         && !(manifest.isOrdered() && (listed.contains(other) || protections.containsKey(other)));
   }
 
-  /** Lets the connections to all but some peers be pruned again. */
+  /** Stops protecting connections from pruning, except those to {@code members}. */
   void releaseExcept(Set<PeerId> members) {
     protections.forEach(
         (peer, protection) -> {

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 
 /** Logs and counts what the operator of a keeper should know. */
 final class KeeperLog {
-  /** Logging configurations refer to its name. */
+  /** Named after {@code KeeperActor}, because logging configurations refer to that name. */
   private static final Logger LOG = LoggerFactory.getLogger(KeeperActor.class);
 
   private final LogThrottle fullLog = new LogThrottle();

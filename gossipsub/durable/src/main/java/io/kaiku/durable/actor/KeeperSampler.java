@@ -19,9 +19,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Samples the topics of a keeper in turn, and bounds the number of their series. A topic in the
- * catalogue gets its own series when it is first used, while there is room. The rest are exported
- * as one topic, and their dead letters as another. Only one thread at a time may call it.
+ * Samples the topics of a keeper in turn, and bounds the number of their metric series. A topic in
+ * the catalogue gets its own series when it is first used, while there is room. The rest are
+ * exported as one topic, and their dead letters as another. Only one thread at a time may call it.
  */
 final class KeeperSampler {
   private static final String OTHER = "_other";
@@ -29,7 +29,9 @@ final class KeeperSampler {
   /** Deleted topics count too, because reporters never forget a series. */
   private static final int MAX_SPARSE_TOPICS = 256;
 
-  /** The time in which all topics are sampled once, if they are few and that is cheap. */
+  /**
+   * The duration of a round, which samples each topic once, if topics are few and cheap to sample.
+   */
   private static final long ROUND_MS = 5_000;
 
   /** The least time for each topic in a round. */
@@ -40,7 +42,10 @@ final class KeeperSampler {
   /** A slice ends early after this time, so that no request waits long for it. */
   private static final long SLICE_MS = 5;
 
-  /** A sample reads indexes, so a pause of this many times its duration follows, up to a limit. */
+  /**
+   * Sampling reads indexes, so each slice is followed by a pause of this many times its duration,
+   * up to a limit.
+   */
   private static final long PAUSE_FACTOR = 50;
 
   private static final long MAX_PAUSE_MS = 60_000;

@@ -44,8 +44,8 @@ final class KeeperSetup {
   }
 
   /**
-   * Returns the topics in the settings and their dead letters, as they are kept if they are ordered
-   * by publisher.
+   * Returns the configurations of the topics in the settings and of their dead-letter topics. A
+   * configuration applies only if its topic is ordered by publisher.
    */
   List<Keeper.Config> topics() {
     return kept.stream()
@@ -114,7 +114,7 @@ final class KeeperSetup {
       return finder.lastAnnouncerOf(topic);
     }
 
-    /** The keeper's access lists apply anyway. */
+    /** Omits the access lists, because the keeper enforces those of its settings in any case. */
     @Override
     public TopicSpec defaultsOf(String topic) {
       return settings
@@ -137,7 +137,8 @@ final class KeeperSetup {
   }
 
   /**
-   * A group changes the stores of its members, so a keeper joins one only if its settings opt in.
+   * Returns why this keeper cannot join a group, or an empty string. A group changes the stores of
+   * its members, so the settings must opt in.
    */
   private String whyNoGroup() {
     if (!settings.allowsOrder(kept)) {

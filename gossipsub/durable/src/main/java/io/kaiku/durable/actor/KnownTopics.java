@@ -20,7 +20,7 @@ public final class KnownTopics {
   private static final int MAX_NAMES = 65_536;
   private static final long REFRESH_MS = 15_000;
 
-  /** It exceeds the three seconds for which a list waits for a silent keeper. */
+  /** Exceeds the three seconds for which a list request waits for an unresponsive keeper. */
   private static final long LIST_TIMEOUT_MS = 4_000;
 
   private final DurableModule module;

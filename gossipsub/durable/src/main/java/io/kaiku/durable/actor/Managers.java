@@ -68,7 +68,10 @@ final class Managers {
         : authorizer.check(peer, wanted, same -> isListed) == null;
   }
 
-  /** Such a request shows a manager more, but is no attempt to manage. */
+  /**
+   * Returns whether a request only reads. A manager gets a fuller response, but the same request
+   * from another peer is not reported as denied.
+   */
   private boolean isOpenToAll(CatalogueRequest request) {
     return switch (request.kind()) {
       case FIND, LIST -> true;
@@ -85,8 +88,8 @@ final class Managers {
   }
 
   /**
-   * Returns whether a request concerns a topic whose lists restrict the peer. One about the group
-   * concerns all topics.
+   * Returns whether a request concerns a topic whose lists restrict the peer. A request about the
+   * group concerns all topics.
    */
   private boolean bypassesLists(PeerId peer, CatalogueRequest request) {
     Stream<String> topics =
@@ -105,14 +108,17 @@ final class Managers {
   }
 
   /**
-   * An access list shows that the operator does not trust all peers, and a manager could bypass it.
+   * Returns whether managers are chosen automatically. Any access list turns this off, because it
+   * shows that the operator does not trust all peers, and a manager could bypass the list.
    */
   private boolean isAutomatic() {
     return settings.catalogue.rule() == CatalogueSettings.Rule.AUTO && !lists.hasAny();
   }
 
   /**
-   * A reverse proxy or an onion service makes any peer look local, and needs announced addresses.
+   * Returns whether a peer is connected from this host. No peer counts as local if this keeper has
+   * announced addresses, because those suggest a reverse proxy or an onion service, which makes
+   * every peer look local.
    */
   private boolean isOnThisHost(PeerId peer, Swarm swarm) {
     return node.announce().isEmpty()
@@ -124,7 +130,8 @@ final class Managers {
   }
 
   /**
-   * The transports of browsers do not count, because any web page can dial the host of its visitor.
+   * Returns whether a connection is plain TCP or QUIC from this host. Browser transports do not
+   * count, because any web page can dial the host of its visitor.
    */
   static boolean isLocal(Multiaddr local, Multiaddr remote) {
     Multiaddr path = remote.withoutPeerId();

@@ -90,7 +90,9 @@ public final class MemberHost {
         new DeadLetterWriter(this, backend, subscription, environment.pubSub, tools.counters());
   }
 
-  /** Sets what follows each call of {@link #stop}, and what precedes the end. */
+  /**
+   * Sets the listeners that run after each call of {@link #stop}, and just before the member ends.
+   */
   void observe(Runnable stopListener, Runnable endListener) {
     onStop = stopListener;
     onEnd = endListener;
@@ -178,7 +180,7 @@ public final class MemberHost {
    * Leaves the events that the application has not acknowledged to the next consumer, while there
    * is still time to commit.
    *
-   * @param abandon runs first if one of them may have broken the application
+   * @param abandon runs first if one of these events may have broken the application
    */
   public void releaseUnacknowledged(Runnable abandon) {
     if (application.isBroken()) {

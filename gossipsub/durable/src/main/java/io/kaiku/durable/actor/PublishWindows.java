@@ -9,9 +9,9 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The window of each topic. Each has its own, so that keepers that are full or unreachable block no
- * other topic. A window lasts while any publisher refers to it, even one that has ended, because
- * that still passes events to its successor. Thread-safe.
+ * The publish windows, one per topic, so that full or unreachable keepers block no other topic. A
+ * window lasts while any publisher refers to it, because even a publisher that has ended still
+ * passes events to its successor. Thread-safe.
  */
 final class PublishWindows {
   private final Map<String, WeakReference<PublishWindow>> windows = new HashMap<>();

@@ -12,8 +12,9 @@ import java.util.TreeMap;
 
 /**
  * Detects a store that has returned in an older state, as after a failover to an asynchronous
- * standby. Such a store lacks its newest writes, so one event of each topic is enough to tell. The
- * ordered topics are synced together, and share one under {@link Envelope#GROUP}.
+ * standby. Such a store lacks its newest writes, so it is enough to check the last acknowledged
+ * event of each topic. Ordered topics are synced together, and share one such event under {@link
+ * Envelope#GROUP}.
  */
 final class RollbackDetector {
   private final Map<String, Event> newest = new TreeMap<>();

@@ -50,7 +50,7 @@ public interface TopicBackend {
      * Publishes an event, whose size the caller has checked.
      *
      * @param maxBlockMs how long to wait while too many events have no result; if negative, the
-     *     caller must limit their number
+     *     caller must limit the number of such events
      */
     void publish(Batch.Entry entry, long maxBlockMs, Outcome outcome);
   }

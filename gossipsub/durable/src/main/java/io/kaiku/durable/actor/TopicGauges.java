@@ -13,7 +13,8 @@ import java.util.function.LongSupplier;
 /**
  * The gauges of one topic. Those of a topic in the settings are read each second. That is too
  * costly for a catalogue, so the gauges of its topics are <em>sparse</em>: they change only with
- * {@link #push}, and one that reports trouble exists only once it has had some to report.
+ * {@link #push}, and a gauge that reports a problem is registered only when its value is first not
+ * zero.
  */
 final class TopicGauges {
   private static final String TOPIC = "topic";

@@ -45,7 +45,10 @@ public final class TopicLists {
 
   private volatile Supplier<Authorizer> authorizer = () -> Authorizer.LISTS_ONLY;
 
-  /** The lists in code of a topic that this peer keeps. They outlast the topic's rules. */
+  /**
+   * The access lists that the application has set in code for a topic that this peer keeps. They
+   * stay in force after the topic's rules are removed.
+   */
   private final class Kept implements DeclaredAccess {
     final AtomicBoolean warned = new AtomicBoolean();
     volatile Manifest.@Nullable Access lists;
@@ -155,7 +158,10 @@ public final class TopicLists {
     return keptOf(keptTopic);
   }
 
-  /** A keeper cannot refuse a topic of its catalogue, so it closes one whose lists are too long. */
+  /**
+   * Returns the lists, or lists that admit no peer if one is too long. A keeper cannot reject a
+   * topic of its catalogue.
+   */
   private static TopicAccess fitting(String topic, TopicAccess lists) {
     if (Stream.of(lists.publishers(), lists.subscribers())
         .allMatch(list -> list == null || list.size() <= Manifest.MAX_ALLOWED)) {
@@ -205,8 +211,8 @@ public final class TopicLists {
   }
 
   /**
-   * Returns whether this peer has a list of a topic's publishers, and all that it has contain a
-   * peer.
+   * Returns whether the topic has at least one publisher list on this peer, and every such list
+   * contains {@code peer}.
    */
   boolean listsPublisher(String topic, PeerId peer) {
     Kept state = kept.get(topic);
@@ -262,7 +268,10 @@ public final class TopicLists {
     }
   }
 
-  /** Lists differ for a while when they are changed, so a difference stops nothing. */
+  /**
+   * Warns if a keeper has a different reader list. This is not an error, because lists differ for a
+   * while when they are changed.
+   */
   private void compareReaders(String topic, PeerId keeper, Enforcement enforcement) {
     Collection<PeerId> readers = readersOf(topic);
     if (readers != null
@@ -279,9 +288,9 @@ public final class TopicLists {
 
   /**
    * Returns whether a reader may pass the stored events of an author to the application: the author
-   * is a listed publisher, or a keeper reports that it was one. Dead letters are written by the
-   * keepers' readers, which may be more than this peer lists, so they are checked only if a keeper
-   * has no such list.
+   * is a listed publisher, or a keeper reports that it was one. Any reader that the keepers admit
+   * can write dead letters, even one that this peer does not list, so their authors are checked
+   * only if a keeper has no reader list.
    */
   public boolean admitsAuthor(String topic, PeerId author) {
     boolean isDeadLetters = DeadLetterRecord.isDeadLetters(topic);
@@ -296,8 +305,9 @@ public final class TopicLists {
   }
 
   /**
-   * Returns whether a reader may pass the stored event of a device to the application. Where the
-   * keepers have a list, the relay has applied one, also to a device that has been removed since.
+   * Returns whether a reader may pass the stored event of a device to the application. If all
+   * keepers have a publisher list, the relay has already checked the device, so the event is
+   * accepted even if the device has since been removed from the list.
    */
   public boolean admitsDevice(String topic, Batch.Entry event) {
     Collection<PeerId> listed =
@@ -314,7 +324,8 @@ public final class TopicLists {
   /**
    * Returns whether this peer may forward the live events of a topic that it keeps. It may not
    * while it restricts the readers but has no list of subscribers, because the events would reach
-   * every peer. The lists of a topic in the catalogue need such a counterpart too.
+   * every peer. Likewise, a reader or publisher list in the catalogue needs a corresponding list on
+   * this peer.
    */
   public boolean mayForward(String topic, PeerId self) {
     Set<PeerId> subscribers = live(topic, TopicAccess::subscribers);

@@ -3,7 +3,10 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.client.MemoryShare;
 import java.util.concurrent.Semaphore;
 
-/** The memory that the clients of all durable topics borrow to fill long paths. Thread-safe. */
+/**
+ * The memory that the clients of all durable topics borrow to enlarge their windows on connections
+ * with a long round trip. Thread-safe.
+ */
 final class WindowBudget {
   private static final int MAX_BYTES = 64 << 20;
 

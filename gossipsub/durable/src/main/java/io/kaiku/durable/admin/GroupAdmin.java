@@ -20,7 +20,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * Changes the part that a stopped keeper has in a keeper group. A store is named as in {@link
+ * Changes the role of a stopped keeper in a keeper group. A store is named as in {@link
  * StoreAdmin}, and its lock also keeps the keeper away from the group's log. All methods block, and
  * throw {@link StoreException}.
  */
@@ -244,7 +244,10 @@ public final class GroupAdmin {
       }
     }
 
-    /** A directory without this group's log may be that of another keeper, and stays as it is. */
+    /**
+     * Sets the log aside. A directory without this group's log may belong to another keeper, and is
+     * left unchanged.
+     */
     void setAside() {
       try {
         if (exists) {

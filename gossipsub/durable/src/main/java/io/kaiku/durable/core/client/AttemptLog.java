@@ -127,8 +127,8 @@ final class AttemptLog {
   }
 
   /**
-   * Leaves an attempt to an event that its previous consumer would have tried again, because that
-   * had a higher limit.
+   * Caps the attempt count so that one attempt remains, unless the event was given up. The previous
+   * consumer may have had a higher limit, and would then have tried again.
    */
   private FailedEvent withAttemptLeft(FailedEvent failure) {
     Attempts made = failure.attempts();
@@ -243,7 +243,10 @@ final class AttemptLog {
     return states;
   }
 
-  /** Returns the state of a bucket. It has the event on trial, and those that failed first. */
+  /**
+   * Returns the state of a bucket. If there are too many failures, it keeps the event on trial and
+   * those that failed first.
+   */
   private BucketState stateOf(int bucket) {
     return new BucketState(
         bucket,

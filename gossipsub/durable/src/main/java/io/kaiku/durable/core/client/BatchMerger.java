@@ -29,7 +29,9 @@ final class BatchMerger {
 
   private static final int EVENT_OVERHEAD_BYTES = 64;
 
-  /** The round of something that has not happened. */
+  /**
+   * The round number of a batch that is not announced yet, or of a stream that is not outstanding.
+   */
   private static final long NEVER = Long.MAX_VALUE;
 
   private final StreamReader.Destination destination;

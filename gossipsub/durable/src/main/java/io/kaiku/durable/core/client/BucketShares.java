@@ -15,8 +15,9 @@ import java.util.random.RandomGenerator;
  *
  * <p>The method is rendezvous hashing with bounded loads: shares differ by at most one bucket, and
  * few buckets move when a member joins or leaves. Members of release 1.0 do not bound the loads,
- * and all members must agree. Those that can bound them therefore have negative IDs. Unlike a new
- * field, an ID also reaches the others through a keeper of that release.
+ * and all members must agree. A member therefore signals support for bounded loads with a negative
+ * ID. A keeper of release 1.0 passes the ID on to the other members, whereas it would drop a new
+ * field.
  */
 public final class BucketShares {
   private record Choice(long member, int bucket) {}
@@ -28,7 +29,7 @@ public final class BucketShares {
     return random.nextLong(Long.MIN_VALUE, -1);
   }
 
-  /** Returns the buckets of one of some members. */
+  /** Returns the bit mask of the buckets that {@code member} owns among {@code members}. */
   static long of(long member, SortedSet<Long> members) {
     if (members.last() >= 0) {
       return BucketOffsets.filter(

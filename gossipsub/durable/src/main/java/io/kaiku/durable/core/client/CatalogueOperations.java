@@ -32,7 +32,7 @@ public final class CatalogueOperations {
   /**
    * Creates the topic unless it exists. The result is empty if it is ordered by publisher.
    *
-   * @param spec returns its properties for the defaults of its keepers
+   * @param spec computes the topic's properties from the keepers' defaults
    */
   public static Operation<Optional<TopicEntry>> declare(
       Function<Optional<TopicSpec>, TopicSpec> spec) {
@@ -83,7 +83,7 @@ public final class CatalogueOperations {
             () -> failAsAbsent(session));
   }
 
-  /** Changes the topic. If another change comes first, the operator is applied again. */
+  /** Changes the topic. If another change comes first, {@code change} is applied again. */
   public static Operation<TopicEntry> change(UnaryOperator<TopicSpec> change) {
     return session ->
         locate(
@@ -116,8 +116,8 @@ public final class CatalogueOperations {
   }
 
   /**
-   * Deletes the topic with an ID, or with 0 any, so that a repetition spares a later topic of that
-   * name.
+   * Deletes the topic if it has the given ID, or in any case if {@code id} is 0. A retry passes the
+   * ID, so that it does not delete a later topic of the same name.
    */
   private static void delete(CatalogueSession<Boolean> session, long id) {
     locate(
@@ -261,7 +261,10 @@ public final class CatalogueOperations {
         });
   }
 
-  /** A silent keeper may have the topic, unless the name belongs to one that has answered. */
+  /**
+   * Returns whether enough keepers have responded to search for the topic. An unresponsive keeper
+   * may have the topic, unless the name matches the prefixes of a catalogue that has responded.
+   */
   private static boolean knowsCandidates(CatalogueSession<?> session) {
     List<GroupStatus> groups = catalogues(session);
     return session.survey.isComplete()

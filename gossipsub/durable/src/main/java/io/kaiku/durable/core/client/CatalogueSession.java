@@ -70,10 +70,10 @@ public final class CatalogueSession<R>
     TICK
   }
 
-  /** An output. Each but {@link Progress} is the last. */
+  /** An output. Any event other than {@link Progress} ends the session. */
   public sealed interface Event<R> {}
 
-  /** The operation now waits for something else. */
+  /** Describes what the operation is now waiting for. */
   public record Progress<R>(String text) implements Event<R> {}
 
   /** The operation has succeeded. */

@@ -16,7 +16,9 @@ import java.util.function.UnaryOperator;
 public final class GroupOperations {
   private GroupOperations() {}
 
-  /** Collects the status of each group, and of each keeper in none, that responds. */
+  /**
+   * Collects the status of each responding group, and of each responding keeper without a group.
+   */
   public static Operation<List<GroupStatus>> groups() {
     return session ->
         session.await(
@@ -51,7 +53,7 @@ public final class GroupOperations {
 
   /**
    * Changes the plan of a keeper's group, and waits until the group has reached it. If another
-   * change comes first, the operator is applied again.
+   * change comes first, {@code change} is applied again.
    */
   public static Operation<GroupStatus> changePlan(PeerId member, UnaryOperator<GroupPlan> change) {
     return session -> changePlan(session, member, change);
@@ -93,7 +95,10 @@ public final class GroupOperations {
         });
   }
 
-  /** Waits for a plan. Another plan in a roster after a version has replaced it. */
+  /**
+   * Waits until the group has reached the plan. Fails if a roster newer than {@code version} has a
+   * different plan.
+   */
   private static void follow(
       CatalogueSession<GroupStatus> session, PeerId member, GroupPlan plan, long version) {
     withStatus(

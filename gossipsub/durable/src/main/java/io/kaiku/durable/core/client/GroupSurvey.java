@@ -24,9 +24,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Learns which groups and lone keepers are behind a client's seeds, and which has its topic. */
+/**
+ * Learns which groups and lone keepers are behind a client's seeds, and which keeper has the
+ * client's topic.
+ */
 final class GroupSurvey {
-  /** The number of its requests. */
+  /** The request ID of all status probes. */
   static final long REQUEST = 0;
 
   private static final long PROBE_MS = 1_000;

@@ -31,14 +31,17 @@ final class KeeperVotes {
   private static final class Vote {
     long receivedMs;
 
-    /** The latest heartbeat that it has answered, and the latest whose progress it has stored. */
+    /**
+     * The latest heartbeat that the keeper has answered, and the latest whose progress it has
+     * stored.
+     */
     long answered;
 
     long committed;
 
     /**
-     * The first heartbeat with more than offsets, which it gets once it has shown that it accepts
-     * that.
+     * The first heartbeat to this keeper that carries failure state as well as offsets. The member
+     * sends failure state only after the keeper has shown that it supports it.
      */
     long extendedSince = Long.MAX_VALUE;
 
@@ -86,7 +89,9 @@ final class KeeperVotes {
         voters(other -> other.refusal != null && other.refusal.general() == refusal.general()));
   }
 
-  /** Forgets what a keeper accepts, because it may return with another release. */
+  /**
+   * Forgets whether a keeper supports failure state, because it may return with another release.
+   */
   void onDisconnected(PeerId peer) {
     Vote vote = votes.get(peer);
     if (vote != null) {
@@ -94,7 +99,7 @@ final class KeeperVotes {
     }
   }
 
-  /** Returns the keepers that accept more than offsets. */
+  /** Returns the keepers that accept failure state as well as offsets. */
   List<PeerId> extended() {
     return voters(vote -> vote.extendedSince != Long.MAX_VALUE);
   }
@@ -104,7 +109,7 @@ final class KeeperVotes {
     return reachedByMajority(vote -> vote.answered);
   }
 
-  /** Returns the same for heartbeats whose progress is stored. */
+  /** Returns the highest number of a heartbeat whose progress a majority has stored. */
   long committed() {
     return reachedByMajority(vote -> vote.committed);
   }
@@ -131,8 +136,8 @@ final class KeeperVotes {
   }
 
   /**
-   * Returns the retries that a majority offers. One that a previous owner has ended is therefore
-   * not among them.
+   * Returns the retries that a majority offers. This excludes any retry whose end a previous owner
+   * has committed.
    */
   List<Retry> retries(long nowMs) {
     Map<Retry, List<PeerId>> offers = new TreeMap<>(Retry.ORDER);

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
  * them.
  */
 final class MemberCommits {
-  /** The most bytes of offsets in a heartbeat. Others follow with the next ones. */
+  /** The most bytes of offsets in a heartbeat. The remaining offsets follow in later heartbeats. */
   private static final int MAX_POSITION_BYTES = 1 << 20;
 
   private final Dispatcher dispatcher;
@@ -29,7 +29,10 @@ final class MemberCommits {
     this.dispatcher = dispatcher;
   }
 
-  /** Starts a generation. Resolved dead letters belong to none, so they are still committed. */
+  /**
+   * Starts a generation. Resolved dead letters belong to no generation, so they are still
+   * committed.
+   */
   void reset() {
     positions.clear();
     states.clear();

@@ -16,10 +16,10 @@ public final class MemberJob extends Job<MemberJob> {
   final long first;
   final long last;
 
-  /** The reading that has produced it; null for a retry. */
+  /** The cursor that has produced this job; null for a retry. */
   MemberPosition.@Nullable Cursor cursor;
 
-  /** The last number of the job of its stream and bucket that was queued before it. */
+  /** The last event number of the previously queued job of the same stream and bucket. */
   long previous;
 
   long queuedMs;
@@ -72,7 +72,7 @@ public final class MemberJob extends Job<MemberJob> {
     return token;
   }
 
-  /** Returns a time before which the keepers held no events when its task began. */
+  /** Returns the retention horizon when this job was started: all older events had expired. */
   public long expiredMs() {
     return expiredMs;
   }

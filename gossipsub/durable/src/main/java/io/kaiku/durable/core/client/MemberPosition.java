@@ -47,7 +47,9 @@ final class MemberPosition {
   /** The buckets that have been released since the last {@link #takeChanges}. */
   private long released;
 
-  /** The reading of one stream, for each bucket. It exists while the stream has jobs or changes. */
+  /**
+   * The read position of each bucket in one stream. It exists while the stream has jobs or changes.
+   */
   static final class Cursor {
     /** The number up to which each event has been queued or is finished. */
     private final long[] read = new long[BUCKETS];
@@ -55,7 +57,7 @@ final class MemberPosition {
     /** The last number of the latest job; see {@link MemberJob#previous}. */
     private final long[] lastQueued = new long[BUCKETS];
 
-    // The counts for the lag, as in Ahead.
+    // These counts serve to report the lag; see BucketOffsets.Ahead.
     private final long[] scanned = new long[BUCKETS];
     private final long[] unhandled = new long[BUCKETS];
     private boolean changed;
@@ -144,8 +146,8 @@ final class MemberPosition {
   }
 
   /**
-   * Returns those of some buckets that have read less of a stream than the slowest of the {@code
-   * others}.
+   * Returns the subset of {@code buckets} that have read less of some stream than the slowest of
+   * the {@code others}.
    */
   long behind(long buckets, long others) {
     long behind = 0;
@@ -256,7 +258,7 @@ final class MemberPosition {
 
   /**
    * Records that the newest job of a bucket has been removed unfinished, and must be read again.
-   * {@link #settle} must precede that.
+   * The caller must call {@link #settle} before it removes the job.
    */
   void onDropped(MemberJob job) {
     if (job.cursor != null) {
@@ -328,8 +330,8 @@ final class MemberPosition {
   }
 
   /**
-   * Returns the numbers before, between and after some jobs. It omits an interval in which their
-   * bucket had no job, to keep the set small.
+   * Returns the finished event numbers before, between and after the queued jobs of a bucket. It
+   * omits an interval between two jobs in which the bucket had no job, to keep the set small.
    */
   private static Ranges between(List<MemberJob> jobs, long read) {
     LongStream.Builder bounds = LongStream.builder();

@@ -14,8 +14,8 @@ public record OpenStream(StreamWriter writer, long sealedMs, long version, long 
 
   /**
    * Returns whether the keepers may have forgotten the stream, and so could not continue it. That
-   * depends on the shortest retention since the last batch, which is unknown if a version of the
-   * manifest has passed without one.
+   * depends on the shortest retention since the last batch, which is unknown if there has been a
+   * manifest version under which no batch was published.
    */
   boolean mayBeForgotten(Manifest current, long clockMs) {
     return current.version() > version + 1

@@ -158,7 +158,7 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
     }
   }
 
-  /** Returns whether it would take the retry of a dead letter whose event is in a partition. */
+  /** Returns whether the retry of a dead letter can be queued now for the given partition. */
   public boolean takesRetry(EventRef letter, int index) {
     return partitions.containsKey(index)
         && !get(index).isDraining
@@ -242,7 +242,8 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
       states.put(partition.id.index(), stateOf(partition, finished, isActive));
       partitions.remove(partition.id.index());
       if (!isActive) {
-        // That forgets the failures of this partition, and keeps those of others in its bucket.
+        // Acquiring the bucket again forgets the failures of this partition, and keeps those of
+        // others in its bucket.
         acquire(partition.bucket, PartitionState.after(0, 0), nowMs);
       }
     }

@@ -10,17 +10,17 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>After a crash, the successor starts events in <em>rounds</em>, and commits before each. If it
  * crashes too, the culprit is therefore among the first unfinished events. The next successor puts
- * these on <em>trial</em>: it handles one at a time, after the keepers have stored which. Only a
- * crash during a trial counts against an event.
+ * these on <em>trial</em>: it handles one at a time, after the keepers have stored which event is
+ * on trial. Only a crash during a trial counts against an event.
  *
  * <p>The crashes may have had another cause, so the trials are limited in number and time. The
- * rounds then double. A culprit that they have not reached crashes the consumer again, and is
- * closer to the start of the next search.
+ * round size then doubles with each round. A culprit that the trials have not reached crashes the
+ * consumer again, and is closer to the start of the next search.
  */
 final class Probation {
   private static final int FULL_ROUND = 256;
 
-  /** The number of events after which they start freely again. */
+  /** The number of started events after which jobs are no longer limited to rounds. */
   private static final int MAX_EVENTS = 4_096;
 
   /** How long trials go on before the rounds begin to double. */
@@ -44,7 +44,7 @@ final class Probation {
    */
   private final List<MemberJob> running = new ArrayList<>();
 
-  /** The number of events in a round, or 0 if they start freely. */
+  /** The number of events in a round, or 0 if jobs are not limited to rounds. */
   private int roundSize;
 
   private int permits;

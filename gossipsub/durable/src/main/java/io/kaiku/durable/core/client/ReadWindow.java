@@ -30,7 +30,9 @@ final class ReadWindow {
   /** A bucket also counts as blocked when a job has waited this long beside a free handler. */
   private static final long SLOW_MS = 5_000;
 
-  /** The distance in events from which a bucket that is taken over begins behind. */
+  /**
+   * A bucket that is taken over starts as <em>behind</em> if it lags by at least this many events.
+   */
   private static final long FAR_EVENTS = 100_000;
 
   /**

@@ -2,7 +2,7 @@ package io.kaiku.durable.core.client;
 
 /**
  * Lets only one subscription of a process try an event that is suspected of crashing it. Otherwise
- * the events of all would be blamed.
+ * a crash would count against the suspected events of all subscriptions.
  */
 public interface TrialLock {
   /** The lock of a process with one subscription. */

@@ -21,7 +21,8 @@ final class Uncommitted<K, V> {
   /**
    * Creates an empty set.
    *
-   * @param maxSize the most in one heartbeat; further values follow with the next ones
+   * @param maxSize the largest total size in one heartbeat; further values follow in later
+   *     heartbeats
    */
   Uncommitted(ToIntFunction<V> sizeOf, int maxSize) {
     this.sizeOf = sizeOf;

@@ -34,7 +34,10 @@ import org.jspecify.annotations.Nullable;
 final class Admission {
   private static final long MAX_CLOCK_LEAD_MS = 300_000;
 
-  /** Each topic can use one part in so many of the limit on producers, whatever the others use. */
+  /**
+   * Each topic may use the producer limit divided by this number, even if other topics have reached
+   * the limit.
+   */
   private static final long RESERVED_SHARES = 1_000;
 
   private final GroupContext context;

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class Applier implements Sequencer.Output {
   /**
-   * The size of the records without space at which it applies no more. Until then, a topic can
-   * still be deleted.
+   * No further entry is applied once this many bytes of records wait for disk space. Below this
+   * limit, an entry that deletes a topic can still free space.
    */
   private static final long MAX_UNWRITTEN_BYTES = 16 << 20;
 
@@ -61,7 +61,7 @@ final class Applier implements Sequencer.Output {
     return records.isEmpty();
   }
 
-  /** Continues with other tables. */
+  /** Replaces the sequencer, and brings the store to the state of the new one. */
   void install(Sequencer sequencer) {
     context.sequencer = sequencer;
     context.checkpoints.reset();
@@ -194,7 +194,10 @@ final class Applier implements Sequencer.Output {
     }
   }
 
-  /** A keeper that has never had an ordered topic leaves its store as release 1.0 can read it. */
+  /**
+   * Saves the catalogue's revision. A keeper that has never had an ordered topic writes nothing, so
+   * that release 1.0 can still read its store.
+   */
   private void saveRevision(Sequencer sequencer) {
     Membership membership = context.membership;
     membership.revision = sequencer.revision();

@@ -8,11 +8,12 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Delays tasks until this keeper has applied all that was acknowledged before them. It commits an
- * entry for that, because a deposed leader cannot, whereas it may still answer a read of the log.
+ * Delays tasks until this keeper has applied all that was acknowledged before them. A barrier is an
+ * entry that is committed for this purpose. Reading the log would not be enough, because a deposed
+ * leader may still answer reads, but cannot commit.
  */
 final class Barriers {
-  /** Further tasks of clients are dropped. They repeat their requests. */
+  /** Beyond this limit, the tasks of clients are dropped, and the clients repeat their requests. */
   private static final int MAX_WAITING = 4_096;
 
   private static final int MAX_WAITING_PER_PEER = 512;
@@ -34,14 +35,17 @@ final class Barriers {
     this.proposer = proposer;
   }
 
-  /** Runs a task after the next barrier, unless one with an equal key is waiting. */
+  /**
+   * Runs a task after the next barrier. At most one task per key waits, and the task is dropped if
+   * no leader is known.
+   */
   void await(Object key, Runnable task) {
     if (context.leader != null && !current.containsKey(key)) {
       next.put(key, task);
     }
   }
 
-  /** Does the same for a client, if there is room. */
+  /** Runs a client's task after the next barrier, like {@link #await}, if the limits allow it. */
   void awaitFor(PeerId client, Object key, Runnable task) {
     if (context.leader != null && hasRoomFor(client) && !isAwaited(key)) {
       nextByClient.merge(client, 1, Integer::sum);

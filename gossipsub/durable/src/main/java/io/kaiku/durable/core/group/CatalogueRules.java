@@ -18,7 +18,10 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Decides what a request to the catalogue needs, from the present state alone. */
+/**
+ * Decides, from the current state alone, the reply to a catalogue request and the log command that
+ * it requires.
+ */
 final class CatalogueRules {
   /** The most entries in the access lists of all topics, and in those of one reply. */
   private static final int MAX_LISTED_PEERS = 131_072;

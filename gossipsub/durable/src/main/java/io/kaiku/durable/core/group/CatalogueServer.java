@@ -33,12 +33,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class CatalogueServer {
   /**
-   * A change takes several syncs, during which the keeper serves no request, so further ones wait
-   * for their turn.
+   * A change takes several syncs, during which the keeper serves no request, so changes beyond this
+   * limit wait for their turn.
    */
   private static final int MAX_OPEN_CHANGES = 4;
 
-  /** Lists are large, and one step sends all that wait. Further clients repeat their requests. */
+  /**
+   * The most pending list requests. Their replies are large and are all sent in one step. Further
+   * requests are dropped, and their clients repeat them.
+   */
   private static final int MAX_OPEN_LISTS = 16;
 
   private final GroupContext context;
@@ -103,7 +106,7 @@ final class CatalogueServer {
       }
       listing.add(caller);
     }
-    // A change can end the right by which it is made.
+    // The permission is checked only once, because the change itself may revoke it.
     boolean isManager = context.config.policy().mayManage(caller.peer, request);
     LogCommand command = decide(caller.peer, isManager, request, sequencer).command();
     changing.removeIf(other -> !barriers.isAwaited(other));

@@ -26,7 +26,8 @@ final class Checkpoints {
   private static final long RETRY_MS = 5_000;
 
   /**
-   * What a small entry counts, because the log needs heap for each entry until its next snapshot.
+   * The least size that is counted for an entry, because the log needs heap for each entry until
+   * its next snapshot.
    */
   private static final long MIN_ENTRY_BYTES = 2 << 10;
 
@@ -97,7 +98,11 @@ final class Checkpoints {
     uncoveredMs = Math.min(uncoveredMs, timeMs);
   }
 
-  /** A full disk must not prevent the deletions that would free it. */
+  /**
+   * Returns the time before which records may be deleted. A lone keeper first requests a checkpoint
+   * that covers them. It does not wait until the checkpoint is saved, because a full disk would
+   * then prevent the deletions that free it.
+   */
   long deletableBeforeMs(long horizonMs) {
     if (!context.isLone() || horizonMs <= uncoveredMs || taken != null) {
       return horizonMs;
@@ -164,7 +169,8 @@ final class Checkpoints {
   }
 
   /**
-   * The roster can lag behind the voters, and the voters go back while a reopened log repeats its
+   * Returns whether a majority of both the roster and the voters meets a condition. The roster can
+   * lag behind the voters, and the voters revert to older sets while a reopened log repeats its
    * entries.
    */
   private boolean isMajority(Predicate<Pulse.Synced> condition) {

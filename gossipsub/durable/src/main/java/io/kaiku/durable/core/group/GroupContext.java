@@ -59,10 +59,10 @@ final class GroupContext implements GroupView {
   final Map<PeerId, Contact> contacts = new TreeMap<>();
   final Checkpoints checkpoints = new Checkpoints(this);
 
-  /** Null until it has the first tables of its group. */
+  /** Null until this keeper has the first tables of its group. */
   @Nullable Sequencer sequencer;
 
-  /** Null unless it is a working member of a group. */
+  /** Null unless this keeper is a working member of a group. */
   @Nullable GroupLog log;
 
   @Nullable Leadership leader;
@@ -71,11 +71,12 @@ final class GroupContext implements GroupView {
   /** The revision of the catalogue that the store has completely. */
   long storedRevision;
 
-  /** Why it has stopped serving its ordered topics, or null. */
+  /** Why this keeper has stopped serving its ordered topics, or null. */
   @Nullable String stop;
 
   /**
-   * Until when a lone keeper serves no ordered topic, because it may be an old copy of a member.
+   * The time until which a lone keeper serves no ordered topic, because its store may be a backup
+   * from before it joined a group.
    */
   long doubtUntilMs = Long.MIN_VALUE;
 
@@ -91,7 +92,10 @@ final class GroupContext implements GroupView {
   /** The last pulse of another keeper, and the topics that it has said are ordered by publisher. */
   record Contact(Pulse pulse, long heardMs, List<String> unordered) {}
 
-  /** Opens all topics of a store. Those in the settings keep the order that they have there. */
+  /**
+   * Opens all topics of a store. A stored topic keeps its kind of order, even if the settings
+   * specify another.
+   */
   GroupContext(
       List<Keeper.Config> configured,
       CatalogueConfig config,
@@ -178,14 +182,14 @@ final class GroupContext implements GroupView {
     return leads() ? sequencer : null;
   }
 
-  /** Returns the latest roster that it knows. */
+  /** Returns the latest roster that this keeper knows. */
   @Nullable Roster roster() {
     return sequencer != null && sequencer.revision() >= membership.revision
         ? sequencer.roster()
         : membership.roster;
   }
 
-  /** Returns the last entry that it has ever applied. */
+  /** Returns the last entry that this keeper has ever applied. */
   Mark mark() {
     return sequencer != null && sequencer.mark().index() > membership.mark.index()
         ? sequencer.mark()
@@ -219,7 +223,7 @@ final class GroupContext implements GroupView {
         self, config.dataCentre(), mark(), storedRevision, topics.lagging(), problem());
   }
 
-  /** Returns why it cannot do its work, or an empty string. */
+  /** Returns why this keeper cannot do its work, or an empty string. */
   String problem() {
     if (stop != null) {
       return stop;
@@ -284,7 +288,7 @@ final class GroupContext implements GroupView {
     return spare < 0 || !isCurrent ? 0 : clocks.get(spare);
   }
 
-  /** Returns whether it knows the clocks of a majority. */
+  /** Returns whether this keeper knows the clocks of a majority. */
   boolean knowsTime() {
     return isMajority(clocks());
   }

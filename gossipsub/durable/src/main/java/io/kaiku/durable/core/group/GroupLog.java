@@ -64,7 +64,7 @@ public interface GroupLog extends AutoCloseable {
    */
   record Leader(@Nullable PeerId peer, long term) implements Event {}
 
-  /** A set of voters has been committed, and no other set has a say any more. */
+  /** A set of voters has been committed, and the previous set no longer votes. */
   record Voters(List<Voter> voters) implements Event {}
 
   /** A proposal has failed, although it may still be committed. */
@@ -85,8 +85,8 @@ public interface GroupLog extends AutoCloseable {
   }
 
   /**
-   * Appends an entry if this member leads in a term, and otherwise drops it. Entries should be
-   * committed in the order of these calls, but safety does not depend on that.
+   * Appends an entry if this member is the leader in {@code term}, and otherwise drops it. Entries
+   * should be committed in the order of these calls, but safety does not depend on that.
    */
   void propose(long term, Bytes entry);
 
@@ -98,7 +98,7 @@ public interface GroupLog extends AutoCloseable {
 
   /**
    * Tries to change the voters, if this member leads and no change is under way. The list adds one,
-   * removes one, or has another replica of one. The keeper repeats the call until it has taken
+   * removes one, or replaces the replica ID of one. The keeper repeats the call until it has taken
    * effect.
    */
   void setVoters(List<Voter> voters);

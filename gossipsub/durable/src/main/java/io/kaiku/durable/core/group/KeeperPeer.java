@@ -41,8 +41,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All that a peer does as a keeper: its topics of both orders, its catalogue, and its part in a
- * group.
+ * All that a peer does as a keeper: its ordered topics, its topics that are ordered by publisher,
+ * its catalogue, and its role in a group.
  *
  * <p>It works in <em>rounds</em>. A lone keeper applies the commands that have arrived as one
  * entry, syncs its store and acknowledges. A member applies what its log has committed,
@@ -86,7 +86,10 @@ public final class KeeperPeer
     START,
     /** Reports that the {@link GroupLog} has events. */
     WAKE,
-    /** Makes it hand over whenever it leads, because it is about to stop. It goes on serving. */
+    /**
+     * Makes the keeper hand over the leadership whenever it leads, because it is about to stop. It
+     * continues to serve requests.
+     */
     RESIGN
   }
 
@@ -94,8 +97,8 @@ public final class KeeperPeer
    * Opens the topics of a store, and recovers a lone keeper's tables or opens a member's log.
    * {@link #close} or {@link #abort} must follow.
    *
-   * @param topics the topics in the settings and their dead letters, as they are kept if they are
-   *     ordered by publisher
+   * @param topics the configurations of the topics in the settings and of their dead-letter topics;
+   *     each applies only if its topic is ordered by publisher
    * @throws IllegalArgumentException if a manifest cannot follow the stored one, or a member has no
    *     logs
    * @throws StoreException if the store fails
@@ -297,8 +300,8 @@ public final class KeeperPeer
   }
 
   /**
-   * A keeper that does not know its group must not pass for the only keeper of the topics that it
-   * has.
+   * Halts the ordered topics while this keeper is removed or has no roster, so that clients do not
+   * mistake it for their only keeper.
    */
   private void updateHalt() {
     if (context.stop == null) {
@@ -439,7 +442,8 @@ public final class KeeperPeer
   }
 
   /**
-   * After a barrier, a log that has lost nothing has passed all that this member has ever applied.
+   * Stops this member if the log has lost entries. After a barrier, an intact log has delivered
+   * every entry that this member has ever applied.
    */
   private void checkMark() {
     if (context.sequencer != null && !context.sequencer.hasApplied(context.membership.mark)) {

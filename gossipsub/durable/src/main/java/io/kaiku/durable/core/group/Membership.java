@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /** What a keeper with a catalogue stores about itself. */
 final class Membership {
-  /** Counts the writes, so that the later of two copies can be told. */
+  /** Counts the writes, so that the newer of two copies can be identified. */
   long serial;
 
   /** Empty for a lone keeper. */
@@ -22,7 +22,7 @@ final class Membership {
   /** Whether it has founded its group, and has not yet applied the group's first tables. */
   boolean isFounding;
 
-  /** The group that it has left by force. */
+  /** The group that the keeper has left through a forced recovery. */
   Bytes formerGroup = Bytes.EMPTY;
 
   /** No topic in the store is from a later revision of the catalogue. */
@@ -46,7 +46,8 @@ final class Membership {
   String divergence = "";
 
   /**
-   * The IDs of the topics that its revision no longer has, so that a crash leaves no half of one.
+   * The IDs of the topics that this revision deletes, so that a restart can complete an interrupted
+   * deletion.
    */
   List<Long> deleted = List.of();
 

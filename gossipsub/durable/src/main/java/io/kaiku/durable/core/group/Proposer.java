@@ -24,14 +24,14 @@ final class Proposer {
   /** An estimate of a command's memory beyond its bytes. */
   private static final int OVERHEAD_BYTES = 512;
 
-  /** The time within which a commit is prompt. */
+  /** The window may grow if a commit takes at most this long, and shrinks otherwise. */
   private static final long PROMPT_MS = 400;
 
   private static final long TIMEOUT_MS = 10_000;
 
   /**
-   * An entry that is not full waits for the previous commit, but for at most this part of the time
-   * that a commit takes. Each entry costs all members processor time, and waiting costs latency.
+   * An entry that is not full waits for the previous commit, but at most for the commit latency
+   * divided by this number. Each entry costs all members processor time, and waiting costs latency.
    */
   private static final int PARTIAL_ENTRIES_PER_COMMIT = 12;
 
@@ -59,14 +59,17 @@ final class Proposer {
     this.context = context;
   }
 
-  /** Begins a reign, or ends one. */
+  /** Drops all commands, and chooses a new reign: the random ID that marks one leader's entries. */
   void onLeaderChanged() {
     reign = context.random.nextLong();
     ageOffsetMs = (context.sequencer == null ? 0 : context.sequencer.ageMs()) - context.nowMs;
     dropAll();
   }
 
-  /** Forgets all commands, because some may be lost. Those who need one propose it again. */
+  /**
+   * Forgets all commands, because some may be lost. The callers propose again the commands that
+   * they still need.
+   */
   void dropAll() {
     queue.clear();
     uncommitted.clear();
@@ -111,7 +114,8 @@ final class Proposer {
   }
 
   /**
-   * Proposes what the window allows. Returns after how long more can follow without a commit, or 0.
+   * Proposes what the window allows. Returns the delay in milliseconds after which a partial entry
+   * is due, or 0 if no timer is needed.
    */
   long propose(GroupLog log, long term) {
     if (!uncommitted.isEmpty() && context.nowMs - uncommitted.getFirst().sentMs > TIMEOUT_MS) {

@@ -119,8 +119,8 @@ final class Pulses {
   }
 
   private void send(PeerId keeper, Pulse.Verdict verdict, Pulse.Topics topics) {
-    // A verdict on a former group names that group, so that it cannot hit a keeper which has since
-    // joined the new one.
+    // A verdict on a former group names that group, so that it cannot affect a keeper which has
+    // since joined the new one.
     Bytes group =
         verdict == Pulse.Verdict.SUPERSEDED
             ? context.membership.formerGroup
@@ -187,7 +187,10 @@ final class Pulses {
     }
   }
 
-  /** The doubt outlasts an election in that group, and the next start begins with it. */
+  /**
+   * Suspends the ordered topics of a lone keeper that a group's leader counts as a member. The
+   * suspension outlasts an election in that group, and the next start also begins suspended.
+   */
   private void onClaimed(PeerId leader) {
     context.claimant = leader;
     context.doubtUntilMs = context.nowMs + FORGET_MS;
@@ -257,8 +260,9 @@ final class Pulses {
   }
 
   /**
-   * Does what the leader does for a member. After a barrier, the leader has applied all that any
-   * member can rightly have applied.
+   * On the leader, proposes the barrier that a member requests, and checks whether the member has
+   * diverged. After a barrier, the leader has applied every entry that a consistent member can have
+   * applied.
    */
   private void serve(PeerId from, Pulse pulse) {
     Sequencer sequencer = context.leading();

@@ -17,16 +17,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Moves a group towards its plan. Subscriptions and old events are not in the log, so the members
- * change one at a time, and only when all that stay have copied those. New members are added before
- * old ones are removed.
+ * change one at a time, and only when all remaining members have copied that data. New members are
+ * added before old ones are removed.
  */
 final class Reconfiguration {
   /** How long a step has to take effect before it is tried again. */
   private static final long RETRY_MS = 1_000;
 
   /**
-   * How long a member must have been fit before it is made the leader, and the time between two
-   * attempts.
+   * How long a member must have been eligible before it is made the leader, and the time between
+   * two attempts.
    */
   private static final long HAND_OVER_MS = 3_000;
 
@@ -130,7 +130,8 @@ final class Reconfiguration {
             .filter(keeper -> !roster.members().containsKey(keeper))
             .toList();
     if (!missing.isEmpty() && context.voters.size() <= roster.plan().keepers().size()) {
-      // A group of two needs both, so a group does not begin to grow while a new keeper is absent.
+      // A group of two has a majority only with both members, so a group does not begin to grow
+      // while a new keeper is absent.
       for (PeerId keeper : missing) {
         if (voterOf(keeper) == null) {
           return Step.waiting("the keeper " + keeper + absenceOf(keeper));

@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StoppedKeeper {
   /**
-   * Clients follow the manifest with the highest version, and they may have seen later ones than
-   * this store has.
+   * The amount by which a recovery raises the revision. Clients follow the manifest with the
+   * highest version, and may have seen later versions than this store has.
    */
   private static final long REVISION_STEP = 1 << 20;
 
@@ -51,7 +51,7 @@ public final class StoppedKeeper {
     return new SystemTopic(store).readSequencer();
   }
 
-  /** Returns the ID of the keeper's group, or nothing if it is not a member of one. */
+  /** Returns the ID of the keeper's group, or empty bytes if it is not a member of one. */
   public static Bytes groupOf(EventStore store) {
     return new SystemTopic(store).membership.group;
   }
@@ -116,7 +116,8 @@ public final class StoppedKeeper {
     membership.mark = Mark.START;
     membership.divergence = "";
     membership.isReplaced = true;
-    // The clock puts this recovery above an earlier one from the same backup.
+    // Using the clock gives this recovery a higher revision than an earlier one from the same
+    // backup.
     membership.revision = Math.max(membership.revision + REVISION_STEP, clockMs);
     membership.roster = roster.withVersion(membership.revision);
     context.system.saveTwice();

@@ -55,7 +55,7 @@ final class SystemTopic {
     return latest;
   }
 
-  /** Returns the tables of the latest checkpoint that is whole, or nothing. */
+  /** Returns the tables of the latest checkpoint that is complete, or empty bytes. */
   Bytes readTables() {
     for (StreamId checkpoint : exists ? topic().streams().reversed() : List.<StreamId>of()) {
       List<Bytes> parts = new ArrayList<>();

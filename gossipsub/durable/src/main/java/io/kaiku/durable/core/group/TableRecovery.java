@@ -31,12 +31,15 @@ import java.util.TreeSet;
  */
 final class TableRecovery {
   /**
-   * With this many closed streams, a stream is closed only if records are missing. Otherwise
-   * crashes would let positions grow.
+   * With this many closed streams, a stream is closed only if records are missing. Otherwise each
+   * crash would add a stream to the position of every subscription.
    */
   private static final int MAX_PRECAUTIONS = 32;
 
-  /** The same in a postbox, where each subscription reads only a few of the streams. */
+  /**
+   * The corresponding limit on all streams of a postbox, where each subscription reads only a few
+   * of the streams.
+   */
   private static final int MAX_POSTBOX_PRECAUTIONS = 1_024;
 
   private final GroupContext context;
@@ -142,8 +145,9 @@ final class TableRecovery {
   }
 
   /**
-   * A gap below this number is damage. A gap above it is a write that a power cut has interrupted,
-   * which was never acknowledged.
+   * Returns the event number up to which the stream is known to have been synced. A gap below this
+   * number is damage. A gap above it is a write that a power cut has interrupted, which was never
+   * acknowledged.
    */
   private long provenDurable(StreamId stream) {
     while (!store.held(stream).isEmpty()) {

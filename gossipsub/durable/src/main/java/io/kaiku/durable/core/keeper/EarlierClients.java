@@ -29,7 +29,10 @@ final class EarlierClients {
     };
   }
 
-  /** Records a request. Returns whether it comes from such a peer that was not known. */
+  /**
+   * Records a request. Returns whether it comes from a peer of release 1.0 that was not known
+   * before.
+   */
   boolean onDescribe(PeerId from, Describe request, long nowMs) {
     boolean wasKnown = seenMs.remove(from) != null;
     if (request.extended()) {

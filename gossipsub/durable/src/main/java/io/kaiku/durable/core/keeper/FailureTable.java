@@ -58,7 +58,7 @@ final class FailureTable {
         : failure;
   }
 
-  /** Takes a stored part. Those of the buckets must come first. */
+  /** Restores a stored part. The parts of single buckets must be restored first. */
   void restore(int part, FailureState saved, boolean isCurrent) {
     var stale = (BitSet) unsaved.clone();
     merge(
@@ -153,7 +153,10 @@ final class FailureTable {
             : FailureState.ofBuckets(states));
   }
 
-  /** Writes the parts that have changed. Those that do not fit are written by a later call. */
+  /**
+   * Writes the parts that have changed. If the store is full, a later call writes the remaining
+   * parts.
+   */
   void save() {
     while (!unsaved.isEmpty()) {
       int part = unsaved.nextSetBit(0);

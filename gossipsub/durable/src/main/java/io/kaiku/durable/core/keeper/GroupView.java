@@ -18,12 +18,14 @@ public interface GroupView {
   /** Returns why this keeper's copy of the log takes no entries, or null. */
   @Nullable Refusal refusal();
 
-  /** Returns whether another keeper has recently sent a pulse. */
+  /**
+   * Returns whether another member of the group has recently sent a pulse, and has its log open.
+   */
   boolean hears(PeerId keeper);
 
   /**
-   * Returns the latest time of day that the clocks of a majority have reached, or 0 without a
-   * majority.
+   * Returns the latest time of day that the clocks of a majority have reached, or 0 if no majority
+   * or no leader is reachable, or this keeper's catalogue may be out of date.
    */
   long agreedClockMs();
 
@@ -37,8 +39,8 @@ public interface GroupView {
   @Nullable TopicTables tablesOf(String topic);
 
   /**
-   * Returns the part of a horizon before which no record is needed to rebuild the tables. The rest
-   * follows soon.
+   * Returns the time, at most {@code horizonMs}, before which no record is needed to rebuild the
+   * tables. If it is earlier than the horizon, a later call catches up.
    */
   long deletableBeforeMs(long horizonMs);
 

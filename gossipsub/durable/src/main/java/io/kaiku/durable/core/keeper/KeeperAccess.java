@@ -67,7 +67,8 @@ final class KeeperAccess {
     this.streams = streams;
     this.declaration = declaration;
     this.configured = context.manifest.access();
-    // Release 1.0 has not recorded its earlier lists, so all authors of a restricted topic count.
+    // Release 1.0 did not store earlier lists, so all authors of a restricted topic count as former
+    // publishers.
     boolean wasRestricted = saved.manifest != null && saved.manifest.access().publishers() != null;
     this.state =
         saved.access != null
@@ -131,7 +132,10 @@ final class KeeperAccess {
     }
   }
 
-  /** Returns the report for a client. Without a list, a former publisher can still add events. */
+  /**
+   * Returns the report for a client. It names no former publishers if the topic has no publisher
+   * list, because they could still add events.
+   */
   Enforcement enforcementFor(PeerId client) {
     return new Enforcement(
         context.access.readers() != null,

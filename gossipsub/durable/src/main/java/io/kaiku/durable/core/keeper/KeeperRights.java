@@ -56,7 +56,10 @@ final class KeeperRights {
     return denial.isTemporary() ? Refusal.POLICY_PENDING : lackOf(wanted);
   }
 
-  /** Returns what the policy would answer a publisher. Every client asks, so it reports nothing. */
+  /**
+   * Returns the refusal that the peer would get if it published, or null. No denial is reported,
+   * because this runs for every client, including those that never publish.
+   */
   @Nullable Refusal forecastFor(PeerId peer) {
     if (authorizer.allows(peer, publish)) {
       return null;

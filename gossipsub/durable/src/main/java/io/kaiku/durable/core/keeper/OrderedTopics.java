@@ -35,9 +35,9 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the {@link Keeper}s of the ordered topics in a store. They have no ticks of their own: those
- * that are in use share one, and the idle ones take turns. Any method may throw a {@link
- * StoreException}.
+ * Runs the {@link Keeper}s of the ordered topics in a store. The keepers have no timers of their
+ * own: each shared tick runs all topics that are in use, and a few idle ones in turn. Any method
+ * may throw a {@link StoreException}.
  */
 public final class OrderedTopics {
   /** The interval in which {@link #tick} must be called. */
@@ -148,7 +148,7 @@ public final class OrderedTopics {
     out.emit(new KeeperHost.Event(topic, new KeeperEvent.Changed()));
   }
 
-  /** Takes over the ends of a topic's streams. Those of the closed streams become durable first. */
+  /** Sets the ends of a topic's streams. The ends of the closed streams are made durable first. */
   void setEnds(String topic, Collection<StreamEnd> ends) {
     run(
         topic,
@@ -173,7 +173,7 @@ public final class OrderedTopics {
     return hasChanged;
   }
 
-  /** Refuses all requests for a reason, or with null, serves them again. */
+  /** Refuses all requests with the given reason, or serves them again if the reason is null. */
   public void halt(@Nullable Refusal reason) {
     if (halt != reason) {
       halt = reason;
@@ -306,7 +306,9 @@ public final class OrderedTopics {
     unsynced.clear();
   }
 
-  /** Returns the number of topics of which it has yet to copy something that another keeper has. */
+  /**
+   * Returns the number of topics for which this keeper has yet to copy data from another keeper.
+   */
   public int lagging() {
     return halt != null
         ? 0
@@ -319,8 +321,8 @@ public final class OrderedTopics {
   }
 
   /**
-   * Adds the names of the first topics that have changed after a change to a list, and returns the
-   * last of those changes.
+   * Adds to {@code names} the topics that have changed since change number {@code after}, as many
+   * as fit into a pulse. Returns the number of the last change that is covered.
    */
   public long collectChanged(long after, List<String> names) {
     return changes.visit(
@@ -332,7 +334,7 @@ public final class OrderedTopics {
         });
   }
 
-  /** Lets some topics poll a keeper. */
+  /** Makes the given topics poll another keeper, which has reported changes in them. */
   public void onNews(PeerId keeper, Collection<String> topics) {
     for (String topic : topics) {
       if (has(topic)) {

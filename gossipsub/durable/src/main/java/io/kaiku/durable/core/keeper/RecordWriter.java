@@ -22,7 +22,7 @@ final class RecordWriter {
   /** The records for which there has been no space yet. */
   private final Deque<KeptBatch> unwritten = new ArrayDeque<>(1);
 
-  /** The ends that readers may learn once they are durable. */
+  /** The last written number of each stream, which readers see only once it is durable. */
   private final Map<StreamId, Long> undurable = new LinkedHashMap<>();
 
   private long unwrittenBytes;

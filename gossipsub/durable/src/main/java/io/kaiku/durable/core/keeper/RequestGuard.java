@@ -50,7 +50,10 @@ final class RequestGuard {
     return message instanceof Define request ? subscriptions.refusalOf(request.definition()) : null;
   }
 
-  /** The consumers of a subscription may also create, reset and delete it. */
+  /**
+   * Returns why the peer lacks permission for a request, or null. The policy's right to consume a
+   * subscription also covers creating, resetting and deleting it.
+   */
   private @Nullable Refusal denialOf(PeerId from, DurableMessage message) {
     Manifest manifest = context.manifest;
     Manifest.Access access = context.access;

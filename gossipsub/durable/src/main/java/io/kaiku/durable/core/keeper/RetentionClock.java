@@ -73,7 +73,10 @@ final class RetentionClock {
     differingMs = 0;
   }
 
-  /** Skips to a time that an agreed horizon confirms. */
+  /**
+   * Advances to a time that the agreed retention horizon proves to have passed, but not beyond the
+   * system clock.
+   */
   void catchUp(long confirmedMs) {
     if (Math.min(confirmedMs, context.clockMs) > timeMs()) {
       timeMs = Math.min(confirmedMs, context.clockMs);

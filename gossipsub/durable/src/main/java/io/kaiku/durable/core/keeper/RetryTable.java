@@ -52,7 +52,7 @@ final class RetryTable {
   }
 
   /**
-   * Returns the first retries of each of some buckets, so that a failing one does not hold up the
+   * Returns the first retries of each given bucket, so that a failing retry does not hold up the
    * other buckets.
    */
   List<Retry> offeredTo(long buckets) {

@@ -27,7 +27,7 @@ public final class StoredCatalogue {
   private final EventStore store;
   private final NavigableMap<String, TopicEntry> entries;
 
-  /** Opens the ordered topics among some entries; see {@link #read}. */
+  /** Opens the ordered topics among the {@code stored} entries; see {@link #read}. */
   public StoredCatalogue(OrderedTopics topics, Map<String, TopicEntry> stored, Roster roster) {
     this.topics = topics;
     this.unordered = topics.unordered;
@@ -39,7 +39,8 @@ public final class StoredCatalogue {
   /**
    * Returns the latest entry of each stored topic, and repairs its other copies.
    *
-   * @param checkpointed older entries, which count for the topics that have records of them
+   * @param checkpointed the entries of the last checkpoint; one is used only if the store holds a
+   *     stream with its topic ID
    * @param deleted the IDs of topics whose deletion it completes
    */
   public static Map<String, TopicEntry> read(
@@ -77,8 +78,8 @@ public final class StoredCatalogue {
   }
 
   /**
-   * Returns a new topic of a catalogue under whose name the store has events that are ordered by
-   * publisher, or null.
+   * Returns the name of a topic in the sequencer's catalogue that conflicts with stored events that
+   * are ordered by publisher, or null if there is none.
    */
   public @Nullable String clashWith(Sequencer sequencer) {
     for (String name : unordered.takenNames()) {
@@ -139,7 +140,7 @@ public final class StoredCatalogue {
     }
   }
 
-  /** Returns its topics that a catalogue no longer has. */
+  /** Returns the stored topics that the sequencer's catalogue no longer has. */
   public List<TopicEntry> deletedIn(Sequencer sequencer) {
     return entries.values().stream()
         .filter(

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The IDs of each device's latest events. A leaf that has missed a confirmation repeats the event
  * after its next sleep, which can be long after the {@link IdTable} has forgotten it. Each event
- * says how many the device may still repeat, so a row is usually small.
+ * states how many events the device may still repeat, so a row is usually small.
  */
 final class DeviceTable {
   /** The running time after which a silent device is forgotten. */
@@ -25,7 +25,7 @@ final class DeviceTable {
   /** The heap that a row takes without its IDs. */
   private static final int ROW_BYTES = 128;
 
-  /** By the hash of the device, from the one that has been silent the longest. */
+  /** The rows by the hash of their device, with the least recently active device first. */
   private final SequencedMap<Long, Row> rows = new LinkedHashMap<>(0);
 
   private long bytes;

@@ -24,7 +24,7 @@ final class IdTable {
   private final Deque<Block> blocks = new ArrayDeque<>(0);
   private long[] hashes = new long[0];
 
-  // Each holds a slot plus one, or 0 at the end of a chain.
+  // Each element of these two arrays is a slot index plus one, or 0 at the end of a chain.
   private int[] buckets = new int[0];
   private int[] next = new int[0];
 
@@ -76,7 +76,7 @@ final class IdTable {
     }
   }
 
-  /** The oldest is the last of its chain. */
+  /** Removes the oldest ID, which is always the last in its bucket's chain. */
   private void removeOldest() {
     int bucket = bucketOf(hashes[2 * oldest + 1]);
     int slot = buckets[bucket] - 1;

@@ -18,7 +18,8 @@ import java.util.List;
  * An entry of the log, and its encoding.
  *
  * @param reign the random number that its leader chose when it was elected
- * @param number counts the entries that were proposed in that reign
+ * @param number the sequence number of this entry among those that the leader has proposed since
+ *     then
  * @param clockMs the time of day by the keepers' clocks
  * @param ageMs the running time of the log: how long it has had a leader, by monotonic clocks.
  *     Neither an outage nor a jump of the time of day shortens a window that is measured by it.

@@ -22,9 +22,9 @@ import java.util.TreeMap;
 /**
  * The recent streams of a topic's publishers, so that their batches appear once and in order.
  *
- * <p>A row is kept for longer than the first batch of an unknown stream may be old. A repeated
- * batch therefore either finds its row or is refused, and a publisher that has been idle continues
- * with a new batch.
+ * <p>A row is kept for longer than the maximum age at which a batch of an unknown stream is
+ * accepted. A repeated batch therefore either finds its row or is refused, and a publisher that has
+ * been idle continues with a new batch.
  */
 final class ProducerTable {
   /** How long a row is kept at least. It allows for timestamps that are five minutes ahead. */

@@ -25,7 +25,9 @@ final class QuotaTable {
   /** Beyond this, the author that has been silent for longest starts again at zero. */
   private static final int MAX_AUTHORS = 16_384;
 
-  /** The number of events by the time of the last one in each period. */
+  /**
+   * For each author, the event count of each period, keyed by the time of the period's last event.
+   */
   private final SequencedMap<PeerId, NavigableMap<Long, Long>> authors = new LinkedHashMap<>();
 
   void add(PeerId author, long events, long timeMs, long maxAgeMs) {

@@ -25,12 +25,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Applies the entries of a log: it keeps the catalogue of topics, and turns batches into records.
- * Its state and its records depend only on those entries, so they are the same at all keepers of a
- * group. What depends on one keeper, such as its disk or its settings, the leader checks before it
- * proposes a command.
+ * Its state, called the <em>tables</em>, and its records depend only on those entries, so they are
+ * the same at all keepers of a group. The leader checks local conditions, such as its disk space or
+ * its settings, before it proposes a command.
  */
 public final class Sequencer {
-  /** A time of day that is further behind the log's time shows that the log's time was wrong. */
+  /**
+   * If an entry's clock is more than this behind the log's time, the log's time is considered wrong
+   * and is set back.
+   */
   private static final long MAX_CLOCK_RETREAT_MS = 300_000;
 
   private static final int MAX_REIGNS = 256;
@@ -41,7 +44,10 @@ public final class Sequencer {
   private final NavigableMap<String, TopicEntry> entries = new TreeMap<>();
   private final Map<String, TopicTables> topics = new TreeMap<>();
 
-  /** The recent reigns, each by the index after the last entry of the previous one. */
+  /**
+   * The recent reigns (see {@link LogEntry}), each keyed by the index after the last entry of the
+   * previous reign.
+   */
   private final NavigableMap<Long, Long> reigns = new TreeMap<>();
 
   private Roster roster;
@@ -64,7 +70,8 @@ public final class Sequencer {
   /**
    * What the records of one entry share.
    *
-   * @param endsBefore the end before this entry of each stream that it has extended
+   * @param endsBefore for each stream that this entry has extended, its last number before the
+   *     entry
    */
   record Step(long timeMs, long ageMs, long nonce, Map<StreamId, Long> endsBefore) {}
 
@@ -117,8 +124,8 @@ public final class Sequencer {
   }
 
   /**
-   * The beginning of a reign counts too, because a member with entries that the log has lost can go
-   * on to apply the next reign.
+   * Returns the mark of an entry. It includes the index at which the reign began, because a member
+   * with entries that the log has lost can go on to apply the next reign.
    */
   private static Mark markOf(long index, Map.Entry<Long, Long> reign) {
     return new Mark(index, reign.getValue() + reign.getKey());
@@ -311,7 +318,7 @@ public final class Sequencer {
     return ProtoBytes.encode(wire.build());
   }
 
-  /** Returns the sequencer that has encoded some tables. */
+  /** Restores a sequencer from the result of {@link #encode}. */
   public static Sequencer decode(Bytes encoded) throws MalformedException {
     LogWire.Tables wire;
     try {

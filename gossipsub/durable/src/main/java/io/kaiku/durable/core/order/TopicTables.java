@@ -76,14 +76,14 @@ public final class TopicTables {
     return quotas.eventsOf(author, horizonMs);
   }
 
-  /** Returns the number of batches that it remembers of its publishers. */
+  /** Returns the number of batches in the producer table. */
   public int producers() {
     return producers.size();
   }
 
   /**
-   * Returns whether the next batch of a stream that is stored up to {@code stable} replaces one of
-   * those.
+   * Returns whether the next batch of a stream that is stored up to {@code stable} replaces a batch
+   * in the producer table.
    */
   public boolean releasesBatch(StreamId stream, long stable) {
     return producers.releasesBatch(stream, stable);
@@ -156,8 +156,8 @@ public final class TopicTables {
   }
 
   /**
-   * Time never falls within a stream, and keepers and readers may forget a stream whose events have
-   * all expired.
+   * Returns whether a record with this time may extend a stream. Timestamps must not decrease
+   * within a stream, and keepers and readers may forget a stream whose events have all expired.
    */
   private boolean continues(StreamEnd end, long timeMs) {
     return end.isOpen() && end.timeMs() <= timeMs && timeMs - end.timeMs() <= maxAgeMs();

@@ -22,8 +22,8 @@ public record BucketState(
     boolean onProbation,
     List<FailedEvent> failures) {
   /**
-   * The most failures. Calls that were already running can fail after a bucket has reached its
-   * limit of failing keys.
+   * The most failures in one state. It exceeds the limit of failing keys, because calls that were
+   * already running can fail after a bucket has reached that limit.
    */
   public static final int MAX_FAILURES = 2 * KeyedQueue.MAX_FAILING_KEYS;
 

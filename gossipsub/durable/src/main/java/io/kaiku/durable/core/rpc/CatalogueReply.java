@@ -17,7 +17,7 @@ public record CatalogueReply(
   /** The most topics in a reply. */
   public static final int MAX_TOPICS = 256;
 
-  /** How a request has ended. The names are sent. */
+  /** How a request has ended. The names of the constants are part of the wire format. */
   public enum Outcome {
     DONE,
     /** A conversion is under way, and continues without the client. */

@@ -16,7 +16,7 @@ public record CatalogueRequest(
     @Nullable TopicSpec spec,
     @Nullable GroupPlan plan,
     boolean isForced) {
-  /** What to do. The names are sent. */
+  /** What to do. The names of the constants are part of the wire format. */
   public enum Kind {
     /** A kind that a later release has added. */
     UNKNOWN,
@@ -62,8 +62,8 @@ public record CatalogueRequest(
   /**
    * Begins to convert a topic that is ordered by publisher, and reports how far that has come.
    *
-   * @param isForced whether to accept that peers of release 1.0 lose the topic, and that a majority
-   *     replaces its default rule
+   * @param isForced whether to convert even if peers of release 1.0 still use the topic, events are
+   *     missing at all keepers, or a majority does not meet the topic's acknowledgement rule
    */
   public static CatalogueRequest convert(String name, boolean isForced) {
     return new CatalogueRequest(Kind.CONVERT, name, 0, null, null, isForced);

@@ -156,7 +156,7 @@ final class FailureDecoder {
     return wire;
   }
 
-  /** Leaves room for additions. */
+  /** Clamps a count, so that adding a small number to it cannot overflow. */
   private static int count(int wire) {
     return Math.clamp(wire, 0, Integer.MAX_VALUE - 8);
   }

@@ -43,7 +43,7 @@ public record FailureState(
             .thenComparing(Retry::event)
             .thenComparing(Retry::letter);
 
-    /** Returns the record of its end. */
+    /** Returns the entry that marks this retry as resolved. */
     public Resolved resolved() {
       return new Resolved(letter.stream(), Ranges.of(letter.number(), letter.number()), timeMs);
     }

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param preferredDataCentre where the leader should be; empty for anywhere
  */
 public record GroupPlan(SequencedMap<PeerId, String> keepers, String preferredDataCentre) {
-  /** The most keepers. A replacement needs room for another in the manifest. */
+  /** The most keepers. Replacing a keeper needs room for one more in the manifest. */
   public static final int MAX_KEEPERS = 7;
 
   /** Checks the plan. */
@@ -63,8 +63,8 @@ public record GroupPlan(SequencedMap<PeerId, String> keepers, String preferredDa
   }
 
   /**
-   * Returns why a majority of some keepers may miss an acknowledgement rule, or null if each meets
-   * it.
+   * Returns why a majority of some keepers may miss an acknowledgement rule, or null if every
+   * majority meets the rule.
    */
   public static @Nullable String shortfallOf(
       Map<PeerId, String> keepers, int copies, int dataCentres) {

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param roster null while it waits to be added to one
  * @param members this keeper first, and then the others that it hears
  * @param progress what the plan waits for; empty once it is reached and all members have caught up
- * @param prefixes the beginnings of the names of the topics that it creates; empty for all names
+ * @param prefixes the name prefixes of the topics that the keeper may create; empty for all names
  */
 public record GroupStatus(
     Bytes id,
@@ -60,8 +60,9 @@ public record GroupStatus(
   }
 
   /**
-   * Returns whether this group has no leader, and one of its members has left it by force, which
-   * raises the roster's version, and is now in the other.
+   * Returns whether a forced recovery has replaced this group with {@code other}. This group then
+   * has no leader and its keeper reports a problem, while {@code other} has one of its members and
+   * a higher roster version.
    */
   public boolean isSupersededBy(GroupStatus other) {
     return leader == null

@@ -4,9 +4,9 @@ import java.util.stream.Stream;
 
 /** What a keeper knows of the skip of an event, or the retry of a dead letter. */
 public enum InterventionState {
-  /** It is possible, but has not been requested or has found no room. */
+  /** The intervention is possible, but has not been requested, or too many retries are pending. */
   OPEN(0),
-  /** It waits for a member. */
+  /** The intervention is stored, and waits for a member to carry it out. */
   PENDING(1),
   RESOLVED(2),
   /** The event to skip is not failing, or the event to retry is no longer stored. */

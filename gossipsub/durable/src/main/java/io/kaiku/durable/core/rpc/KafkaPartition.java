@@ -39,7 +39,7 @@ public record KafkaPartition(int index, StreamId stream, StreamId place) {
             : stream);
   }
 
-  /** Returns the index in the stream or the place of a partition. */
+  /** Returns the partition index that is encoded in a {@link #stream} or a {@link #place}. */
   public static int indexOf(StreamId stream) {
     return (int) stream.epoch().beLong(Long.BYTES);
   }

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  * own stream. Immutable.
  *
  * <p>A record is a zero byte, with which no batch begins, its format version, the header with a
- * length prefix, and the unchanged batch. The header is not signed, so a record is identical at all
- * keepers.
+ * length prefix, and the unchanged batch. No keeper signs the header, so a record is identical at
+ * all keepers.
  */
 public final class KeptBatch {
   /** The size of a {@link #hash}. */

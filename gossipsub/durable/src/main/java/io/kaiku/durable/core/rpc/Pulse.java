@@ -7,8 +7,8 @@ import io.kaiku.kernel.proto.ProtoBytes;
 import java.util.List;
 
 /**
- * What a keeper tells each other keeper of its group twice a second. It stands for all their
- * topics, so idle ones cause no traffic.
+ * The heartbeat that a keeper sends to each other keeper of its group twice a second. One pulse
+ * covers all topics, so idle topics cause no traffic.
  *
  * @param group empty unless the sender is a member
  * @param replica the ID of its copy of the log, or 0
@@ -36,15 +36,18 @@ public record Pulse(
     public static final Synced NONE = new Synced(0, Bytes.EMPTY);
   }
 
-  /** What a leader has found about the receiver. The names are sent. */
+  /**
+   * What a leader has found about the receiver. The names of the constants are part of the wire
+   * format.
+   */
   public enum Verdict {
     NONE,
-    /** The roster names it. */
+    /** The receiver is a member of the group, or is to become one. */
     WANTED,
     REMOVED,
-    /** It has applied entries that the group's log does not have. */
+    /** The receiver has applied entries that the group's log does not have. */
     DIVERGED,
-    /** Its group was given up, and the sender has continued the topics without it. */
+    /** The receiver's group was given up, and the sender has continued the topics without it. */
     SUPERSEDED
   }
 

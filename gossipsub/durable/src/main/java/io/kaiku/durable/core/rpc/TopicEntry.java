@@ -16,7 +16,10 @@ public record TopicEntry(String name, long id, long version, TopicSpec spec, Ori
   /** The most bytes in a name, which leaves room for that of its dead letters. */
   public static final int MAX_NAME_BYTES = 200;
 
-  /** How a topic has come into the catalogue. The names are stored. */
+  /**
+   * How a topic has come into the catalogue. The names of the constants are part of the storage
+   * format.
+   */
   public enum Origin {
     CREATED,
     /** It is still ordered by publisher, and its keepers no longer acknowledge events. */

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
  *
  * @param copies the least number of copies that each majority of the keepers must have, or 0 for
  *     any
- * @param dataCentres the same for data centres
+ * @param dataCentres the least number of data centres that each majority must span, or 0 for any
  * @param deduplicationMs how long an event's ID is remembered at least, or 0 to ignore IDs
  * @param settingsVersion the version of the keepers' settings from which it comes, or 0 if it was
  *     given at run time
