@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.id.PeerId;
@@ -26,6 +27,8 @@ public final class DurableSettings {
   final Optional<Path> groupLog;
   final CatalogueSettings catalogue;
   final ManifestSettings defaults;
+
+  private final Map<String, Manifest.Access> inheritedLists = new TreeMap<>();
 
   /** The topics that live on Kafka. */
   final Map<String, KafkaSettings> kafka = new TreeMap<>();
@@ -52,6 +55,13 @@ public final class DurableSettings {
       Config all = topic.withFallback(inherited);
       ManifestSettings parsed = ManifestSettings.parse("kaiku.durable." + path, all);
       topics.put(name, parsed);
+      Manifest.Access lists = defaults.access();
+      inheritedLists.put(
+          name,
+          new Manifest.Access(
+              topic.hasPath("publishers") ? null : lists.publishers(),
+              topic.hasPath("readers") ? null : lists.readers(),
+              topic.hasPath("managers") ? null : lists.managers()));
       if (topic.hasPath("kafka")) {
         rejectUnknownKeys(
             parsed.path() + ".kafka",
@@ -126,6 +136,11 @@ public final class DurableSettings {
   /** Returns the settings of a topic, which its dead letters share. */
   ManifestSettings of(String topic) {
     return topics.getOrDefault(DeadLetterRecord.originOf(topic), defaults);
+  }
+
+  /** Returns the default access lists, without those that the settings of a topic replace. */
+  Manifest.Access listsInheritedBy(String topic) {
+    return inheritedLists.getOrDefault(topic, defaults.access());
   }
 
   /** Returns the defaults, and the settings of single topics. */

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * addition to the topic's own, so that neither the operator's nor the manager's restriction is
  * lost.
  *
+ * @param defaults the default lists that no list for the topic's name replaces
  * @param named the lists for the topic's name, including those that it inherits from the defaults
  */
 record SettingsAccess(Manifest.Access defaults, Manifest.Access named) {

@@ -146,7 +146,7 @@ public final class TopicLists {
     if (!kept.containsKey(topic)) {
       var access =
           new SettingsAccess(
-              settings.defaults.access(),
+              settings.listsInheritedBy(topic),
               settings.of(topic).accessWith(fitting(topic, configuredFor(topic))));
       kept.put(topic, new Kept(access));
       kept.put(DeadLetterRecord.topicFor(topic), new Kept(access.forDeadLetters()));

@@ -60,6 +60,18 @@ class CatalogueSettingsTest {
   }
 
   @Test
+  void aListForTheNameIsALimitEvenIfItEqualsTheDefault() {
+    String list = List.of(A).toString();
+    var lists =
+        new TopicLists(
+            parse("topic.readers = " + list + ", topics.a.readers = " + list), List.of());
+    var own = new Manifest.Access(null, List.of(A, B), null);
+
+    assertThat(lists.declaredFor("a").restrict(own).readers()).containsExactly(A);
+    assertThat(lists.declaredFor("b").restrict(own).readers()).containsExactlyInAnyOrder(A, B);
+  }
+
+  @Test
   void aDefaultListIsAFallbackAndAListForTheNameIsALimit() {
     var settings =
         new SettingsAccess(
