@@ -222,6 +222,15 @@ class JetStreamTest extends GatewayFixture {
   }
 
   @Test
+  void aFilterThatMatchesEverythingAllowsAStartAtTheLastEvent() throws Exception {
+    publish(3);
+
+    var consumer = create(billing().filterSubject(">").deliverPolicy(DeliverPolicy.Last));
+
+    assertThat(consumer.next(TIMEOUT).metaData().streamSequence()).isEqualTo(3);
+  }
+
+  @Test
   void orderedConsumersReadFromASequenceAndFollow() throws Exception {
     publish(3_000);
     client.jetStream().publish("orders.paid", new byte[900_000]);

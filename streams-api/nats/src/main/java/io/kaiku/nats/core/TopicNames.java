@@ -18,12 +18,7 @@ public final class TopicNames {
    *
    * @param subject empty for the events that have none
    */
-  public record Address(String topic, String subject) {
-    /** Returns the NATS subject. */
-    public String joined() {
-      return subject.isEmpty() ? topic : topic + "." + subject;
-    }
-  }
+  public record Address(String topic, String subject) {}
 
   /** Creates the mapping for the topics whose names have dots. */
   public TopicNames(Collection<String> dotted) {

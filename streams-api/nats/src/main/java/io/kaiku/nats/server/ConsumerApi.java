@@ -62,9 +62,9 @@ final class ConsumerApi {
       throw ApiError.invalid(
           "a consumer's name has up to 128 letters, digits, hyphens, underscores and colons");
     }
-    ConsumerConfig config = ConsumerConfig.of(name, given);
     String topic = streams.topicOf(stream);
-    List<String> subjects = config.subjectsIn(topic, gateway.names);
+    ConsumerConfig config = ConsumerConfig.of(topic, name, given);
+    List<String> subjects = config.subjectsIn(gateway.names);
     if (config.isDurable()) {
       requireOwner(client, topic, name);
       return createDurable(stream, topic, config, subjects, request.path("action").asText(""));

@@ -56,10 +56,12 @@ final class ConsumerConfig {
   private static final List<String> FIXED =
       List.of("deliver_policy", "opt_start_seq", "opt_start_time", "ack_policy");
 
+  private final String topic;
   private final ObjectNode json;
   private final List<String> filters;
 
-  private ConsumerConfig(ObjectNode json) {
+  private ConsumerConfig(String topic, ObjectNode json) {
+    this.topic = topic;
     this.json = json;
     this.filters =
         Stream.concat(
@@ -74,7 +76,7 @@ final class ConsumerConfig {
    * gateway's limits are stored unchanged, and are capped only on use, because clients compare the
    * stored configuration with their own at each start.
    */
-  static ConsumerConfig of(String name, JsonNode given) {
+  static ConsumerConfig of(String topic, String name, JsonNode given) {
     Json.refuseAny(given, "consumer", UNSUPPORTED);
     long ackWaitMs = Json.millis(given, "ack_wait");
     long maxDeliver = Json.positive(given, "max_deliver");
@@ -123,7 +125,7 @@ final class ConsumerConfig {
       json.put("max_waiting", maxWaiting == 0 ? PullQueue.MAX_WAITING : maxWaiting);
     }
     // Parsing normalises the numbers, because an IntNode never equals a LongNode.
-    return new ConsumerConfig(Json.parse(Json.encode(json))).checked();
+    return new ConsumerConfig(topic, Json.parse(Json.encode(json))).checked();
   }
 
   /** Returns the value of a field, whose default is the first of those that are supported. */
@@ -146,9 +148,7 @@ final class ConsumerConfig {
               + " one");
     } else if (isPush() && !Subjects.isLiteral(deliverSubject())) {
       throw ApiError.invalid("the deliver_subject is invalid");
-    } else if (deliverPolicy().equals("last")
-        && !filters.isEmpty()
-        && !filters.stream().allMatch(ConsumerConfig::isWholeTopic)) {
+    } else if (deliverPolicy().equals("last") && isSelective()) {
       throw ApiError.unsupported("the deliver_policy last together with a filter");
     } else if (isAcknowledged()
         && IntStream.rangeClosed(1, Math.max(1, json.path("backoff").size()))
@@ -159,8 +159,8 @@ final class ConsumerConfig {
     return this;
   }
 
-  private static boolean isWholeTopic(String filter) {
-    return filter.endsWith(".>") && Subjects.split(filter).length == 2;
+  private boolean isWholeTopic(String filter) {
+    return filter.equals(">") || filter.equals(topic + ".>");
   }
 
   /**
@@ -173,13 +173,13 @@ final class ConsumerConfig {
       ArrayNode filters = given.put("ack_policy", "explicit").putArray("filter_subjects");
       subscription.subjects().forEach(subject -> filters.add(topic + "." + subject));
     }
-    return of(subscription.name(), given);
+    return of(topic, subscription.name(), given);
   }
 
   /**
    * Returns the filter of the subscription, or throws {@link ApiError} if it is for another topic.
    */
-  List<String> subjectsIn(String topic, TopicNames names) {
+  List<String> subjectsIn(TopicNames names) {
     List<TopicNames.Address> addresses =
         filters.stream().filter(filter -> !filter.equals(">")).map(names::addressOf).toList();
     if (!filters.stream().allMatch(Subjects::isPattern)
@@ -200,7 +200,7 @@ final class ConsumerConfig {
 
   /** Returns whether it may get only some events of its topic. */
   boolean isSelective() {
-    return !filters.isEmpty() && filters.stream().noneMatch(ConsumerConfig::isWholeTopic);
+    return !filters.isEmpty() && filters.stream().noneMatch(this::isWholeTopic);
   }
 
   /** Returns the offset of its first event, or 0 if it starts at the beginning or at a time. */
