@@ -115,8 +115,9 @@ final class KafkaReplay implements TopicBackend.Reader {
     List<StoredEvent> read = new ArrayList<>(records.count());
     for (TopicPartition address : records.partitions()) {
       KafkaPartition partition = topic.partition(address.partition());
-      records
-          .records(address)
+      long end = ends.getOrDefault(address, 0L);
+      records.records(address).stream()
+          .filter(record -> record.offset() < end)
           .forEach(record -> read.add(EventRecords.toEvent(partition, record).stored()));
     }
     records.nextOffsets().forEach((address, next) -> onRead(consumer, address, next.offset()));
