@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.Notes;
 import io.kaiku.services.core.Offer;
+import java.nio.ByteBuffer;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
@@ -22,7 +23,19 @@ final class AnnouncedKeepers {
   private final SequencedMap<String, Entry> entries = new LinkedHashMap<>();
   private Notes notes = Notes.NONE;
 
-  private record Entry(PeerId keeper, long expiresMs) {}
+  private record Entry(PeerId keeper, long expiresMs) {
+    Bytes encoded() {
+      return Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(expiresMs).array())
+          .concat(keeper.bytes());
+    }
+
+    static Entry decode(Bytes stored) throws MalformedException {
+      if (stored.size() <= Long.BYTES) {
+        throw new MalformedException("the stored keeper is incomplete");
+      }
+      return new Entry(PeerId.fromBytes(stored.slice(Long.BYTES)), stored.beLong(0));
+    }
+  }
 
   AnnouncedKeepers(int capacity) {
     this.capacity = capacity;
@@ -31,11 +44,11 @@ final class AnnouncedKeepers {
   /** Adds the entries of earlier runs, and stores all entries from now on. */
   synchronized void storeIn(Notes store) {
     notes = store;
-    entries.forEach((service, entry) -> store.put(Bytes.utf8(service), entry.keeper.bytes()));
+    entries.forEach((service, entry) -> store.put(Bytes.utf8(service), entry.encoded()));
     store.forEach(
-        (service, keeper) -> {
+        (service, stored) -> {
           try {
-            onAnnounced(service.utf8(), PeerId.fromBytes(keeper));
+            put(service.utf8(), Entry.decode(stored));
           } catch (MalformedException e) {
             store.remove(service);
           }
@@ -51,8 +64,12 @@ final class AnnouncedKeepers {
   }
 
   synchronized void onAnnounced(String service, PeerId keeper) {
-    if (entries.putLast(service, new Entry(keeper, Long.MAX_VALUE)) == null) {
-      notes.put(Bytes.utf8(service), keeper.bytes());
+    put(service, new Entry(keeper, Long.MAX_VALUE));
+  }
+
+  private void put(String service, Entry entry) {
+    if (!entry.equals(entries.putLast(service, entry))) {
+      notes.put(Bytes.utf8(service), entry.encoded());
     }
     if (entries.size() > capacity) {
       notes.remove(Bytes.utf8(entries.pollFirstEntry().getKey()));
@@ -70,7 +87,7 @@ final class AnnouncedKeepers {
       entries.remove(service);
       return null;
     }
-    entries.put(service, new Entry(entry.keeper, Math.min(entry.expiresMs, nowMs + MEMORY_MS)));
+    put(service, new Entry(entry.keeper, Math.min(entry.expiresMs, nowMs + MEMORY_MS)));
     return entry.keeper;
   }
 }

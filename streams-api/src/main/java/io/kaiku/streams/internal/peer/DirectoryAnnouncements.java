@@ -38,7 +38,7 @@ final class DirectoryAnnouncements implements DurableModule.Announcements {
   public @Nullable PeerId lastProviderOf(String service) {
     List<Offer> offers = directory.index().providersOf(service);
     return offers.isEmpty()
-        ? keepers.onMissing(service, System.nanoTime() / 1_000_000)
+        ? keepers.onMissing(service, System.currentTimeMillis())
         : offers.getFirst().peer();
   }
 }

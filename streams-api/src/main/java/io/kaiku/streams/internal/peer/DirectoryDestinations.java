@@ -135,7 +135,7 @@ public final class DirectoryDestinations implements Destinations {
               : obstacleTo(local, topic);
       return obstacle == null ? Way.STORED : new Declined("the topic is durable, but " + obstacle);
     }
-    PeerId former = keepers.onMissing(service, System.nanoTime() / 1_000_000);
+    PeerId former = keepers.onMissing(service, System.currentTimeMillis());
     if (former == null && !configured.contains(topic)) {
       return null;
     }
