@@ -50,14 +50,14 @@ final class GroupCalls implements Carrier<GroupStatus> {
   private final String protocol;
   private final Predicate<PeerId> members;
   private final Function<PeerId, @Nullable Denial> callers;
-  private final GroupLog log;
+  private final GroupWarnings log;
   private final CallLimits limits;
   private final Map<Long, CompletableFuture<@Nullable GroupStatus>> responses =
       new ConcurrentHashMap<>();
   private final AtomicLong requests = new AtomicLong();
 
   GroupCalls(
-      Services services, String topic, String group, Predicate<PeerId> listed, GroupLog log) {
+      Services services, String topic, String group, Predicate<PeerId> listed, GroupWarnings log) {
     this.services = services;
     this.protocol = ServiceProtocols.group(topic, group);
     Permission membership = Permission.consume(topic, group);

@@ -37,7 +37,7 @@ public final class QueueGroup<E> {
   private final PeerHandle peer;
   private final GroupOptions options;
   private final Application<E> application;
-  private final GroupLog log;
+  private final GroupWarnings log;
   private final GroupCalls calls;
   private final CompletableFuture<Void> ready = new CompletableFuture<>();
   private final CompletableFuture<Void> handedOver = new CompletableFuture<>();
@@ -95,7 +95,7 @@ public final class QueueGroup<E> {
     this.options = options;
     this.application = application;
     this.log =
-        new GroupLog(
+        new GroupWarnings(
             peer.tools().log(), services.environment().counters(), topic, group, options.filter());
     this.calls = new GroupCalls(services, topic, group, members, log);
     this.run = newRun();

@@ -8,13 +8,14 @@ import io.kaiku.services.core.GroupMember;
 import io.kaiku.services.core.GroupNotice;
 
 /** Logs and counts what a member of a queue group finds out about the others. Thread-safe. */
-final class GroupLog {
+final class GroupWarnings {
   private final RateLimitedLog log;
   private final Counters counters;
   private final String prefix;
   private final GroupFilter local;
 
-  GroupLog(RateLimitedLog log, Counters counters, String topic, String group, GroupFilter local) {
+  GroupWarnings(
+      RateLimitedLog log, Counters counters, String topic, String group, GroupFilter local) {
     this.log = log;
     this.counters = counters;
     this.prefix = "this member of the group " + group + " of topic " + topic + " ";
