@@ -265,11 +265,14 @@ public final class ServiceDirectory
 
   /**
    * Sends all offers to a new neighbour. If they are many, the side that has dialed waits for those
-   * of the other side, and then has few left to send.
+   * of the other side, and then has few left to send. It does not wait while its own offer is new.
    */
   private void addNeighbour(PeerId peer, Direction direction) {
     var neighbour = new Neighbour(peer, announced, nowMs);
-    boolean waits = direction == Direction.OUTBOUND && offers.peers().size() > FEW_OFFERS;
+    boolean waits =
+        direction == Direction.OUTBOUND
+            && offers.peers().size() > FEW_OFFERS
+            && announced == local.token;
     neighbour.enqueue(offers.peers(), waits ? nowMs + TICK_MS : nowMs);
     neighbours.put(peer, neighbour);
   }

@@ -117,6 +117,30 @@ class ServiceDirectorySimTest {
   }
 
   @Test
+  void aDialerDoesNotSendBackALargeTable() {
+    start(40, Topology.randomRegular(4));
+    net.disconnect(net.peer(0), net.peer(1));
+    for (int index = 0; index < 40; index++) {
+      net.command(
+          net.peer(index), new ServiceDirectory.SetLocal(++token, List.of(), Map.of(PRICES, 1)));
+    }
+    net.runForMs(10_000);
+    List<Integer> received = new ArrayList<>();
+    net.watch(
+        (peer, in, out, nowMs) -> {
+          if (peer.id().equals(net.peer(1).id())
+              && in instanceof In.Asked(var from, long id, DirectoryMessage request)) {
+            received.add(request.offers().size());
+          }
+        });
+
+    net.connect(net.peer(0), net.peer(1));
+    net.runForMs(3_000);
+
+    assertThat(received).containsExactly(1);
+  }
+
+  @Test
   void theOfferOfAKilledPeerExpiresAlsoWhereItArrivesLate() {
     start(3, Topology.line());
     offer(0, Map.of(PRICES, 1));
