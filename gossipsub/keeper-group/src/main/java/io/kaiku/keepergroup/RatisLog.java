@@ -8,6 +8,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.LogThrottle;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -227,7 +228,10 @@ final class RatisLog implements GroupLog, RaftTransport.Responder {
       if (directory.volume().usableBytes(directory.root()) >= MIN_FREE_BYTES) {
         return false;
       }
-      FileUtils.deleteFully(directory.aside());
+      if (Files.exists(directory.aside())) {
+        LOG.warn("the disk is full, so the old log in {} is deleted", directory.aside());
+        FileUtils.deleteFully(directory.aside());
+      }
       return true;
     } catch (IOException e) {
       // The next attempt to open the log reports the cause.
