@@ -38,7 +38,7 @@ import org.slf4j.Logger;
  * PeerSupervisor
  * ├─ peerstore
  * ├─ swarm
- * │  └─ remote-&lt;PeerId&gt;   one for each connected peer
+ * │  └─ remote-&lt;PeerId&gt;   one for each peer that stays connected
  * ├─ gossipsub, …           one for each {@link ProtocolModule} that is in no group
  * └─ relay, …               one for each group of modules
  *    └─ client, …           one for each module of the group

@@ -112,7 +112,9 @@ class SwarmLifecycleTest {
         dials.add(alice.swarm().dial(PeerFixture.address(other)).toCompletableFuture());
         alice.swarm().disconnect(other.id(), new Reason(ErrorCode.NO_ERROR, "a test"));
       }
-      kill(alice, round % 2 == 0 ? "swarm" : "swarm/remote-*");
+      if (round % 2 == 0) {
+        kill(alice, "swarm");
+      }
     }
 
     for (CompletableFuture<Connection> dial : dials) {

@@ -98,7 +98,7 @@ final class AdminDispatcher extends Handler.Abstract.NonBlocking {
     }
     response.getHeaders().put(HttpHeader.ALLOW, String.join(", ", allowed));
     new HttpCall(request, response, callback, List.of())
-        .reject(405, "method not allowed; use " + String.join(" or ", allowed) + "");
+        .reject(405, "method not allowed; use " + String.join(" or ", allowed));
     return true;
   }
 

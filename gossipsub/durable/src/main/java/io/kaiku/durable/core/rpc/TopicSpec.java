@@ -40,7 +40,9 @@ public record TopicSpec(
   public TopicSpec {
     if (Math.min(copies, dataCentres) < 0 || Math.max(copies, dataCentres) > Manifest.MAX_KEEPERS) {
       throw new IllegalArgumentException(
-          "a topic can require 1 to " + Manifest.MAX_KEEPERS + " copies and data centres");
+          "a topic can require 1 to "
+              + Manifest.MAX_KEEPERS
+              + " copies and data centres, or 0 for the default");
     }
     if (deduplicationMs < 0 || deduplicationMs > retention.maxAgeMs()) {
       throw new IllegalArgumentException(
