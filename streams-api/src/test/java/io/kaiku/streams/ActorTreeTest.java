@@ -118,6 +118,9 @@ class ActorTreeTest {
               .group("workers")
               .start(message -> {})
               .ready());
+      Poll.until(
+          "the remote peer has an actor",
+          () -> pathsBelow(supervisorOf(peer), "").contains("swarm/remote-" + remote.id()));
 
       // The watcher runs in the lookup's actor, and keeps it alive by blocking.
       Dht paused =
