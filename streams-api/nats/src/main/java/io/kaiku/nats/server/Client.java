@@ -255,7 +255,7 @@ final class Client implements Session.Host, Link.Listener {
 
   /** Returns what a message adds to the backlog. */
   static long weightOf(Command.Publish message) {
-    return MESSAGE_OVERHEAD_BYTES + message.size();
+    return (long) MESSAGE_OVERHEAD_BYTES + message.size();
   }
 
   /** Counts work in the backlog until its stage is done, and then calls back on the loop. */

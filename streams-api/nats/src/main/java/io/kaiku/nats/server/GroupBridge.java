@@ -54,7 +54,7 @@ final class GroupBridge {
   }
 
   private static long weightOf(Message<Bytes> event) {
-    return EVENT_OVERHEAD_BYTES + event.value().size();
+    return (long) EVENT_OVERHEAD_BYTES + event.value().size();
   }
 
   /** Records an event that the old member has delivered. */

@@ -199,7 +199,10 @@ public final class Link {
     } else {
       var unusedClose =
           channel.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
-      Runnable giveUp = channel::close;
+      Runnable giveUp =
+          () -> {
+            var unusedForced = channel.close();
+          };
       var unusedTimer =
           channel.eventLoop().schedule(giveUp, CLOSE_TIMEOUT_MS, TimeUnit.MILLISECONDS);
     }
