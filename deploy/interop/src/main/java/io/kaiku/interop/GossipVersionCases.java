@@ -97,14 +97,11 @@ final class GossipVersionCases {
       }
       first.awaitCount("events", messages, is("message"));
       received.forEach(events -> requireOnce(events.join()));
+      awaitCredit(one, foreign, is("score").and(about(one).or(about(other))));
       for (PeerProcess peer : foreign) {
         requireOnce(
             peer.events(is("message")).stream().map(event -> event.path("data").asText()).toList());
-        peer.await(
-            "a positive score for a Kaiku peer",
-            is("score")
-                .and(about(one).or(about(other)))
-                .and(event -> event.path("score").asDouble() > 0));
+        peer.await("a score for a Kaiku peer", is("score").and(about(one).or(about(other))));
         require(
             peer.events(
                     is("score")
@@ -162,6 +159,22 @@ final class GossipVersionCases {
         .runWith(Sink.headOption(), kaiku.system())
         .thenAccept(
             found -> require(found.isPresent(), "Kaiku has no score for one of the foreign peers"))
+        .toCompletableFuture()
+        .join();
+  }
+
+  /**
+   * Waits until a foreign peer credits a Kaiku peer with a first delivery. Only one of them is sure
+   * to, because the other may receive every event through it first.
+   */
+  private static void awaitCredit(
+      Peer kaiku, List<PeerProcess> foreign, Predicate<JsonNode> score) {
+    Predicate<JsonNode> positive = score.and(event -> event.path("score").asDouble() > 0);
+    Source.tick(Duration.ZERO, Duration.ofMillis(50), foreign)
+        .filter(peers -> peers.stream().anyMatch(peer -> !peer.events(positive).isEmpty()))
+        .takeWithin(PeerProcess.TIMEOUT)
+        .runWith(Sink.headOption(), kaiku.system())
+        .thenAccept(found -> require(found.isPresent(), "no Kaiku peer has a positive score"))
         .toCompletableFuture()
         .join();
   }

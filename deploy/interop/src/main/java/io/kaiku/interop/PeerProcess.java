@@ -164,9 +164,11 @@ public final class PeerProcess implements AutoCloseable {
   public List<JsonNode> awaitCount(String description, int count, Predicate<JsonNode> matcher) {
     List<JsonNode> found = new ArrayList<>();
     int seen = 0;
+    // Periodic events, such as scores, must not keep the wait going for ever.
+    long endNanos = System.nanoTime() + TIMEOUT.multipliedBy(10).toNanos();
     while (found.size() < count) {
       var newEvents = eventsFrom(seen, TIMEOUT);
-      if (newEvents.isEmpty()) {
+      if (newEvents.isEmpty() || System.nanoTime() - endNanos > 0) {
         throw failed("reported only " + found.size() + " of " + count + " × " + description);
       }
       seen += newEvents.size();
