@@ -67,8 +67,10 @@ final class AnnouncedKeepers {
     put(service, new Entry(keeper, Long.MAX_VALUE));
   }
 
+  /** Writes only a new expiry time, because the keepers of a topic announce it in turns. */
   private void put(String service, Entry entry) {
-    if (!entry.equals(entries.putLast(service, entry))) {
+    Entry replaced = entries.putLast(service, entry);
+    if (replaced == null || replaced.expiresMs != entry.expiresMs) {
       notes.put(Bytes.utf8(service), entry.encoded());
     }
     if (entries.size() > capacity) {
