@@ -97,11 +97,10 @@ final class GossipVersionCases {
       }
       first.awaitCount("events", messages, is("message"));
       received.forEach(events -> requireOnce(events.join()));
-      awaitCredit(one, foreign, is("score").and(about(one).or(about(other))));
       for (PeerProcess peer : foreign) {
         requireOnce(
             peer.events(is("message")).stream().map(event -> event.path("data").asText()).toList());
-        peer.await("a score for a Kaiku peer", is("score").and(about(one).or(about(other))));
+        publishUntilCredited(one, peer);
         require(
             peer.events(
                     is("score")
@@ -164,19 +163,26 @@ final class GossipVersionCases {
   }
 
   /**
-   * Waits until a foreign peer credits a Kaiku peer with a first delivery. Only one of them is sure
-   * to, because the other may receive every event through it first.
+   * Publishes single events until a foreign peer has a positive score for the publisher. Only first
+   * deliveries count, and a whole burst may reach that peer sooner through another one.
    */
-  private static void awaitCredit(
-      Peer kaiku, List<PeerProcess> foreign, Predicate<JsonNode> score) {
-    Predicate<JsonNode> positive = score.and(event -> event.path("score").asDouble() > 0);
-    Source.tick(Duration.ZERO, Duration.ofMillis(50), foreign)
-        .filter(peers -> peers.stream().anyMatch(peer -> !peer.events(positive).isEmpty()))
+  private static void publishUntilCredited(Peer kaiku, PeerProcess foreign) {
+    Predicate<JsonNode> credited =
+        is("score").and(about(kaiku)).and(event -> event.path("score").asDouble() > 0);
+    Source.tick(Duration.ZERO, Duration.ofMillis(100), foreign.peerId())
+        .takeWhile(id -> foreign.events(credited).isEmpty())
+        .zipWithIndex()
+        .mapAsync(
+            1,
+            tick ->
+                kaiku
+                    .topic(TOPIC)
+                    .publish(Bytes.utf8("single-" + tick.second() + "-for-" + tick.first())))
         .takeWithin(PeerProcess.TIMEOUT)
-        .runWith(Sink.headOption(), kaiku.system())
-        .thenAccept(found -> require(found.isPresent(), "no Kaiku peer has a positive score"))
+        .run(kaiku.system())
         .toCompletableFuture()
         .join();
+    require(!foreign.events(credited).isEmpty(), "a foreign peer gave Kaiku no positive score");
   }
 
   private static boolean hasDialed(Peer kaiku, PeerProcess foreign) {
