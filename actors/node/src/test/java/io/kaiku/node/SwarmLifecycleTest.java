@@ -30,6 +30,7 @@ class SwarmLifecycleTest {
   private final PeerFixture peers =
       new PeerFixture(
           """
+          kaiku.node.identify-timeout = 1ms  # so that even brief connections get their actors
           kaiku.node.restart { min-backoff = 20ms, max-backoff = 100ms }
           kaiku.swarm.connections { low = 3, high = 5, grace = 0s, prune-interval = 50ms }
           kaiku.swarm.limits.peer.connections.total = 2
@@ -112,9 +113,7 @@ class SwarmLifecycleTest {
         dials.add(alice.swarm().dial(PeerFixture.address(other)).toCompletableFuture());
         alice.swarm().disconnect(other.id(), new Reason(ErrorCode.NO_ERROR, "a test"));
       }
-      if (round % 2 == 0) {
-        kill(alice, "swarm");
-      }
+      kill(alice, round % 2 == 0 ? "swarm" : "swarm/remote-*");
     }
 
     for (CompletableFuture<Connection> dial : dials) {
