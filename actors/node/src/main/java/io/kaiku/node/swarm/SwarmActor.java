@@ -95,10 +95,10 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
   private static final Duration RESPAWN_DELAY = Duration.ofMillis(50);
 
   /**
-   * A peer gets its actor within this fraction of the identify timeout. One that leaves sooner
-   * costs none.
+   * The actors of new peers start after the identify timeout divided by this number, so that a peer
+   * that disconnects sooner needs no actor.
    */
-  private static final int SPAWNS_PER_IDENTIFY_TIMEOUT = 10;
+  private static final int SPAWN_DELAY_DIVISOR = 10;
 
   private final SwarmState swarm;
   private final ConnectionManager connections;
@@ -218,7 +218,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
       timers.startSingleTimer(
           RemotePeerActor.class,
           new Task(this, () -> List.copyOf(newPeers.values()).forEach(this::spawn)),
-          swarm.settings.identifyTimeout().dividedBy(SPAWNS_PER_IDENTIFY_TIMEOUT));
+          swarm.settings.identifyTimeout().dividedBy(SPAWN_DELAY_DIVISOR));
     }
   }
 

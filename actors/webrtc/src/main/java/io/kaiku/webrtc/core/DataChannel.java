@@ -240,7 +240,7 @@ final class DataChannel implements MuxStream {
    * ends.
    */
   private boolean mayAcknowledgeFin() {
-    return finAckDue && (finSent || session.knowsFinAck());
+    return finAckDue && (finSent || session.hasReceivedFinAck());
   }
 
   boolean hasFrame() {

@@ -107,7 +107,7 @@ public final class DataChannelSession {
   private final KeepAlive keepAlive;
   private final boolean dialer;
   private final Map<Integer, DataChannel> channels = new LinkedHashMap<>();
-  private boolean knowsFinAck;
+  private boolean hasReceivedFinAck;
   private final ArrayDeque<DataChannel> scheduled = new ArrayDeque<>(0);
   private final ArrayDeque<DataChannel> unnotified = new ArrayDeque<>(0);
 
@@ -465,14 +465,14 @@ public final class DataChannelSession {
     }
   }
 
-  /** Returns whether the remote peer has ever sent a FIN_ACK. */
-  boolean knowsFinAck() {
-    return knowsFinAck;
+  boolean hasReceivedFinAck() {
+    return hasReceivedFinAck;
   }
 
+  /** Lets all channels send the FIN_ACKs that they have held back. */
   void onFinAck() {
-    if (!knowsFinAck) {
-      knowsFinAck = true;
+    if (!hasReceivedFinAck) {
+      hasReceivedFinAck = true;
       channels.values().forEach(this::schedule);
     }
   }
