@@ -60,7 +60,8 @@ class BufferedBytesTest {
   @Test
   void unreadDataIsReleasedAfterBothSidesClose() {
     stop();
-    start(new TimeoutConfig(5_000, 10_000, 100, 2_000, 15_000));
+    // The timeout for unread data is also that of the negotiation, which must not expire.
+    start(new TimeoutConfig(5_000, 10_000, 3_000, 2_000, 15_000));
     Substream local = pair.open(TransportHost.KEEP);
     ChunkPublisher.random(1, 20 * CHUNK, CHUNK).subscribe(local.outbound());
     Substream remote = pair.listener().nextKept();
@@ -70,7 +71,7 @@ class BufferedBytesTest {
     Wait.until("nothing is buffered", () -> netty.bufferedBytes() == 0);
     assertThat(Wait.failure(HashingSubscriber.all(remote.inbound()).hash()))
         .isInstanceOf(SubstreamResetException.class)
-        .hasMessageContaining("not read within 100 ms of closing");
+        .hasMessageContaining("not read within 3000 ms of closing");
   }
 
   @Test
