@@ -10,6 +10,7 @@ import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
 import io.kaiku.kernel.text.TextReader;
+import io.kaiku.node.storage.FileParser;
 import io.kaiku.node.storage.WatchedFile;
 import io.kaiku.node.trust.TrustFiles;
 import io.kaiku.swarm.limits.RefusedException;
@@ -71,7 +72,7 @@ public final class Membership {
   }
 
   private static <V> Optional<WatchedFile<V>> source(
-      Config node, String key, WatchedFile.Parser<V> reader, String remedy) {
+      Config node, String key, FileParser<V> reader, String remedy) {
     String file = node.getString(key);
     return file.isEmpty()
         ? Optional.empty()

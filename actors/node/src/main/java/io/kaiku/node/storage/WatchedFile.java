@@ -22,29 +22,21 @@ public final class WatchedFile<V> {
   /** The logger under which release 1.0 has reported reloads. */
   private static final Logger LOG = LoggerFactory.getLogger("io.kaiku.node.Membership");
 
-  private static final int MAX_BYTES = 4 << 20;
-
   private final String setting;
   private final Path file;
-  private final Parser<V> parser;
+  private final FileParser<V> parser;
   private final String remedy;
   private final LogThrottle errorLog = new LogThrottle();
   private volatile V value;
   private Bytes applied;
   private Bytes lastPolled;
 
-  /** Parses the content of a file. */
-  public interface Parser<V> {
-    /** Returns the value, or throws the reason why the content is invalid. */
-    V parse(Bytes content) throws MalformedException;
-  }
-
   /**
    * Reads a file.
    *
    * @throws UnusableFileException if it is unreadable or invalid
    */
-  public WatchedFile(String setting, Path file, Parser<V> parser, String remedy) {
+  public WatchedFile(String setting, Path file, FileParser<V> parser, String remedy) {
     this.setting = setting;
     this.file = file;
     this.parser = parser;
@@ -95,7 +87,7 @@ public final class WatchedFile<V> {
 
   private Bytes content() {
     try {
-      return TextReader.readBytes(Files.newInputStream(file), MAX_BYTES);
+      return TextReader.readBytes(Files.newInputStream(file), FileParser.MAX_BYTES);
     } catch (NoSuchFileException e) {
       throw new UnusableFileException(setting, "there is no file " + file, remedy, e);
     } catch (AccessDeniedException e) {

@@ -1,11 +1,9 @@
 package io.kaiku.node.trust;
 
-import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.text.TextReader;
+import io.kaiku.node.storage.FileParser;
 import io.kaiku.node.trust.core.Certificates;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
@@ -23,7 +21,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class ReloadingTls {
   private static final long RELOAD_NANOS = TimeUnit.SECONDS.toNanos(1);
-  private static final int MAX_FILE_BYTES = 4 << 20;
 
   private final Path certificateFile;
   private final Path keyFile;
@@ -32,10 +29,6 @@ public final class ReloadingTls {
   private SSLContext context;
   private long readNanos = System.nanoTime();
   private String problem = "";
-
-  private interface Parser<V> {
-    V parse(Bytes content) throws MalformedException;
-  }
 
   /**
    * Reads the files.
@@ -73,18 +66,9 @@ public final class ReloadingTls {
   }
 
   private ServiceCertificate read() throws MalformedException {
-    var chain = read(certificateFile, Certificates::parsePem);
-    return read(keyFile, key -> ServiceCertificate.of(chain, ServiceCertificate.parseKey(key)));
-  }
-
-  private static <V> V read(Path file, Parser<V> parser) throws MalformedException {
-    try {
-      return parser.parse(TextReader.readBytes(Files.newInputStream(file), MAX_FILE_BYTES));
-    } catch (IOException e) {
-      throw new MalformedException("cannot read " + file + ": " + TextReader.describe(e), e);
-    } catch (MalformedException e) {
-      throw new MalformedException(file + ": " + e.getMessage(), e);
-    }
+    var chain = FileParser.read(certificateFile, Certificates::parsePem);
+    return FileParser.read(
+        keyFile, key -> ServiceCertificate.of(chain, ServiceCertificate.parseKey(key)));
   }
 
   private SSLContext contextOf(ServiceCertificate pair) throws MalformedException {

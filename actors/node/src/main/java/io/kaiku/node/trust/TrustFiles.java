@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import io.kaiku.kernel.access.ServiceNames;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.node.storage.FileParser;
 import io.kaiku.node.storage.WatchedFile;
 import io.kaiku.node.trust.core.Authorities;
 import io.kaiku.node.trust.core.Certificates;
@@ -93,7 +94,7 @@ public final class TrustFiles {
   }
 
   private static <V> WatchedFile<V> watch(
-      Config trust, String setting, Function<Layout, String> name, WatchedFile.Parser<V> parser) {
+      Config trust, String setting, Function<Layout, String> name, FileParser<V> parser) {
     if (!trust.getString(setting).isEmpty()) {
       return new WatchedFile<>(KEY + setting, Path.of(trust.getString(setting)), parser, REMEDY);
     }
