@@ -8,7 +8,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.PullQueue;
 import io.kaiku.nats.core.Subjects;
 import io.kaiku.nats.core.TopicNames;
-import java.time.Duration;
+import io.kaiku.streams.internal.ConsumerDefaults;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
 import java.util.List;
@@ -25,10 +25,8 @@ import org.jspecify.annotations.Nullable;
  * Immutable.
  */
 final class ConsumerConfig {
-  /** The most messages that a consumer of the bus can leave unacknowledged. */
-  private static final int MAX_ACK_PENDING = 4_096;
-
-  private static final long MAX_ACK_WAIT_MS = Duration.ofDays(1).toMillis();
+  private static final int MAX_ACK_PENDING = ConsumerDefaults.MAX_COUNT;
+  private static final long MAX_ACK_WAIT_MS = ConsumerDefaults.MAX_DURATION.toMillis();
   private static final long MIN_HEARTBEAT_MS = 100;
 
   private static final List<String> UNSUPPORTED =

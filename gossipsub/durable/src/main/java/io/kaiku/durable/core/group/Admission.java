@@ -6,6 +6,7 @@ import io.kaiku.durable.core.order.Ruling;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
+import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Forwarded;
@@ -32,8 +33,6 @@ import org.jspecify.annotations.Nullable;
  * repeated ones from the tables, and proposes the new ones that its limits allow.
  */
 final class Admission {
-  private static final long MAX_CLOCK_LEAD_MS = 300_000;
-
   /**
    * Each topic may use the producer limit divided by this number, even if other topics have reached
    * the limit.
@@ -144,7 +143,7 @@ final class Admission {
     if (refusal != null) {
       return refusal;
     }
-    if (batch.header().timeMs() > clockMs + MAX_CLOCK_LEAD_MS) {
+    if (batch.header().timeMs() > clockMs + DurableMessage.MAX_CLOCK_LEAD_MS) {
       return Refusal.FUTURE;
     }
     TopicSpec spec =

@@ -158,7 +158,7 @@ final class Applier implements Sequencer.Output {
     isBlocked = false;
     if (sequencer.mark().index() >= membership.mark.index()) {
       if (!sequencer.hasApplied(membership.mark)) {
-        context.onDiverged("it has applied entries that its group's log no longer has");
+        context.onLogRolledBack();
       } else if (sequencer.revision() >= membership.revision
           && (needsEnds || context.storedRevision != sequencer.revision())) {
         follow(sequencer);

@@ -363,6 +363,10 @@ final class GroupContext implements GroupView {
     }
   }
 
+  void onLogRolledBack() {
+    onDiverged("it has applied entries that its group's log no longer has");
+  }
+
   /** Ends the service of the ordered topics, and leaves the log. */
   void stop(String cause) {
     stop = stop == null ? cause : stop;

@@ -447,7 +447,7 @@ public final class KeeperPeer
    */
   private void checkMark() {
     if (context.sequencer != null && !context.sequencer.hasApplied(context.membership.mark)) {
-      context.onDiverged("it has applied entries that its group's log no longer has");
+      context.onLogRolledBack();
     }
   }
 

@@ -247,7 +247,7 @@ final class Pulses {
               !context.leads() && pulse.status().revision() > context.membership.revision;
       case DIVERGED -> {
         if (pulse.topics().seen().incarnation() == incarnation) {
-          context.onDiverged("it has applied entries that its group's log no longer has");
+          context.onLogRolledBack();
         }
       }
       case SUPERSEDED ->

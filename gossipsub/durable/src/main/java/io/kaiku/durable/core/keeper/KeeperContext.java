@@ -16,9 +16,6 @@ import org.jspecify.annotations.Nullable;
 
 /** What the parts of a {@link Keeper} share. */
 final class KeeperContext {
-  /** How far a time from another peer may be ahead of this keeper's clock. */
-  private static final long MAX_CLOCK_LEAD_MS = 300_000;
-
   final String topic;
   final PeerId self;
   final boolean isPostbox;
@@ -115,13 +112,13 @@ final class KeeperContext {
 
   /** Returns whether a time is further ahead than the clocks of peers may differ. */
   boolean isFuture(long timeMs) {
-    return timeMs > clockMs + MAX_CLOCK_LEAD_MS;
+    return timeMs > clockMs + DurableMessage.MAX_CLOCK_LEAD_MS;
   }
 
   /** Returns whether new events would get a time that has already expired. */
   boolean isClockBehind() {
     return isFuture(horizonMs)
-        && (group == null || horizonMs > group.medianClockMs() + MAX_CLOCK_LEAD_MS);
+        && (group == null || horizonMs > group.medianClockMs() + DurableMessage.MAX_CLOCK_LEAD_MS);
   }
 
   long forgetBeforeMs() {

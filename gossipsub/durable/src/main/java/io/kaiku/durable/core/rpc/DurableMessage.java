@@ -24,6 +24,9 @@ public sealed interface DurableMessage {
   /** The most batches in a message. */
   int MAX_BATCHES = 2_048;
 
+  /** How far a time in a message may be ahead of the receiving keeper's clock. */
+  long MAX_CLOCK_LEAD_MS = 300_000;
+
   /**
    * The most bytes in the name of a topic, a data centre or a subscription, and in a subject
    * pattern.
