@@ -51,6 +51,7 @@ enum DurableFault {
   CLOCK_JUMPS,
   SMALL_LIMITS,
   ROLLING_RESTART,
+  HASTY_RESTART,
   NEW_ADDRESS,
   DOUBLE_FAULT;
 
@@ -67,7 +68,12 @@ enum DurableFault {
 
   boolean appliesTo(DurableLayout layout) {
     return switch (this) {
-      case VOLUME_WIPED, VOLUME_RESTORED, LOG_TRUNCATED, LOG_BITS_FLIPPED, DOUBLE_FAULT ->
+      case VOLUME_WIPED,
+          VOLUME_RESTORED,
+          LOG_TRUNCATED,
+          LOG_BITS_FLIPPED,
+          HASTY_RESTART,
+          DOUBLE_FAULT ->
           layout == DurableLayout.GROUP;
       case DATA_CENTRE_KILLED, PARTITION -> layout != DurableLayout.LONE;
       default -> true;
@@ -177,6 +183,17 @@ enum DurableFault {
         allowOutageIfLone(trial);
         for (DurableNode node : cluster.nodes) {
           cluster.restart(List.of(node));
+          trial.awaitAllKeepers();
+          if (cluster.keepers.contains(node)) {
+            cluster.awaitWholeGroup();
+          }
+        }
+      }
+      case HASTY_RESTART -> {
+        // Each keeper stops before the previous one has caught up, so publishers wait for that one.
+        trial.allowPause();
+        for (DurableNode keeper : cluster.keepers) {
+          cluster.restart(List.of(keeper));
           trial.awaitAllKeepers();
         }
       }

@@ -38,6 +38,7 @@ final class DurableTrial {
   private int rate;
   private long acknowledgedBefore;
   private boolean mayRepeat;
+  private boolean mayPause;
   private int lateCalls;
   private boolean paused;
 
@@ -90,7 +91,7 @@ final class DurableTrial {
 
   /** Returns whether the fault leaves no publisher a healthy majority. */
   boolean isOutage() {
-    return spared.isEmpty();
+    return mayPause || spared.isEmpty();
   }
 
   private long failedAt(Collection<DurableNode> publishers) {
@@ -128,6 +129,11 @@ final class DurableTrial {
   void allowOutage() {
     allowFailedPublishes(DurableNode.PUBLISHERS);
     allowRepeats();
+  }
+
+  /** Declares that no majority of the keepers is up to date for a time that fails no publish. */
+  void allowPause() {
+    mayPause = true;
   }
 
   /** Declares that the fault kills a consumer or lets its leases lapse. */
