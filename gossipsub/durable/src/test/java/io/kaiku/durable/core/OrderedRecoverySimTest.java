@@ -221,6 +221,40 @@ class OrderedRecoverySimTest {
     assertThat(world.verdictOfReplay()).isEqualTo(new Verdict(10, 5, 0, 0, 0, 0));
   }
 
+  /** Each crash begins a term, so the restored store may begin one that the consumer has passed. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1, 2})
+  void aRunningConsumerReturnsItsPositionToARestoredLoneKeeper(int crashes) {
+    var world = DurableWorld.ordered(1, 1);
+    SimKeeper keeper = world.keeper(0);
+    SimPublisher publisher = world.addPublisher(it -> it.keys = 1_000_000);
+    SimMember first = world.addMember();
+    world.run(1_000);
+    first.stop();
+    publisher.store(20);
+    world.run(500).keeper(0).stop();
+    SimDisk backup = keeper.disk.copy();
+    keeper.start();
+    SimMember second = world.addMember();
+    for (int i = 0; i < crashes; i++) {
+      world.settle();
+      keeper.kill();
+      keeper.start();
+      publisher.store(1);
+    }
+    world.settle();
+    keeper.restore(backup);
+    keeper.start();
+    publisher.store(2);
+    world.settle();
+
+    second.stop();
+    world.addMember();
+    publisher.store(1);
+
+    assertThat(world.settle()).isEqualTo(new Verdict(23 + crashes, 0, 0, 0, 0, 0));
+  }
+
   @Test
   void aMemberThatIsRestoredFromItsTimeAloneServesNobody() {
     var world = DurableWorld.ordered(1, 1);

@@ -24,6 +24,7 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * How far a member has read each stream, and which events are finished.
@@ -42,7 +43,9 @@ final class MemberPosition {
   private final Set<StreamId> unreported = new LinkedHashSet<>();
   private Map<StreamId, Long> start = Collections.emptyMap();
   private long tracked;
-  private int latestTerm;
+
+  /** The stream of an ordered topic that was read last. */
+  private @Nullable StreamId currentLog;
 
   /** The buckets that have been released since the last {@link #takeChanges}. */
   private long released;
@@ -77,7 +80,7 @@ final class MemberPosition {
   void reset(Map<StreamId, Long> newStart) {
     start = newStart;
     tracked = 0;
-    latestTerm = 0;
+    currentLog = null;
     finished.clear();
     cursors.clear();
     unreported.clear();
@@ -218,10 +221,10 @@ final class MemberPosition {
   }
 
   private Cursor cursorOf(StreamId stream) {
-    int term = LogStream.termOf(stream);
-    if (term > latestTerm) {
-      // A term can begin with a restored store, which has lost commits in the closed streams.
-      latestTerm = term;
+    if (!stream.equals(currentLog) && LogStream.termOf(stream) > 0) {
+      // A stream can begin with a restored store, which has lost commits in the closed streams. Its
+      // term follows those in the backup, so it need not be the highest that this member has read.
+      currentLog = stream;
       unreported.addAll(new TreeSet<>(finished.keySet()));
     }
     return cursors.computeIfAbsent(
