@@ -131,7 +131,7 @@ final class DurableTrial {
     allowRepeats();
   }
 
-  /** Declares that no majority of the keepers is up to date for a time that fails no publish. */
+  /** Declares that publishing may pause for lack of a majority, but that no publish may fail. */
   void allowPause() {
     mayPause = true;
   }
