@@ -223,8 +223,8 @@ class OrderedRecoverySimTest {
 
   /** Each crash begins a term, so the restored store may begin one that the consumer has passed. */
   @ParameterizedTest
-  @ValueSource(ints = {0, 1, 2})
-  void aRunningConsumerReturnsItsPositionToARestoredLoneKeeper(int crashes) {
+  @CsvSource({"0, 0", "0, 2", "1, 2", "2, 0", "2, 2"})
+  void aRunningConsumerReturnsItsPositionToARestoredLoneKeeper(int crashes, int laterEvents) {
     var world = DurableWorld.ordered(1, 1);
     SimKeeper keeper = world.keeper(0);
     SimPublisher publisher = world.addPublisher(it -> it.keys = 1_000_000);
@@ -245,14 +245,14 @@ class OrderedRecoverySimTest {
     world.settle();
     keeper.restore(backup);
     keeper.start();
-    publisher.store(2);
+    publisher.store(laterEvents);
     world.settle();
 
     second.stop();
     world.addMember();
     publisher.store(1);
 
-    assertThat(world.settle()).isEqualTo(new Verdict(23 + crashes, 0, 0, 0, 0, 0));
+    assertThat(world.settle()).isEqualTo(new Verdict(21 + crashes + laterEvents, 0, 0, 0, 0, 0));
   }
 
   @Test

@@ -45,7 +45,7 @@ final class MemberPosition {
   private long tracked;
 
   /** The stream of an ordered topic that was read last. */
-  private @Nullable StreamId currentLog;
+  private @Nullable StreamId lastOrderedStream;
 
   /** The buckets that have been released since the last {@link #takeChanges}. */
   private long released;
@@ -80,7 +80,7 @@ final class MemberPosition {
   void reset(Map<StreamId, Long> newStart) {
     start = newStart;
     tracked = 0;
-    currentLog = null;
+    lastOrderedStream = null;
     finished.clear();
     cursors.clear();
     unreported.clear();
@@ -221,11 +221,11 @@ final class MemberPosition {
   }
 
   private Cursor cursorOf(StreamId stream) {
-    if (!stream.equals(currentLog) && LogStream.termOf(stream) > 0) {
-      // A stream can begin with a restored store, which has lost commits in the closed streams. Its
-      // term follows those in the backup, so it need not be the highest that this member has read.
-      currentLog = stream;
-      unreported.addAll(new TreeSet<>(finished.keySet()));
+    if (!stream.equals(lastOrderedStream) && LogStream.termOf(stream) > 0) {
+      // A keeper can begin a stream because its store has gone back to an older copy. The term then
+      // follows those in that copy, so it need not be the highest that this member has read.
+      lastOrderedStream = stream;
+      reportAll();
     }
     return cursors.computeIfAbsent(
         stream,
@@ -269,6 +269,11 @@ final class MemberPosition {
       job.cursor.lastQueued[job.bucket()] = 0;
       job.cursor.changed = true;
     }
+  }
+
+  /** Counts all streams as changed, because a keeper may have lost earlier commits. */
+  void reportAll() {
+    unreported.addAll(new TreeSet<>(finished.keySet()));
   }
 
   /** Returns the positions of the streams that have changed since the last call. */

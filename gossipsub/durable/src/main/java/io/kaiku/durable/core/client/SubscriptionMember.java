@@ -268,6 +268,9 @@ public final class SubscriptionMember
       case In.PeerDown(PeerId peer) -> {
         reader.onDisconnected(peer);
         votes.onDisconnected(peer);
+        if (view.isOrdered() && view.keepers().contains(peer)) {
+          dispatcher.position.reportAll(); // The keeper may return with a restored store.
+        }
       }
       default -> {}
     }
