@@ -1,5 +1,6 @@
 package io.kaiku.nats;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -20,7 +21,12 @@ import io.nats.client.Subscription;
 import io.nats.client.api.ConsumerConfiguration;
 import io.nats.client.api.StreamConfiguration;
 import io.nats.client.impl.Headers;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.Socket;
+import java.net.SocketException;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
@@ -31,6 +37,7 @@ import java.util.List;
 import java.util.Optional;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.TrustManagerFactory;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -110,6 +117,27 @@ class GatewayAccessTest extends GatewayFixture {
     return connect(gateway, options -> options.sslContext(context).token(token.toCharArray()));
   }
 
+  /** Logs in on a plain socket, because the client reports a refusal only after its timeout. */
+  private String responseTo(List<ServiceCertificate> identities, String token) throws Exception {
+    URI url = gateway.urls().getFirst();
+    try (var socket = new Socket(url.getHost(), url.getPort())) {
+      socket.setSoTimeout((int) TIMEOUT.toMillis());
+      assertThat(firstLineOf(socket)).startsWith("INFO ");
+      Socket secured =
+          tls(identities)
+              .getSocketFactory()
+              .createSocket(socket, url.getHost(), url.getPort(), true);
+      secured
+          .getOutputStream()
+          .write(bytes("CONNECT {\"auth_token\":\"" + token + "\"}\r\nPING\r\n"));
+      return firstLineOf(secured);
+    }
+  }
+
+  private static String firstLineOf(Socket socket) throws IOException {
+    return new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8)).readLine();
+  }
+
   private Connection withCertificate(ServiceCertificate certificate) throws Exception {
     SSLContext context = tls(List.of(certificate));
     return connect(gateway, options -> options.sslContext(context));
@@ -186,11 +214,13 @@ class GatewayAccessTest extends GatewayFixture {
   void wrongCredentialsAreRefusedAndAChangeOfThePolicyReachesOpenConnections() throws Exception {
     ServiceCertificate foreign =
         CertificateAuthority.create(0, untilMs).issue("shop", List.of(), 0, untilMs);
-    assertThatThrownBy(() -> withToken("guess")).hasMessageContaining("Authorization Violation");
-    assertThatThrownBy(() -> withToken("")).hasMessageContaining("Authorization Violation");
-    assertThatThrownBy(() -> withCertificate(foreign)).isInstanceOf(IOException.class);
-    errors.clear();
+    assertThat(responseTo(List.of(), "shop-token")).isEqualTo("PONG");
+    assertThat(responseTo(List.of(), "guess")).contains("Authorization Violation");
+    assertThat(responseTo(List.of(), "")).contains("Authorization Violation");
+    assertThatThrownBy(() -> responseTo(List.of(foreign), ""))
+        .isInstanceOfAny(SSLException.class, SocketException.class);
     ServiceCertificate stolen = authority.issue("prices", List.of(), 0, untilMs);
+    assertThat(responseTo(List.of(stolen), "")).isEqualTo("PONG");
     List<Connection> revoked = List.of(withToken("shop-token"), withCertificate(stolen));
     Connection billing = withToken("billing-token");
     subscribe(billing, "orders.>");
