@@ -17,7 +17,7 @@
     <module.name>io.kaiku.streams</module.name>
     <maven.javadoc.skip>false</maven.javadoc.skip>
     <test.concurrent>true</test.concurrent>
-    <test.threads>8</test.threads>
+    <test.threads>12</test.threads>
   </properties>
 
   <dependencies>

@@ -16,7 +16,7 @@
   <properties>
     <module.name>io.kaiku.netty</module.name>
     <test.concurrent>true</test.concurrent>
-    <test.threads>5</test.threads>
+    <test.threads>8</test.threads>
   </properties>
 
   <dependencies>

@@ -16,6 +16,8 @@
   <properties>
     <module.name>io.kaiku.leaf</module.name>
     <maven.javadoc.skip>${optional.javadoc.skip}</maven.javadoc.skip>
+    <test.concurrent>true</test.concurrent>
+    <test.threads>3</test.threads>
   </properties>
 
   <!-- The leaf uses only the pure packages of the protocol modules. Their actors need kaiku-node, which brings Pekko. -->

@@ -16,6 +16,8 @@
   <properties>
     <module.name>io.kaiku.nats</module.name>
     <maven.javadoc.skip>${optional.javadoc.skip}</maven.javadoc.skip>
+    <test.concurrent>true</test.concurrent>
+    <test.threads>3</test.threads>
   </properties>
 
   <dependencies>

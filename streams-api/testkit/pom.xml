@@ -16,6 +16,7 @@
   <properties>
     <module.name>io.kaiku.testkit</module.name>
     <maven.javadoc.skip>${optional.javadoc.skip}</maven.javadoc.skip>
+    <test.concurrent>true</test.concurrent>
   </properties>
 
   <dependencies>

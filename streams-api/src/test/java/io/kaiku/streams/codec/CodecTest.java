@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -408,10 +409,20 @@ class CodecTest {
 
   @Test
   void kryoThrowsOnlyCodecExceptionForMutatedInput() {
+    decodeMutatedBaskets(1_500);
+  }
+
+  @Test
+  @Tag("long")
+  void kryoThrowsOnlyCodecExceptionForManyMutatedInputs() {
+    decodeMutatedBaskets(10_000);
+  }
+
+  private static void decodeMutatedBaskets(int count) {
     var codec = baskets();
     var valid = codec.encode(basket()).toArray();
     var random = new SplittableRandom(11);
-    for (int i = 0; i < 10_000; i++) {
+    for (int i = 0; i < count; i++) {
       var mutated = valid.clone();
       for (int j = random.nextInt(1, 5); j > 0; j--) {
         mutated[random.nextInt(mutated.length)] = (byte) random.nextInt();
