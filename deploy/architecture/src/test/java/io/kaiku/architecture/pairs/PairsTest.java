@@ -40,7 +40,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tries each delivery mode over each way to connect, in both directions, with and without a policy.
- * {@code deploy/compat/run --full} has the cells of release 1.0.
+ * {@code deploy/compat/run --full} has the cells of release 1.0, and {@code JetStreamTest} the
+ * gateway's refusal of a topic in publisher order.
  */
 @Tag("long")
 class PairsTest {
