@@ -2,6 +2,7 @@ package io.kaiku.keepergroup;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.limit.Backoff;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -28,8 +29,7 @@ import org.slf4j.LoggerFactory;
  */
 final class FollowerLink {
   private static final Logger LOG = LoggerFactory.getLogger(FollowerLink.class);
-  private static final long MIN_PAUSE_MS = 25;
-  private static final long MAX_PAUSE_MS = 400;
+  private static final Backoff PAUSE = new Backoff(25, 400);
   private static final long WARN_AFTER_MS = 10_000;
 
   /**
@@ -58,7 +58,7 @@ final class FollowerLink {
   // Only the appender's thread uses the following fields.
   private boolean needsProbe;
   private boolean hasWarned;
-  private long pauseMs = MIN_PAUSE_MS;
+  private long pauseMs = PAUSE.minMs();
   private long roundTripMs;
   private long leastRoundTripMs = Long.MAX_VALUE;
   private long repliedMs;
@@ -206,7 +206,7 @@ final class FollowerLink {
       throw deposed(reply.getTerm());
     }
     needsProbe = response.join().at(0) == RaftFrames.BACKLOGGED;
-    pauseMs = MIN_PAUSE_MS;
+    pauseMs = PAUSE.minMs();
     if (hasWarned) {
       hasWarned = false;
       LOG.info("the keeper {} receives the group's log again", peer);
@@ -231,7 +231,7 @@ final class FollowerLink {
   private void onFailure(IOException failure) throws InterruptedException {
     needsProbe = true;
     notice = null;
-    if (!hasWarned && silenceMs() > WARN_AFTER_MS && pauseMs > MIN_PAUSE_MS) {
+    if (!hasWarned && silenceMs() > WARN_AFTER_MS && pauseMs > PAUSE.minMs()) {
       hasWarned = true;
       LOG.warn(
           "the keeper {} does not receive the group's log: {}; check that it runs and can be"
@@ -240,6 +240,6 @@ final class FollowerLink {
           failure.getMessage());
     }
     fate.pause(pauseMs);
-    pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS);
+    pauseMs = PAUSE.nextMs(pauseMs);
   }
 }
