@@ -8,8 +8,10 @@ import io.kaiku.harness.Wait;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.EventTopic;
+import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.OwnEventFilter;
 import io.kaiku.testkit.Inbox;
 import io.nats.client.Connection;
 import io.nats.client.Message;
@@ -29,8 +31,10 @@ import java.net.http.WebSocket;
 import java.net.http.WebSocketHandshakeException;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -72,6 +76,59 @@ class CoreProtocolTest extends GatewayFixture {
 
     topic("a", "orders").publish("own bus", Meta.none().subject("us.placed"));
     assertThat(text(atNear.nextMessage(TIMEOUT))).isEqualTo("own bus");
+  }
+
+  @Test
+  void eventsOfAClientAndOfTheGatewaysBusShareBatchesAndArriveOnce() throws Exception {
+    Connection client = connect(gateway("a"));
+    Subscription all = subscribe(client, "orders.>");
+    var own = topic("a", "orders");
+    List<String> numbers = numbers(2_000);
+
+    for (String number : numbers) {
+      client.publish("orders.client", bytes(number));
+      own.publish(number, Meta.none().subject("bus"));
+    }
+    client.flush(TIMEOUT);
+    own.publish("", Meta.none().subject("end"));
+
+    Map<String, List<String>> bySubject = new HashMap<>();
+    while (!bySubject.containsKey("orders.end")) {
+      Message next = all.nextMessage(TIMEOUT);
+      bySubject.computeIfAbsent(next.getSubject(), subject -> new ArrayList<>()).add(text(next));
+    }
+    assertThat(bySubject)
+        .containsEntry("orders.client", numbers)
+        .containsEntry("orders.bus", numbers);
+  }
+
+  @Test
+  void aBatchOfIgnoredOwnEventsDoesNotEnterTheBuffer() {
+    class Handler implements MessageHandler<String>, OwnEventFilter {
+      final List<String> values = new CopyOnWriteArrayList<>();
+
+      @Override
+      public boolean ignoresOwn(Map<String, String> headers) {
+        return headers.containsKey("mark");
+      }
+
+      @Override
+      public void on(io.kaiku.streams.bus.Message<String> event) {
+        values.add(event.value());
+      }
+    }
+    var handler = new Handler();
+    var subscription = topic("a", "orders").consumer().start(handler);
+    Wait.value(topic("b", "orders").ready(1, TIMEOUT));
+    Meta marked = Meta.none().header("mark", "a");
+
+    Wait.value(topic("a", "orders").publish("ignored", marked));
+    Wait.value(topic("a", "orders").publish("own"));
+    Wait.value(topic("b", "orders").publish("foreign", marked));
+
+    Wait.until("the last event arrives", () -> handler.values.contains("foreign"));
+    assertThat(handler.values).containsExactly("own", "foreign");
+    assertThat(subscription.counts().offered()).isEqualTo(2);
   }
 
   @Test

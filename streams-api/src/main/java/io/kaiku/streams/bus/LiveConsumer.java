@@ -1,8 +1,10 @@
 package io.kaiku.streams.bus;
 
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.node.consumer.FailureLog;
 import io.kaiku.streams.internal.Element;
+import io.kaiku.streams.internal.OwnEventFilter;
 import io.kaiku.streams.topic.ElementFeed;
 import io.kaiku.streams.topic.ElementReceiver;
 import io.kaiku.streams.topic.FlowReceiver;
@@ -66,12 +68,16 @@ final class LiveConsumer<T> {
               handler.unreadable(unreadable);
             }
           }
-        });
+        },
+        null);
   }
 
   ElementReceiver forMessages(MessageHandler<T> handler) {
     EventDecoder<T> decoder = topic.newDecoder();
-    return new Direct<Message<T>>(element -> toMessage(decoder, element), handler::on);
+    return new Direct<Message<T>>(
+        element -> toMessage(decoder, element),
+        handler::on,
+        handler instanceof OwnEventFilter filter ? filter : null);
   }
 
   ElementReceiver forSubscriber(Flow.Subscriber<? super Message<T>> subscriber) {
@@ -139,8 +145,13 @@ final class LiveConsumer<T> {
   private final class Direct<E> implements ElementReceiver {
     private final Function<Element, @Nullable E> converter;
     private final Callback<E> handler;
+    private final @Nullable OwnEventFilter ownFilter;
 
-    Direct(Function<Element, @Nullable E> converter, Callback<E> handler) {
+    Direct(
+        Function<Element, @Nullable E> converter,
+        Callback<E> handler,
+        @Nullable OwnEventFilter ownFilter) {
+      this.ownFilter = ownFilter;
       this.converter = converter;
       this.handler = handler;
     }
@@ -166,6 +177,11 @@ final class LiveConsumer<T> {
     @Override
     public boolean ignoresPlainMessages() {
       return LiveConsumer.this.ignoresPlainMessages();
+    }
+
+    @Override
+    public boolean ignoresOwn(Batch batch) {
+      return ownFilter != null && ownFilter.ignoresAllOf(batch);
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.kaiku.streams.topic;
 
+import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.streams.internal.Element;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -35,6 +36,11 @@ public interface ElementReceiver {
 
   /** Returns whether the receiver discards all plain messages, as a filter by subject does. */
   default boolean ignoresPlainMessages() {
+    return false;
+  }
+
+  /** Returns whether the receiver would discard all events of a batch that this peer published. */
+  default boolean ignoresOwn(Batch batch) {
     return false;
   }
 

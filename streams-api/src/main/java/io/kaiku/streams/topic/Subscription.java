@@ -233,7 +233,7 @@ public final class Subscription implements ConsumerHandle {
 
       @Override
       public long deliver(OrderingEvent.Deliver events, boolean own, long nowMs) {
-        if (own && !options.own()) {
+        if (own && (!options.own() || receiver.ignoresOwn(events.batch()))) {
           return 0;
         }
         int count = events.count();

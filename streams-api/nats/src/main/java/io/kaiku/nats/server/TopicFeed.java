@@ -3,13 +3,16 @@ package io.kaiku.nats.server;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.MessageHandler;
+import io.kaiku.streams.internal.OwnEventFilter;
 import io.kaiku.streams.topic.Subscription;
 import java.util.LinkedHashSet;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
 
 /** Passes the events of other publishers on one topic to the subscribers outside queue groups. */
-final class TopicFeed {
+final class TopicFeed implements MessageHandler<Bytes>, OwnEventFilter {
   /** The bytes on their way to the loop. Further events wait in the subscription's buffer. */
   private static final int MAX_QUEUED_BYTES = 2 << 20;
 
@@ -32,7 +35,7 @@ final class TopicFeed {
             .consumer()
             .onMissed(
                 count -> gateway.execute(() -> subscribers.forEach(one -> one.missed += count)))
-            .start(this::onEvent);
+            .start(this);
   }
 
   void add(Subscriber subscriber) {
@@ -50,10 +53,16 @@ final class TopicFeed {
     return !isClosed;
   }
 
+  /** Returns whether the gateway has already given an own event to its subscribers. */
+  @Override
+  public boolean ignoresOwn(Map<String, String> headers) {
+    return gateway.id.equals(headers.get(HeaderMapping.GATEWAY));
+  }
+
   /** Runs on the subscription's thread. */
-  private void onEvent(Message<Bytes> event) throws InterruptedException {
-    if (gateway.id.equals(event.headers().get(HeaderMapping.GATEWAY))
-        && event.from().equals(gateway.bus.id())) {
+  @Override
+  public void on(Message<Bytes> event) throws InterruptedException {
+    if (ignoresOwn(event.headers()) && event.from().equals(gateway.bus.id())) {
       return;
     }
     var converted = ConvertedEvent.of(event);
