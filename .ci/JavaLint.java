@@ -5,11 +5,20 @@ import java.io.IOException;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import javax.tools.ToolProvider;
 
@@ -47,12 +56,18 @@ final class JavaLint {
 
   private JavaLint() {}
 
+  /** The sources or the tests of a module. */
+  private record SourceSet(Path module, List<Path> files, String plugin) {}
+
   public static void main(String[] projects)
       throws IOException, InterruptedException, ExecutionException {
-    List<Callable<Boolean>> checks = new ArrayList<>();
+    List<SourceSet> sets = new ArrayList<>();
     for (String project : projects) {
-      addChecks(Path.of(project).toRealPath(), checks);
+      addSourceSets(Path.of(project).toRealPath(), sets);
     }
+    var passed = new PassedFiles(Path.of(System.getProperty("passed")), sets);
+    List<Callable<Boolean>> checks = new ArrayList<>();
+    sets.forEach(set -> checks.add(() -> check(set, passed)));
     boolean clean = !checks.isEmpty();
     int threads = Math.min(4, Runtime.getRuntime().availableProcessors());
     try (var pool = Executors.newFixedThreadPool(threads)) {
@@ -60,47 +75,64 @@ final class JavaLint {
         clean &= result.get();
       }
     }
-    System.out.printf("lint: java: %s (%d source sets)%n", clean ? "ok" : "FAILED", checks.size());
+    System.out.printf(
+        "lint: java: %s (%d files, of which %d had passed before)%n",
+        clean ? "ok" : "FAILED",
+        sets.stream().mapToInt(set -> set.files.size()).sum(),
+        passed.skipped.get());
     System.exit(clean ? 0 : 1);
   }
 
-  private static void addChecks(Path module, List<Callable<Boolean>> checks) throws IOException {
+  private static void addSourceSets(Path module, List<SourceSet> sets) throws IOException {
     if (module.endsWith("actors/webrtc") && Runtime.version().feature() < 25) {
       System.out.println("lint: java: actors/webrtc is skipped, because it needs JDK 25 or newer");
       return;
     }
-    if (Files.isDirectory(module.resolve("src/main/java"))) {
-      checks.add(() -> check(module, "src/main/java", ERROR_PRONE + NULL_AWAY));
+    Path main = module.resolve("src/main/java");
+    if (Files.isDirectory(main)) {
+      sets.add(new SourceSet(module, sources(main), ERROR_PRONE + NULL_AWAY));
     }
-    if (Files.isDirectory(module.resolve("src/test/java"))) {
-      checks.add(() -> check(module, "src/test/java", ERROR_PRONE + " -Xep:NullAway:OFF"));
+    Path tests = module.resolve("src/test/java");
+    if (Files.isDirectory(tests)) {
+      sets.add(new SourceSet(module, sources(tests), ERROR_PRONE + " -Xep:NullAway:OFF"));
     }
     for (var child = MODULE.matcher(Files.readString(module.resolve("pom.xml"))); child.find(); ) {
-      addChecks(module.resolve(child.group(1)), checks);
+      addSourceSets(module.resolve(child.group(1)), sets);
     }
   }
 
-  private static boolean check(Path module, String sourceRoot, String plugin) throws IOException {
-    Path dependencies = module.resolve("target/test-classpath");
+  private static boolean check(SourceSet set, PassedFiles passed) throws IOException {
+    Path dependencies = set.module.resolve("target/test-classpath");
     if (!Files.exists(dependencies)) {
-      System.out.println(module + " has not been built: run `mvn test-compile` first");
+      System.out.println(set.module + " has not been built: run `mvn test-compile` first");
       return false;
     }
+    String libraries = Files.readString(dependencies);
+    Map<Path, String> open = passed.openFilesOf(set, libraries);
+    if (!open.isEmpty() && !compile(set, open.keySet(), libraries)) {
+      return false;
+    }
+    passed.add(open.values());
+    return true;
+  }
+
+  private static boolean compile(SourceSet set, Set<Path> open, String libraries)
+      throws IOException {
     // Generated code is read from the compiled classes, so it is not linted.
     String classPath =
         String.join(
             File.pathSeparator,
-            module.resolve("target/test-classes").toString(),
-            module.resolve("target/classes").toString(),
-            Files.readString(dependencies));
+            set.module.resolve("target/test-classes").toString(),
+            set.module.resolve("target/classes").toString(),
+            libraries);
     List<String> options = new ArrayList<>(JAVAC_OPTIONS);
     // javac also searches its own class path, which has the linters, for the plugin.
-    options.addAll(List.of(plugin, "-processorpath", "", "-cp", classPath));
+    options.addAll(List.of(set.plugin, "-processorpath", "", "-cp", classPath));
 
     var compiler = ToolProvider.getSystemJavaCompiler();
     var report = new StringWriter();
     try (var files = compiler.getStandardFileManager(null, null, UTF_8)) {
-      var sources = files.getJavaFileObjectsFromPaths(sources(module.resolve(sourceRoot)));
+      var sources = files.getJavaFileObjectsFromPaths(open);
       return compiler.getTask(report, files, null, options, null, sources).call();
     } finally {
       System.out.print(report);
@@ -110,6 +142,73 @@ final class JavaLint {
   private static List<Path> sources(Path root) throws IOException {
     try (var files = Files.walk(root)) {
       return files.filter(file -> file.toString().endsWith(".java")).sorted().toList();
+    }
+  }
+
+  /**
+   * The fingerprints of the files that have passed, which all clones share. A fingerprint covers a
+   * file, its package's annotations, the sources of all types that it names, and the names of its
+   * module's jars. Thread-safe.
+   */
+  private static final class PassedFiles {
+    private static final Pattern TYPE_NAME = Pattern.compile("\\b[A-Z]\\w*");
+    private static final Pattern DIRECTORY = Pattern.compile("[^:;]*[/\\\\]");
+    private static final int MAX_STORED_BYTES = 8 << 20;
+
+    final AtomicInteger skipped = new AtomicInteger();
+
+    private final Path store;
+    private final Set<String> known;
+    private final Map<Path, String> hashes = new HashMap<>();
+    private final Map<String, String> hashesByType = new HashMap<>();
+
+    PassedFiles(Path store, List<SourceSet> sets) throws IOException {
+      this.store = store;
+      if (!Files.exists(store) || Files.size(store) > MAX_STORED_BYTES) {
+        Files.writeString(store, "");
+      }
+      this.known = Set.copyOf(Files.readAllLines(store));
+      for (SourceSet set : sets) {
+        for (Path file : set.files) {
+          String hash = hashOf(Files.readString(file));
+          hashes.put(file, hash);
+          hashesByType.merge(
+              file.getFileName().toString().replace(".java", ""), hash, String::concat);
+        }
+      }
+    }
+
+    /** Returns the files that must be checked, with their fingerprints. */
+    Map<Path, String> openFilesOf(SourceSet set, String libraries) throws IOException {
+      String context = hashOf(set.plugin + DIRECTORY.matcher(libraries).replaceAll(""));
+      Map<Path, String> open = new TreeMap<>();
+      for (Path file : set.files) {
+        var covered = new StringBuilder(context).append(set.module.relativize(file));
+        covered
+            .append(hashes.get(file))
+            .append(hashes.get(file.resolveSibling("package-info.java")));
+        TYPE_NAME
+            .matcher(Files.readString(file))
+            .results()
+            .map(MatchResult::group)
+            .distinct()
+            .forEach(name -> covered.append(hashesByType.getOrDefault(name, "")));
+        String fingerprint = hashOf(covered.toString());
+        if (known.contains(fingerprint)) {
+          skipped.incrementAndGet();
+        } else {
+          open.put(file, fingerprint);
+        }
+      }
+      return open;
+    }
+
+    synchronized void add(Collection<String> fingerprints) throws IOException {
+      Files.write(store, fingerprints, StandardOpenOption.APPEND);
+    }
+
+    private static String hashOf(String text) {
+      return UUID.nameUUIDFromBytes(text.getBytes(UTF_8)).toString();
     }
   }
 }
