@@ -168,7 +168,7 @@
     <profile>
       <id>system</id>
       <properties>
-        <test.threads>4</test.threads>
+        <test.threads>6</test.threads>
       </properties>
     </profile>
     <profile>

@@ -15,6 +15,7 @@
 
   <properties>
     <test.concurrent>true</test.concurrent>
+    <test.threads>3</test.threads>
   </properties>
 
   <dependencies>

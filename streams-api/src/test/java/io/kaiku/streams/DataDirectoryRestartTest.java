@@ -27,6 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The state that a peer restores from its data directory after a restart. */
+@Tag("system")
 class DataDirectoryRestartTest {
   private static final int SEEDS = 3;
 

@@ -9,9 +9,11 @@ import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Several peers behind one DNS name, as in a Kubernetes headless service. */
+@Tag("system")
 class HeadlessServiceTest {
 
   /** Peers that start at the same time may at first form separate pairs. */

@@ -26,12 +26,14 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Peers without a listen address are reached through a circuit relay. */
+@Tag("system")
 class RelayedPeersTest {
   private static final String UNLIMITED = "kaiku.relay.serve { max-duration = 0s, max-bytes = 0 }";
 

@@ -54,11 +54,13 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Devices, relays and subscribers over loopback. */
+@Tag("system")
 class UplinkTest {
   private static final String TOPIC = "readings";
   private static final Duration MINUTE = Duration.ofMinutes(1);

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how {@code kaiku dht} parses keys. */
-@Tag("system")
+@Tag("long")
 class DhtKeysTest {
   private static final Identity OWNER = Identity.generate(KeyType.ED25519, new SplittableRandom(1));
 

@@ -17,9 +17,11 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A peer that subscribes and then does not read what it is sent. */
+@Tag("system")
 class SlowPeerTest {
   private static final int MESSAGES = 120;
   private static final int PAYLOAD = 60_000;

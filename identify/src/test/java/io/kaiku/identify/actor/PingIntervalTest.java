@@ -8,9 +8,11 @@ import io.kaiku.identify.actor.PingModule.Result;
 import java.time.Duration;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.apache.pekko.actor.testkit.typed.javadsl.ManualTime;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs pings in an actor system whose scheduler never ticks. */
+@Tag("system")
 class PingIntervalTest {
 
   /** The actor scheduler would round the interval up to its tick. */

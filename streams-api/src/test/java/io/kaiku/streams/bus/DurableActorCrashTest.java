@@ -20,10 +20,12 @@ import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.pattern.Patterns;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Kills each actor of durable topics while events are published. */
+@Tag("system")
 class DurableActorCrashTest {
   private static final MemoryBuses BUSES = new MemoryBuses();
 

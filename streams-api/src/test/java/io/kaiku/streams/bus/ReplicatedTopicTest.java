@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs three keepers in three data centres. */
+@Tag("system")
 class ReplicatedTopicTest {
   private static final MemoryBuses BUSES = new MemoryBuses();
 

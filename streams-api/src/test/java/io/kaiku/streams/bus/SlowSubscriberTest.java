@@ -20,11 +20,13 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** One subscriber stops reading, while others continue. */
 @SuppressWarnings("deprecation") // Covers every overflow policy, including BACKPRESSURE.
+@Tag("system")
 class SlowSubscriberTest {
   private static final int EVENTS = 500;
   private static final int BUFFER = 50;

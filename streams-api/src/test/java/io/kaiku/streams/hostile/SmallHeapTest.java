@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Test;
  * Several peers each use all that one connection may, against a peer with a 96 MiB heap, to show
  * that the total is bounded too. The victim exits if it runs out of memory.
  */
-@Tag("system")
+@Tag("long")
 class SmallHeapTest {
   private static final int HEAP_MIB = 96;
   private static final int PEERS = 8;

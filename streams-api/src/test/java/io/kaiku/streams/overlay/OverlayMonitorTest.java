@@ -28,9 +28,11 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Four peers in a line, each connected only to its neighbours. The first one watches. */
+@Tag("system")
 class OverlayMonitorTest {
   private static final String TOPIC = "orders";
 

@@ -121,6 +121,7 @@ class DurableApiTest {
   }
 
   @Test
+  @Tag("system")
   void onlyTheStatusOfKnownTopicsIsOpenToReaders() {
     var list = KaikuProcess.json(node.sendAnonymously("GET", "/api/durable").body());
 

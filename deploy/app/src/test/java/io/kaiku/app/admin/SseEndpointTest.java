@@ -11,6 +11,7 @@ import java.net.URI;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SseEndpointTest {
@@ -30,6 +31,7 @@ class SseEndpointTest {
   }
 
   @Test
+  @Tag("system")
   void aSlowClientSkipsToTheLatestVersion() throws IOException {
     try (var server = serve(() -> version.incrementAndGet() + LARGE);
         var slow = new Reader(server);

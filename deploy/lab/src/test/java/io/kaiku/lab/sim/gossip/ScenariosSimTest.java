@@ -143,7 +143,7 @@ class ScenariosSimTest {
    * The sybils are a minority of the meshes after two decay periods of 44 s, and later disappear.
    */
   @Test
-  @Tag("system")
+  @Tag("long")
   void sybilsArePrunedAfterACovertFlash() {
     List<Double> shares =
         passed("covert-flash", "peers = 20, messages = 400, attack.from = 30s").sybilShares();
