@@ -53,7 +53,7 @@ public interface SubstreamContract {
   @Test
   default void bigTransferBothWays() {
     try (HostPair pair = pair()) {
-      long size = 24L * MIB;
+      long size = 64L * MIB;
       Substream substream = pair.open(TransportHost.ECHO);
       HashingSubscriber reader = HashingSubscriber.all(substream.inbound());
       ChunkPublisher.random(7, size, 50_000).subscribe(substream.outbound());
@@ -198,18 +198,17 @@ public interface SubstreamContract {
       ChunkPublisher endless = new ChunkPublisher(() -> Bytes.wrap(new byte[10_000]));
       Substream stalled = pair.open(TransportHost.KEEP);
       endless.subscribe(stalled.outbound());
-      long window = 256 * 1024;
-      long size = window + 40_000;
       List<HashingSubscriber> flowing = new ArrayList<>();
       for (int i = 0; i < 99; i++) {
         Substream substream = pair.open(TransportHost.ECHO);
         flowing.add(HashingSubscriber.all(substream.inbound()));
-        ChunkPublisher.random(i, size, 20_000).subscribe(substream.outbound());
+        ChunkPublisher.random(i, MIB, 20_000).subscribe(substream.outbound());
       }
       for (int i = 0; i < 99; i++) {
         assertThat(Wait.value(flowing.get(i).hash()))
-            .isEqualTo(ChunkPublisher.hashOf(i, size, 20_000));
+            .isEqualTo(ChunkPublisher.hashOf(i, MIB, 20_000));
       }
+      long window = 256 * 1024;
       assertThat(endless.sent()).isBetween(window, 3 * window);
       HashingSubscriber late = HashingSubscriber.of(pair.listener().nextKept().inbound(), 1);
       Wait.until("the first chunk arrives", () -> late.chunks() == 1);
