@@ -57,7 +57,7 @@ final class JavaLint {
   private JavaLint() {}
 
   /** The sources or the tests of a module. */
-  private record SourceSet(Path module, List<Path> files, String plugin) {}
+  private record SourceSet(Path module, List<Path> files, Path classes, String plugin) {}
 
   public static void main(String[] projects)
       throws IOException, InterruptedException, ExecutionException {
@@ -90,11 +90,21 @@ final class JavaLint {
     }
     Path main = module.resolve("src/main/java");
     if (Files.isDirectory(main)) {
-      sets.add(new SourceSet(module, sources(main), ERROR_PRONE + NULL_AWAY));
+      sets.add(
+          new SourceSet(
+              module,
+              filesBelow(main, ".java"),
+              module.resolve("target/classes"),
+              ERROR_PRONE + NULL_AWAY));
     }
     Path tests = module.resolve("src/test/java");
     if (Files.isDirectory(tests)) {
-      sets.add(new SourceSet(module, sources(tests), ERROR_PRONE + " -Xep:NullAway:OFF"));
+      sets.add(
+          new SourceSet(
+              module,
+              filesBelow(tests, ".java"),
+              module.resolve("target/test-classes"),
+              ERROR_PRONE + " -Xep:NullAway:OFF"));
     }
     for (var child = MODULE.matcher(Files.readString(module.resolve("pom.xml"))); child.find(); ) {
       addSourceSets(module.resolve(child.group(1)), sets);
@@ -108,15 +118,15 @@ final class JavaLint {
       return false;
     }
     String libraries = Files.readString(dependencies);
-    Map<Path, String> open = passed.openFilesOf(set, libraries);
-    if (!open.isEmpty() && !compile(set, open.keySet(), libraries)) {
+    Map<Path, String> unchecked = passed.uncheckedFilesOf(set, libraries);
+    if (!unchecked.isEmpty() && !compile(set, unchecked.keySet(), libraries)) {
       return false;
     }
-    passed.add(open.values());
+    passed.add(unchecked.values());
     return true;
   }
 
-  private static boolean compile(SourceSet set, Set<Path> open, String libraries)
+  private static boolean compile(SourceSet set, Set<Path> unchecked, String libraries)
       throws IOException {
     // Generated code is read from the compiled classes, so it is not linted.
     String classPath =
@@ -132,23 +142,27 @@ final class JavaLint {
     var compiler = ToolProvider.getSystemJavaCompiler();
     var report = new StringWriter();
     try (var files = compiler.getStandardFileManager(null, null, UTF_8)) {
-      var sources = files.getJavaFileObjectsFromPaths(open);
+      var sources = files.getJavaFileObjectsFromPaths(unchecked);
       return compiler.getTask(report, files, null, options, null, sources).call();
     } finally {
       System.out.print(report);
     }
   }
 
-  private static List<Path> sources(Path root) throws IOException {
+  private static List<Path> filesBelow(Path root, String extension) throws IOException {
+    if (!Files.isDirectory(root)) {
+      return List.of();
+    }
     try (var files = Files.walk(root)) {
-      return files.filter(file -> file.toString().endsWith(".java")).sorted().toList();
+      return files.filter(file -> file.toString().endsWith(extension)).sorted().toList();
     }
   }
 
   /**
    * The fingerprints of the files that have passed, which all clones share. A fingerprint covers a
-   * file, its package's annotations, the sources of all types that it names, and the names of its
-   * module's jars. Thread-safe.
+   * file, its package's annotations, all types that it names, and the names of its module's jars. A
+   * type counts with its source and its class files, so a pass against an outdated build does not
+   * hold for the next one. Thread-safe.
    */
   private static final class PassedFiles {
     private static final Pattern TYPE_NAME = Pattern.compile("\\b[A-Z]\\w*");
@@ -172,16 +186,25 @@ final class JavaLint {
         for (Path file : set.files) {
           String hash = hashOf(Files.readString(file));
           hashes.put(file, hash);
+          hashesByType.merge(topLevelTypeOf(file), hash, String::concat);
+        }
+        for (Path file : filesBelow(set.classes, ".class")) {
           hashesByType.merge(
-              file.getFileName().toString().replace(".java", ""), hash, String::concat);
+              topLevelTypeOf(file),
+              hashOf(Files.readAllBytes(file)),
+              (first, next) -> hashOf(first + next));
         }
       }
     }
 
+    private static String topLevelTypeOf(Path file) {
+      return file.getFileName().toString().split("[.$]")[0];
+    }
+
     /** Returns the files that must be checked, with their fingerprints. */
-    Map<Path, String> openFilesOf(SourceSet set, String libraries) throws IOException {
+    Map<Path, String> uncheckedFilesOf(SourceSet set, String libraries) throws IOException {
       String context = hashOf(set.plugin + DIRECTORY.matcher(libraries).replaceAll(""));
-      Map<Path, String> open = new TreeMap<>();
+      Map<Path, String> unchecked = new TreeMap<>();
       for (Path file : set.files) {
         var covered = new StringBuilder(context).append(set.module.relativize(file));
         covered
@@ -197,10 +220,10 @@ final class JavaLint {
         if (known.contains(fingerprint)) {
           skipped.incrementAndGet();
         } else {
-          open.put(file, fingerprint);
+          unchecked.put(file, fingerprint);
         }
       }
-      return open;
+      return unchecked;
     }
 
     synchronized void add(Collection<String> fingerprints) throws IOException {
@@ -208,7 +231,11 @@ final class JavaLint {
     }
 
     private static String hashOf(String text) {
-      return UUID.nameUUIDFromBytes(text.getBytes(UTF_8)).toString();
+      return hashOf(text.getBytes(UTF_8));
+    }
+
+    private static String hashOf(byte[] content) {
+      return UUID.nameUUIDFromBytes(content).toString();
     }
   }
 }
