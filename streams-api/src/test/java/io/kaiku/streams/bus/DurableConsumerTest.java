@@ -320,16 +320,19 @@ class DurableConsumerTest {
     startKeeper();
     List<Long> gaps = new CopyOnWriteArrayList<>();
 
-    Orders.of(keeper)
-        .consumer("billing")
-        .retry(2, Duration.ZERO)
-        .start(
-            message -> {
-              gaps.add(message.missed());
-              if (gaps.size() == 1) {
-                throw new IllegalStateException("down");
-              }
-            });
+    DurableConsumer consumer =
+        Orders.of(keeper)
+            .consumer("billing")
+            .retry(2, Duration.ZERO)
+            .start(
+                message -> {
+                  gaps.add(message.missed());
+                  if (gaps.size() == 1) {
+                    throw new IllegalStateException("down");
+                  }
+                });
+    // A subscription that is created after the loss begins behind it, and has missed nothing.
+    Poll.done(consumer.ready());
     Poll.until(
         "the event after the gap is retried",
         () -> {
