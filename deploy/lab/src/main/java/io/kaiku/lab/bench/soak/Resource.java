@@ -27,6 +27,11 @@ public enum Resource {
   /** Only reported: it rises and falls with the segments. */
   STORE(Double.POSITIVE_INFINITY);
 
+  /** The largest buffer that Netty's pool takes from a size class is just below 17 KiB. */
+  private static final int MAX_POOLED_BYTES = 17 << 10;
+
+  private static final int SMALLEST_SIZE_CLASS = 32;
+
   /** The rise from one window of a {@link Trend} to the next that counts as noise. */
   final double tolerance;
 
@@ -75,10 +80,21 @@ public enum Resource {
 
   /** The JDK counts Netty's buffers on some versions only, so those can be counted twice. */
   private static long directMemory() {
+    fillBufferPool();
     return ((ByteBufAllocatorMetricProvider) ByteBufAllocator.DEFAULT).metric().usedDirectMemory()
         + ManagementFactory.getPlatformMXBeans(BufferPoolMXBean.class).stream()
             .mapToLong(BufferPoolMXBean::getMemoryUsed)
             .sum();
+  }
+
+  /**
+   * The pool keeps a chunk for each size class from its first use. Rare sizes can first occur at
+   * any time, and two of them in successive windows would look like a leak.
+   */
+  private static void fillBufferPool() {
+    for (int size = SMALLEST_SIZE_CLASS; size <= MAX_POOLED_BYTES; size += SMALLEST_SIZE_CLASS) {
+      ByteBufAllocator.DEFAULT.directBuffer(size).release();
+    }
   }
 
   private static long residentBytes() throws IOException {
