@@ -110,7 +110,9 @@ class QueueGroupTest {
     Subscription member = bill(leaving, orders(leaving).consumer());
     replica();
     var mailed = new AtomicInteger();
-    orders(leaving).consumer().group("mailer").start(message -> mailed.incrementAndGet());
+    Subscription mailer =
+        orders(leaving).consumer().group("mailer").start(message -> mailed.incrementAndGet());
+    Poll.done(mailer.ready());
     publishUntil("both have a share", () -> handledBy.size() == 2);
 
     member.close();
@@ -126,7 +128,7 @@ class QueueGroupTest {
     EventBus stranger = BUSES.start("eu", "", shop, listed);
     var taken = new AtomicInteger();
     orders(stranger).consumer().group("billing").start(message -> taken.incrementAndGet());
-    bill(listed, orders(listed).consumer().members(listed.id()));
+    Poll.done(bill(listed, orders(listed).consumer().members(listed.id())).ready());
 
     publishUntil("the stranger has run as a group of its own", () -> taken.get() > 0);
 
