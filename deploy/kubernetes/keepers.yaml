@@ -59,7 +59,7 @@ spec:
                 matchLabels: {app.kubernetes.io/name: kaiku-keeper}
       containers:
         - name: kaiku
-          image: kaiku:1.1.0
+          image: kaiku:1.2.0-SNAPSHOT
           args: [node, --key, /run/kaiku-keeper.key]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
