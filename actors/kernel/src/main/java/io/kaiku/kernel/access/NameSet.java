@@ -15,6 +15,12 @@ final class NameSet {
   /** Each pattern as the two or more texts around its wildcards. */
   private final List<List<String>> patterns = new ArrayList<>();
 
+  static NameSet of(PolicyLine.Word word) {
+    var names = new NameSet();
+    names.add(word);
+    return names;
+  }
+
   void add(PolicyLine.Word word) {
     if (word.isQuoted() || !word.text().contains("*")) {
       exact.add(word.text());
@@ -26,6 +32,10 @@ final class NameSet {
   void addAll(NameSet other) {
     exact.addAll(other.exact);
     patterns.addAll(other.patterns);
+  }
+
+  int size() {
+    return exact.size() + patterns.size();
   }
 
   boolean isEmpty() {
@@ -42,6 +52,13 @@ final class NameSet {
       }
     }
     return false;
+  }
+
+  /** Returns whether some name is in both sets. */
+  boolean overlaps(NameSet other) {
+    return exact.stream().anyMatch(other::contains)
+        || (!patterns.isEmpty() && other.exact.stream().anyMatch(this::contains))
+        || patternsOverlap(other);
   }
 
   /** Returns whether it contains every name. */

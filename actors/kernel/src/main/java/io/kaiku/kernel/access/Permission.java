@@ -37,7 +37,9 @@ public record Permission(Right right, String target, String subscription) {
 
   private static String quote(String name) {
     String text = Printable.replaceControls(name, '?');
-    return text.equals("as") || text.chars().anyMatch(PolicyLine::endsWord)
+    return text.equals("as")
+            || text.chars().anyMatch(PolicyLine::endsWord)
+            || TermSyntax.problemOf(text) != null
         ? '"' + text + '"'
         : text;
   }

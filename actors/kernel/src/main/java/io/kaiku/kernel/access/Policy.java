@@ -10,9 +10,11 @@ import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The grants and revocations of a network. Everything that it does not grant is denied. Immutable.
@@ -22,6 +24,10 @@ import java.util.stream.Stream;
  * grant = list "may" list list ["as" list]      services, rights, targets, subscriptions
  * list  = word {"," word}
  * </pre>
+ *
+ * <p>Every release must parse a signed policy alike. Words that are valid but have no effect are
+ * therefore only {@linkplain #warnings reported}, and {@linkplain #requireSignable refused} in a
+ * new policy.
  */
 public final class Policy {
   /** The size limit of a policy's text. */
@@ -33,13 +39,25 @@ public final class Policy {
   private static final Pattern SERIAL = Pattern.compile("[0-9A-Fa-f]{1,64}");
   static final Pattern PEER_ID = Pattern.compile("(12D3Koo|16Uiu2|Qm)\\w{40,}");
 
+  /** A comment without a space on either side of its sign, or a wildcard of MQTT or AMQP. */
+  private static final Pattern HASH_IN_WORD =
+      Pattern.compile("(?:[^\"#]++|\"[^\"]*+\")*+(?:(?<=[./])#|(?<=[^\\h\"])#\\S)");
+
+  /** Text after a character that some editors show as the end of a line. */
+  private static final Pattern APPARENT_LINE = Pattern.compile("\\v\\h*+[^#\\v]");
+
   final List<Rule> rules = new ArrayList<>();
+  final List<Term> terms = new ArrayList<>();
+  final List<Term.Finding> commentFindings = new ArrayList<>();
   private final Bytes text;
   private final Set<String> revokedServices = new LinkedHashSet<>();
   private final Set<BigInteger> revokedSerials = new LinkedHashSet<>();
   private final Set<PeerId> revokedPeers = new LinkedHashSet<>();
   private boolean isAudit;
   private int modeLine;
+
+  /** Computed on demand, because a peer parses a policy before it has checked the signer. */
+  private volatile @Nullable List<Term.Finding> findings;
 
   private Policy(Bytes text) {
     this.text = text;
@@ -56,9 +74,12 @@ public final class Policy {
     }
     var policy = new Policy(text.compact());
     try (TextReader reader = TextReader.of(text)) {
-      for (var line = reader.nextEntry(); line != null; line = reader.nextEntry()) {
-        String content = contentOf(line);
-        policy.add(new PolicyLine(line.number(), content), content);
+      for (var line = reader.nextLine(); line != null; line = reader.nextLine()) {
+        if (line.isEntry()) {
+          String content = contentOf(line);
+          policy.add(new PolicyLine(line.number(), content), content);
+        }
+        policy.checkComment(line);
       }
     } catch (IOException e) {
       throw new MalformedException(TextReader.describe(e), e);
@@ -75,6 +96,22 @@ public final class Policy {
     return beforeComment.chars().filter(c -> c == '"').count() % 2 == 0
         ? beforeComment
         : line.text();
+  }
+
+  /** Records a comment that hides text which its author may take for a part of the policy. */
+  private void checkComment(TextReader.Line line) {
+    String whole = line.bytes().utf8();
+    int hash = whole.indexOf('#');
+    String problem = null;
+    if (hash >= 0 && APPARENT_LINE.matcher(whole).find(hash)) {
+      problem = "the comment continues after a character that only looks like the end of a line";
+    } else if (hash >= 0 && line.isEntry() && HASH_IN_WORD.matcher(whole).lookingAt()) {
+      problem =
+          "# starts a comment even within a word, and is no wildcard; put a space before a comment, or the name in double quotes";
+    }
+    if (problem != null) {
+      commentFindings.add(new Term.Finding(line.number(), problem, false));
+    }
   }
 
   private void add(PolicyLine line, String content) throws MalformedException {
@@ -103,14 +140,18 @@ public final class Policy {
   private void addRevocations(PolicyLine line) throws MalformedException {
     if (line.take("service")) {
       for (PolicyLine.Word word : line.list("a service name")) {
-        if (!ServiceNames.isValid(word.text())) {
+        if (word.text().contains("*")) {
+          throw line.error(PolicyLine.quote(word) + " is invalid: a revocation takes no wildcard");
+        } else if (!ServiceNames.isValid(word.text())) {
           throw line.error(PolicyLine.quote(word) + " is invalid: " + ServiceNames.SYNTAX);
         }
         revokedServices.add(word.text());
+        terms.add(new Term(Term.Kind.REVOKED_SERVICE, line.number, word, null));
       }
     } else if (line.take("certificate")) {
       for (PolicyLine.Word word : line.list("a serial number")) {
         revokedSerials.add(parseSerial(line, word));
+        terms.add(new Term(Term.Kind.SERIAL, line.number, word, null));
       }
     } else if (line.take("peer")) {
       for (PolicyLine.Word word : line.list("a PeerId")) {
@@ -138,11 +179,11 @@ public final class Policy {
     try {
       return PeerId.parse(word.text());
     } catch (MalformedException e) {
-      throw line.error(PolicyLine.quote(word) + " is not a PeerId: " + e.getMessage());
+      throw line.error(PolicyLine.quote(word) + " is not a PeerId: " + e.getMessage(), e);
     }
   }
 
-  private static Rule parseRule(PolicyLine line, String content) throws MalformedException {
+  private Rule parseRule(PolicyLine line, String content) throws MalformedException {
     var rule = new Rule(line.number, content);
     List<PolicyLine.Word> subjects = line.list("a service name");
     if (!line.take("may")) {
@@ -155,6 +196,7 @@ public final class Policy {
         rule.peers.add(parsePeer(line, word));
       } else {
         rule.services.add(requireService(line, word));
+        terms.add(new Term(Term.Kind.GRANTEE, line.number, word, rule));
       }
     }
     for (PolicyLine.Word word : line.list("a right")) {
@@ -163,9 +205,14 @@ public final class Policy {
     boolean actsFor = rule.rights.contains(Right.ACT_FOR);
     for (PolicyLine.Word word : line.list("the name of a topic or a service")) {
       rule.targets.add(actsFor ? requireService(line, word) : word);
+      terms.add(
+          new Term(actsFor ? Term.Kind.ACTED_FOR : Term.Kind.TARGET, line.number, word, rule));
     }
     if (line.take("as")) {
-      line.list("the name of a subscription").forEach(rule.subscriptions::add);
+      for (PolicyLine.Word word : line.list("the name of a subscription")) {
+        rule.subscriptions.add(word);
+        terms.add(new Term(Term.Kind.SUBSCRIPTION, line.number, word, rule));
+      }
     }
     check(rule, line);
     return rule;
@@ -197,9 +244,38 @@ public final class Policy {
     return line.error(
         PolicyLine.quote(word)
             + " is not a right; "
-            + Spelling.closestMatch(word.text(), Right.keywords())
+            + Spelling.closestMatch(word.text().toLowerCase(Locale.ROOT), Right.keywords())
                 .map(match -> "did you mean " + match + "?")
                 .orElse("the rights are " + String.join(", ", Right.keywords())));
+  }
+
+  /**
+   * Returns a message with the line and the cause for each word that has no effect, or probably not
+   * the intended one. The number of messages is limited.
+   */
+  public List<String> warnings() {
+    return PolicyLint.messages(findings());
+  }
+
+  /**
+   * Checks a policy that is about to be signed.
+   *
+   * @throws MalformedException with those {@link #warnings} that are almost certainly mistakes
+   */
+  public void requireSignable() throws MalformedException {
+    List<Term.Finding> faults = findings().stream().filter(Term.Finding::preventsSigning).toList();
+    if (!faults.isEmpty()) {
+      throw new MalformedException(String.join("\n", PolicyLint.messages(faults)));
+    }
+  }
+
+  private List<Term.Finding> findings() {
+    List<Term.Finding> known = findings;
+    if (known == null) {
+      known = PolicyLint.check(this);
+      findings = known;
+    }
+    return known;
   }
 
   /** Returns the file as it was written. */

@@ -4,6 +4,9 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.text.Printable;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
+import java.util.OptionalInt;
+import org.jspecify.annotations.Nullable;
 
 /** Splits one line of a policy into words and commas, and reads them from left to right. */
 final class PolicyLine {
@@ -37,8 +40,12 @@ final class PolicyLine {
       }
       at = end;
     }
-    if (words.stream().anyMatch(word -> Printable.hasControls(word.text))) {
-      throw error("it contains a control character");
+    for (Word word : words) {
+      OptionalInt control = word.text.codePoints().filter(Printable::isControl).findFirst();
+      if (control.isPresent()) {
+        throw error(
+            quote(word.text) + " contains a control character, " + describe(control.getAsInt()));
+      }
     }
   }
 
@@ -88,6 +95,10 @@ final class PolicyLine {
   }
 
   MalformedException unexpected(String expected) {
+    if (!isAtEnd() && words.get(next).isQuoted) {
+      return error(
+          "expected " + expected + ", but found the quoted name " + quote(words.get(next)));
+    }
     return error(
         "expected "
             + expected
@@ -95,10 +106,30 @@ final class PolicyLine {
   }
 
   MalformedException error(String problem) {
-    return new MalformedException("line " + number + ": " + problem);
+    return error(problem, null);
   }
 
+  MalformedException error(String problem, @Nullable Exception cause) {
+    return new MalformedException("line " + number + ": " + problem, cause);
+  }
+
+  /** Quotes a word for a message, and names its first character that may only look like ASCII. */
   static String quote(Word word) {
-    return "'" + word.text.substring(0, Math.min(word.text.length(), 200)) + "'";
+    OptionalInt foreign = word.text.codePoints().filter(c -> c > '~').findFirst();
+    return quote(word.text)
+        + (foreign.isEmpty() ? "" : " (with " + describe(foreign.getAsInt()) + ")");
+  }
+
+  static String quote(String text) {
+    return "'"
+        + Printable.replaceControls(text.substring(0, Math.min(text.length(), 200)), '?')
+        + "'";
+  }
+
+  /** Names a character for a message. */
+  static String describe(int c) {
+    return c > ' ' && c <= '~'
+        ? "the character " + (char) c
+        : String.format(Locale.ROOT, "U+%04X", c);
   }
 }

@@ -100,6 +100,10 @@ class PolicyTest {
           revoke service bill*                  | is invalid
           revoke certificate xyz                | serial number
           revoke peer billing                   | not a PeerId
+          billing may PUBLISH orders            | did you mean publish?
+          billing "may" publish orders          | the quoted name 'may'
+          b\u0456lling may publish orders       | U+0456
+          billing may publish or\u200Bders      | U+200B
           mode strict                           | 'enforce' or 'audit'
           """)
   void anInvalidLineIsNamedWithItsCause(String line, String cause) {
@@ -164,6 +168,7 @@ class PolicyTest {
       }
       assertThat(Explanation.of(policy, "gateway", Permission.consume("orders", "x")).text())
           .startsWith("gateway may");
+      assertThat(policy.warnings()).allMatch(warning -> warning.matches("line \\d+: \\P{Cc}+"));
     }
   }
 }
