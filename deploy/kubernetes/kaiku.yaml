@@ -30,7 +30,6 @@ metadata:
 spec:
   serviceName: kaiku
   replicas: 3
-  minReadySeconds: 15 # services redial a restarted pod after up to 10 s, and need it before the next one stops
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/name: kaiku}
@@ -84,7 +83,9 @@ spec:
             timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
-            periodSeconds: 5
+            periodSeconds: 2
+            successThreshold: 12 # at least 15 s, in which clients return to this pod before the next one stops
+            failureThreshold: 6
             timeoutSeconds: 5
           resources:
             limits:

@@ -30,7 +30,6 @@ metadata:
 spec:
   serviceName: kaiku-keeper
   replicas: 3 # as in the manifest
-  minReadySeconds: 15 # a restarted keeper grants no lease for 10 s, and consumers need it before the next one stops
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/name: kaiku-keeper}
@@ -84,7 +83,9 @@ spec:
             timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
-            periodSeconds: 5
+            periodSeconds: 2
+            successThreshold: 12 # at least 15 s, in which clients return to this pod before the next one stops
+            failureThreshold: 6
             timeoutSeconds: 5
           resources:
             limits:

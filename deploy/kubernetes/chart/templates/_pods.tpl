@@ -78,7 +78,14 @@ securityContext:
 {{- end }}
 {{- end }}
 
-{{/* Takes a role and the seconds that a start may take. */}}
+{{/*
+Takes a role, its replicas, and the seconds that a start may take.
+
+The readiness probe spaces the restarts: clients redial a pod after up to 10 s, and a keeper grants no lease for as long.
+minReadySeconds cannot do that, because drains ignore it, and so do older controllers with podManagementPolicy Parallel, which is
+immutable. initialDelaySeconds would pass during a slow start. The threshold allows for three probes that the kubelet sends
+out of turn, as it does whenever it updates the status of a pod that is not ready.
+*/}}
 {{- define "kaiku.container" -}}
 ports:
   - {name: libp2p, containerPort: 4001}
@@ -92,7 +99,11 @@ livenessProbe:
   timeoutSeconds: 5
 readinessProbe:
   httpGet: {path: /readyz, port: admin}
-  periodSeconds: 5
+  periodSeconds: 2
+  {{- if gt (int .replicas) 1 }}
+  successThreshold: 12 # at least 15 s, in which clients return to this pod before the next one stops
+  {{- end }}
+  failureThreshold: 6
   timeoutSeconds: 5
 resources:
   {{- toYaml .role.resources | nindent 2 }}

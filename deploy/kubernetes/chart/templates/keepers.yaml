@@ -1,6 +1,6 @@
 {{- if .Values.keepers.enabled }}
 {{- /* A keeper recovers its store before it listens. */}}
-{{- $parts := dict "root" . "role" .Values.keepers "seeds" (list "kaiku:4001" "kaiku-keeper:4001") "startSeconds" 300 -}}
+{{- $parts := dict "root" . "role" .Values.keepers "replicas" 3 "seeds" (list "kaiku:4001" "kaiku-keeper:4001") "startSeconds" 300 -}}
 {{- $_ := set $parts "env" (dict "KAIKU_CONFIG" "/etc/kaiku/keeper.conf" "KAIKU_KEEP" (join " " .Values.keepers.topics)) -}}
 {{ include "kaiku.serviceAndBudget" "kaiku-keeper" }}
 ---
@@ -11,8 +11,7 @@ metadata:
   labels: {app.kubernetes.io/name: kaiku-keeper}
 spec:
   serviceName: kaiku-keeper
-  replicas: 3 # as in the manifest
-  minReadySeconds: 15 # a restarted keeper grants no lease for 10 s, and consumers need it before the next one stops
+  replicas: {{ $parts.replicas }} # as in the manifest
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/name: kaiku-keeper}

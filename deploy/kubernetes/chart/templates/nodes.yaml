@@ -1,6 +1,6 @@
 {{- /* A node with seeds is ready only while it has a peer, so a single pod must not be its own seed. */}}
 {{- $seeds := ternary (list "kaiku:4001") list (or .Values.keepers.enabled (gt (int .Values.nodes.replicas) 1)) }}
-{{- $parts := dict "root" . "role" .Values.nodes "seeds" $seeds "startSeconds" 120 -}}
+{{- $parts := dict "root" . "role" .Values.nodes "replicas" .Values.nodes.replicas "seeds" $seeds "startSeconds" 120 -}}
 {{- $_ := set $parts "env" (dict "KAIKU_TOPIC" (join " " .Values.nodes.topics)) -}}
 {{- $nats := .Values.nats | default dict -}}
 {{- if $nats.enabled }}{{ $_ = merge $parts.env (include "kaiku.natsEnv" .Values | fromYaml) }}{{ end -}}
@@ -14,7 +14,6 @@ metadata:
 spec:
   serviceName: kaiku
   replicas: {{ .Values.nodes.replicas }}
-  minReadySeconds: 15 # services redial a restarted pod after up to 10 s, and need it before the next one stops
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/name: kaiku}
