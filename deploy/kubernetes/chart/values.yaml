@@ -16,6 +16,13 @@ networkKey: true
 # A ConfigMap with the signed policy.pem, for a network with service certificates.
 policyConfigMap: ""
 
+# The CAs that all pods trust, in place of ca.crt in their certificate Secrets. cert-manager writes only the current CA there,
+# so a CA with a new key needs this bundle. Name either a ConfigMap or a Secret. Running pods reload it.
+caBundle:
+  configMap: ""
+  secret: ""
+  key: ca.crt # the entry with the certificates, in PEM
+
 # Peers in other clusters.
 external:
   # Their addresses, such as kaiku-0.us.example.com:4001.
@@ -31,7 +38,7 @@ nodes:
   replicas: 3
   # The live topics that they forward.
   topics: [news]
-  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it.
+  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. With caBundle, it needs no ca.crt.
   certificateSecret: ""
   storage: 64Mi
   storageClass: "" # the cluster's default

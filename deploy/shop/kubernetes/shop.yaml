@@ -1,5 +1,5 @@
 # The shop's services beside an installation of the chart with values.yaml. deploy/kubernetes/check shows how to build their images
-# and to create their certificates and the policy.
+# and to create their certificates, the CA bundle and the policy.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: shop}
@@ -53,7 +53,12 @@ spec:
             - {name: policy, mountPath: /policy}
             - {name: tmp, mountPath: /tmp}
       volumes:
-        - {name: certificates, secret: {secretName: certificates-orders, defaultMode: 0440}}
+        - name: certificates
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: certificates-orders, items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]}
+              - configMap: {name: ca-bundle, items: [{key: ca.crt, path: ca.crt}]}
         - {name: policy, configMap: {name: policy}}
         - {name: tmp, emptyDir: {}}
 ---
@@ -83,7 +88,12 @@ spec:
             - {name: policy, mountPath: /policy}
             - {name: tmp, mountPath: /tmp}
       volumes:
-        - {name: certificates, secret: {secretName: certificates-billing, defaultMode: 0440}}
+        - name: certificates
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: certificates-billing, items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]}
+              - configMap: {name: ca-bundle, items: [{key: ca.crt, path: ca.crt}]}
         - {name: policy, configMap: {name: policy}}
         - {name: tmp, emptyDir: {}}
 ---
@@ -113,7 +123,12 @@ spec:
             - {name: policy, mountPath: /policy}
             - {name: tmp, mountPath: /tmp}
       volumes:
-        - {name: certificates, secret: {secretName: certificates-inventory, defaultMode: 0440}}
+        - name: certificates
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: certificates-inventory, items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]}
+              - configMap: {name: ca-bundle, items: [{key: ca.crt, path: ca.crt}]}
         - {name: policy, configMap: {name: policy}}
         - {name: tmp, emptyDir: {}}
 ---
@@ -145,7 +160,12 @@ spec:
             - {name: tmp, mountPath: /tmp}
             - {name: data, mountPath: /data}
       volumes:
-        - {name: certificates, secret: {secretName: certificates-audit, defaultMode: 0440}}
+        - name: certificates
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: certificates-audit, items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]}
+              - configMap: {name: ca-bundle, items: [{key: ca.crt, path: ca.crt}]}
         - {name: policy, configMap: {name: policy}}
         - {name: tmp, emptyDir: {}}
         - {name: data, persistentVolumeClaim: {claimName: audit}}

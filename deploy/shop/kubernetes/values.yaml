@@ -2,6 +2,7 @@
 network: shop
 networkKey: false
 policyConfigMap: policy
+caBundle: {configMap: ca-bundle}
 
 nodes:
   replicas: 2

@@ -48,6 +48,25 @@ securityContext:
 {{- if and .policyConfigMap (not $hasCertificates) }}
 {{- fail "policyConfigMap needs certificates: set nodes.certificateSecret and keepers.certificateSecret" }}
 {{- end }}
+{{- if and (include "kaiku.caBundle" .) (not $hasCertificates) }}
+{{- fail "caBundle needs certificates: set nodes.certificateSecret and keepers.certificateSecret" }}
+{{- end }}
+{{- end }}
+
+{{/* The source of ca.crt in a projected volume, if there is a bundle. Takes the root's values. */}}
+{{- define "kaiku.caBundle" -}}
+{{- /* An upgrade with --reuse-values may lack the section. */}}
+{{- $bundle := .caBundle | default dict }}
+{{- $key := $bundle.key | default "ca.crt" }}
+{{- if and $bundle.configMap $bundle.secret }}
+{{- fail "pods read one CA bundle: set only one of caBundle.configMap and caBundle.secret" }}
+{{- else if $bundle.configMap -}}
+configMap: {name: {{ quote $bundle.configMap }}, items: [{key: {{ quote $key }}, path: ca.crt}]}
+{{- else if $bundle.secret -}}
+secret: {name: {{ quote $bundle.secret }}, items: [{key: {{ quote $key }}, path: ca.crt}]}
+{{- else if ne $key "ca.crt" }}
+{{- fail "caBundle.key has no effect without a bundle: set caBundle.configMap or caBundle.secret" }}
+{{- end }}
 {{- end }}
 
 {{/* Takes the root, a role, the local seeds and further variables. The role's own take precedence; empty ones are omitted. */}}
@@ -129,7 +148,15 @@ resources:
   emptyDir: {medium: Memory, sizeLimit: 64Mi}
 {{- with .role.certificateSecret }}
 - name: certificates
+  {{- if $bundle := include "kaiku.caBundle" $.root.Values }}
+  projected:
+    defaultMode: 0440
+    sources:
+      - secret: {name: {{ quote . }}, items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]}
+      - {{ $bundle }}
+  {{- else }}
   secret: {secretName: {{ quote . }}, defaultMode: 0440}
+  {{- end }}
 {{- end }}
 {{- with .root.Values.policyConfigMap }}
 - name: policy
