@@ -1,6 +1,7 @@
 package io.kaiku.app;
 
 import io.kaiku.app.admin.HealthCommand;
+import io.kaiku.app.admin.KubernetesDeleteCommand;
 import io.kaiku.app.admin.SupportBundleCommand;
 import io.kaiku.app.admin.TopCommand;
 import io.kaiku.app.admin.TraceCommand;
@@ -120,6 +121,7 @@ public final class Kaiku {
     BUILT_IN.put("completion", CompletionCommand.class);
     BUILT_IN.put("demo-member", DemoPeerCommand.class);
     BUILT_IN.put("demo-consumer", DemoConsumerCommand.class);
+    BUILT_IN.put("kubernetes-delete", KubernetesDeleteCommand.class);
     BUILT_IN.put("train", TrainCommand.class);
   }
 

@@ -20,17 +20,20 @@ class KeeperScriptsTest {
   private static final String KUBECTL =
       """
       cd "$STATE"
+      if [[ $1 = auth ]]; then [[ -e no-roles ]] && echo no || echo yes; exit; fi
       echo >> calls
       [[ $(wc -l < calls) -ne $FAILING_CALL ]] || exit 9
-      case "$1 $2" in
-        'get configmap') [[ ! -e founding ]] || echo pending ;;
-        get*) [[ ! -e $2 ]] || echo "$2" ;;
-        'create configmap') [[ ! -e configmap ]] && cp "${4#*=}" configmap && touch founding ;;
-        'create secret') cp -r "${5#*=}" secret ;;
-        'delete configmap') rm -f configmap founding ;;
+      case $* in
+        'get configmap kaiku-founding'*) [[ ! -e permit ]] || echo permit ;;
+        get*) [[ ! -e ${2%/*} ]] || echo "$2" ;;
+        'create configmap kaiku-founding'*) [[ ! -e permit ]] && touch permit ;;
+        'create configmap'*) [[ ! -e configmap ]] && cp "${4#*=}" configmap ;;
+        'create secret'*) cp -r "${5#*=}" secret ;;
+        'delete configmap kaiku-founding') rm permit ;;
+        'delete configmap'*) rm configmap ;;
+        'apply -f -') cat > role ;;
         apply*) touch statefulset ;;
         exec*) touch founded ;;
-        patch*) rm founding ;;
       esac
       """;
 
@@ -49,7 +52,7 @@ class KeeperScriptsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
+  @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13})
   void anInterruptedInstallationOnKubernetesContinues(int failingCall) throws Exception {
     assertThat(startKeepers(failingCall)).isEqualTo(9);
 
@@ -58,7 +61,30 @@ class KeeperScriptsTest {
     String key = Files.readString(state.resolve("secret/kaiku-keeper-0.key")).strip();
     assertThat(state.resolve("configmap")).content().contains("order = topic", key);
     assertThat(state.resolve("founded")).exists();
-    assertThat(state.resolve("founding")).doesNotExist();
+    assertThat(state.resolve("role")).exists();
+    assertThat(state.resolve("permit")).doesNotExist();
+  }
+
+  @Test
+  void keepersOnKubernetesThatHaveLostEverythingButTheirIdentitiesFoundNoGroup() throws Exception {
+    assertThat(startKeepers(0)).isZero();
+    Files.delete(state.resolve("founded"));
+    Files.delete(state.resolve("statefulset"));
+
+    assertThat(startKeepers(0)).isZero();
+
+    assertThat(state.resolve("founded")).doesNotExist();
+  }
+
+  @Test
+  void aUserWhoMayNotGrantRolesCanStartKeepers() throws Exception {
+    Files.createFile(state.resolve("no-roles"));
+
+    assertThat(startKeepers(0)).isZero();
+
+    assertThat(tools.resolve("stderr")).content().contains("you may not grant roles");
+    assertThat(state.resolve("role")).doesNotExist();
+    assertThat(state.resolve("founded")).exists();
   }
 
   @ParameterizedTest
@@ -83,6 +109,29 @@ class KeeperScriptsTest {
   }
 
   @Test
+  void theJobOfComposeFoundsNoGroupWithRestoredKeys() throws Exception {
+    runComposeJob();
+    Files.delete(state.resolve("manifest.conf"));
+
+    runComposeJob();
+
+    assertThat(tools.resolve("stderr")).content().contains("no group is founded");
+    assertThat(state.resolve("manifest.conf")).exists();
+    assertThat(state.resolve("founded")).hasContent("founded");
+  }
+
+  @Test
+  void anInterruptedJobOfComposeContinues() throws Exception {
+    install("kaiku", "[[ $1 = key ]] || exit 1\n" + KAIKU);
+    assertThat(tryComposeJob()).isOne();
+    install("kaiku", KAIKU);
+
+    runComposeJob();
+
+    assertThat(state.resolve("founded")).hasContent("founded");
+  }
+
+  @Test
   void existingKeepersOfComposeKeepTheirManifest() throws Exception {
     Files.writeString(state.resolve("manifest.conf"), "of release 1.0");
 
@@ -97,13 +146,15 @@ class KeeperScriptsTest {
   }
 
   private void runComposeJob() throws Exception {
-    assertThat(
-            run(0, "../images/kaiku-keepers", "--found", "data", state.toString(), "eu=a", "us=b"))
-        .isZero();
+    assertThat(tryComposeJob()).isZero();
+  }
+
+  private int tryComposeJob() throws Exception {
+    return run(0, "../images/kaiku-keepers", "--found", "data", state.toString(), "eu=a", "us=b");
   }
 
   private int run(int failingCall, String... command) throws Exception {
-    var program = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT);
+    var program = new ProcessBuilder(command).redirectError(tools.resolve("stderr").toFile());
     program.environment().merge("PATH", tools.toString(), (rest, first) -> first + ":" + rest);
     program.environment().put("STATE", state.toString());
     program.environment().put("FAILING_CALL", Integer.toString(failingCall));
