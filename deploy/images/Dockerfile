@@ -1,6 +1,6 @@
 # A Kaiku node. The build context must contain a release tarball: see deploy/images/build.
-ARG JDK=eclipse-temurin:25.0.3_9-jdk
-ARG BASE=debian:12.13-slim
+ARG JDK=eclipse-temurin:25.0.5.1_2-jdk
+ARG BASE=debian:12.15-slim
 
 FROM ${JDK} AS release
 ADD kaiku-*.tar.gz /opt/
