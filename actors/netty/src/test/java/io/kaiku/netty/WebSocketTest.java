@@ -212,13 +212,13 @@ class WebSocketTest {
   }
 
   @Test
-  void mismatchedOrNonPkcs8KeyIsRejected() throws Exception {
+  void mismatchedOrEncryptedKeyIsRejected() throws Exception {
     WebSocketConfig files = TestCertificate.of("localhost").write(directory);
     Path key = files.key().orElseThrow();
     Files.writeString(key, TestCertificate.of("another").bundle().getPrivateKeyPEM());
-    assertThat(refusal(files)).contains("does not match the certificate");
-    Files.writeString(key, Files.readString(key).replace("PRIVATE", "EC PRIVATE"));
-    assertThat(refusal(files)).contains("openssl pkcs8 -topk8 -nocrypt -in " + key);
+    assertThat(refusal(files)).contains("belongs to another certificate");
+    Files.writeString(key, Files.readString(key).replace("PRIVATE", "ENCRYPTED PRIVATE"));
+    assertThat(refusal(files)).contains("has a password", key.toString());
   }
 
   static Stream<Bytes> violations() {

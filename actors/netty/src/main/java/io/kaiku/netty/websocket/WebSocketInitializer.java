@@ -13,6 +13,7 @@ import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
@@ -43,13 +44,15 @@ public final class WebSocketInitializer {
   /** Appends the handlers that the connection's address requires, if it is a WebSocket address. */
   public void addHandlers(RawConnection raw) {
     if (raw.direction() == Direction.OUTBOUND) {
-      addClientHandlers(raw.channel().pipeline(), raw.remote());
+      addClientHandlers(raw);
     } else {
       addServerHandlers(raw);
     }
   }
 
-  private void addClientHandlers(ChannelPipeline pipeline, Multiaddr address) {
+  private void addClientHandlers(RawConnection raw) {
+    ChannelPipeline pipeline = raw.channel().pipeline();
+    Multiaddr address = raw.remote();
     Encapsulation encapsulation = Encapsulation.of(address);
     if (encapsulation == Encapsulation.NONE) {
       return;
@@ -64,7 +67,9 @@ public final class WebSocketInitializer {
     String host = name.orElseGet(() -> ip.orElseThrow().getHostAddress());
     if (encapsulation == Encapsulation.SECURE_WEB_SOCKET) {
       SslHandler tls =
-          certificates.clientContext().newHandler(pipeline.channel().alloc(), host, port);
+          certificates
+              .clientContext(reporterOf(raw))
+              .newHandler(pipeline.channel().alloc(), host, port);
       name.ifPresent(known -> setSni(tls.engine(), known));
       pipeline.addLast(withoutHandshakeTimeout(tls));
     }
@@ -77,18 +82,17 @@ public final class WebSocketInitializer {
     Encapsulation encapsulation = Encapsulation.of(raw.local());
     if (encapsulation == Encapsulation.SECURE_WEB_SOCKET) {
       SslHandler tls =
-          certificates
-              .serverContext(
-                  problem ->
-                      raw.context()
-                          .observer()
-                          .onIncident("listener.certificate_unusable", raw.remote(), problem))
-              .newHandler(pipeline.channel().alloc());
+          certificates.serverContext(reporterOf(raw)).newHandler(pipeline.channel().alloc());
       pipeline.addLast(withoutHandshakeTimeout(tls));
     }
     if (encapsulation != Encapsulation.NONE) {
       pipeline.addLast(new WebSocketHandshake.Server());
     }
+  }
+
+  private static Consumer<String> reporterOf(RawConnection raw) {
+    return problem ->
+        raw.context().observer().onIncident("listener.certificate_unusable", raw.remote(), problem);
   }
 
   /** Sets the SNI explicitly, because the JDK sends it only for names that contain a dot. */

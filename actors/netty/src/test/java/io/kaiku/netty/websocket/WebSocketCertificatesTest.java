@@ -26,6 +26,6 @@ class WebSocketCertificatesTest {
     var certificates = new WebSocketCertificates(config);
 
     assertThat(certificates.serverContext(problem -> fail(problem)).isServer()).isTrue();
-    assertThat(certificates.clientContext().isClient()).isTrue();
+    assertThat(certificates.clientContext(problem -> fail(problem)).isClient()).isTrue();
   }
 }
