@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
@@ -22,6 +25,48 @@ class ArchitectureTest {
   Stream<DynamicTest> rules() {
     return ArchitectureRules.rules().entrySet().stream()
         .map(rule -> DynamicTest.dynamicTest(rule.getKey(), () -> rule.getValue().check(CLASSES)));
+  }
+
+  /** A new place must use {@code kernel.x509}, and be added to {@code CertificatePlacesTest}. */
+  @Test
+  void certificatesAreReadAndValidatedOnlyInKnownPlaces() {
+    assertThat(
+            callersOf(
+                "(CertificateFactory|CertPath(Validator|Builder)|TrustManagerFactory).getInstance"))
+        .containsExactlyInAnyOrder("CertificateFiles", "PathValidator", "ServerTrustManager");
+    assertThat(callersOf("SSLContext.init|(Quic)?SslContextBuilder.for.*"))
+        .containsExactlyInAnyOrder("ClientTls", "ReloadingTls", "WebSocketCertificates");
+    assertThat(callersOf("(PathValidator|Authorities).validate"))
+        .containsExactlyInAnyOrder(
+            "Authorities",
+            "ServerTrustManager",
+            "Credential",
+            "TrustRules",
+            "TrustFiles",
+            "OwnCredential",
+            "PeerTrust",
+            "CaDirectory");
+  }
+
+  /** It omits benchmarks, and the self-signed certificates of libp2p, which involve no CA. */
+  private static Set<String> callersOf(String methods) {
+    Predicate<String> isWanted = Pattern.compile(methods).asMatchPredicate();
+    var libp2p =
+        Set.of(
+            "PeerCertificate",
+            "DerivedCertificate",
+            "TlsProtocol",
+            "QuicTls",
+            "WebTransportServer");
+    return CLASSES.stream()
+        .filter(
+            type ->
+                !type.getPackageName().startsWith("io.kaiku.lab")
+                    && !libp2p.contains(type.getSimpleName()))
+        .flatMap(type -> type.getCodeUnitAccessesFromSelf().stream())
+        .filter(call -> isWanted.test(call.getTargetOwner().getSimpleName() + "." + call.getName()))
+        .map(call -> call.getOriginOwner().getSimpleName())
+        .collect(Collectors.toSet());
   }
 
   @Test

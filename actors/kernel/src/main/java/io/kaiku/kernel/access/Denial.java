@@ -32,7 +32,12 @@ public record Denial(Kind kind, String subject, Permission permission) {
       case NO_POLICY ->
           refusal + ", because no policy has arrived yet; apply one with `kaiku policy apply`";
       case UNIDENTIFIED -> refusal + ", because no valid certificate of that peer is known";
-      case NOT_GRANTED -> refusal + ": the policy lacks '" + subject + " may " + permission + "'";
+      case NOT_GRANTED ->
+          ServiceNames.isShared(subject)
+              ? refusal
+                  + ": other services may have that name too, so grant it nothing, and issue a"
+                  + " certificate whose first DNS name is the service's own"
+              : refusal + ": the policy lacks '" + subject + " may " + permission + "'";
     };
   }
 }

@@ -19,7 +19,17 @@ public final class ServiceNames {
 
   private static final Pattern WILDCARD = Pattern.compile("[a-z0-9._*-]+|[a-z*]*[:/*][\\w.:/*-]*");
 
+  private static final Pattern LOOPBACK =
+      Pattern.compile(
+          "localhost[46]?(\\.local(domain[46]?)?)?|ip6-(localhost|loopback)"
+              + "|host\\.(docker|containers|minikube)\\.internal|127(\\.\\d+){3}|0(\\.0){3}");
+
   private ServiceNames() {}
+
+  /** Returns whether a name means the local host, so that many certificates have it. */
+  public static boolean isShared(String name) {
+    return LOOPBACK.matcher(name).matches();
+  }
 
   /** Returns whether a text is a service name. */
   public static boolean isValid(String name) {

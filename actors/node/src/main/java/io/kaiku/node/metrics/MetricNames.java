@@ -326,6 +326,12 @@ public final class MetricNames {
    */
   public static final String POLICY_VERSION = "kaiku.policy.version";
 
+  /**
+   * Gauge of the time until the certificate that has signed that policy expires, or 0 if it has
+   * expired or is not trusted; tag {@code peer}.
+   */
+  public static final String POLICY_SIGNER_REMAINING = "kaiku.policy.signer.remaining";
+
   private static final long FIRST_SPEC_CODE = 0x1000;
   private static final long LAST_SPEC_CODE = 0x1008;
 

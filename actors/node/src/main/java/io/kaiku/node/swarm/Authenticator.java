@@ -26,6 +26,9 @@ public interface Authenticator {
   /** Serves a substream of that protocol. */
   void respond(Substream substream);
 
-  /** Returns why the peer of a new connection is refused, or empty. The stage never fails. */
+  /**
+   * Returns why the peer of a new connection is refused, or empty. The stage fails only if the
+   * connection has been closed for an ordinary reason, such as being a duplicate.
+   */
   CompletionStage<Optional<String>> authenticate(Connection connection);
 }

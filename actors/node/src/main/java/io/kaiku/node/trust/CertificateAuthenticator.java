@@ -3,6 +3,7 @@ package io.kaiku.node.trust;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
@@ -30,6 +31,9 @@ public final class CertificateAuthenticator implements Authenticator {
   private static final String NO_CERTIFICATE =
       "it has no certificate; give it one (kaiku.trust, --service-certificates), or list it in"
           + " kaiku.node.members-file";
+
+  private static final List<ErrorCode> ORDINARY_ENDS =
+      List.of(ErrorCode.SUPPLANTED, ErrorCode.GARBAGE_COLLECTED, ErrorCode.SHUTDOWN);
 
   private final PeerTrust trust;
 
@@ -73,8 +77,13 @@ public final class CertificateAuthenticator implements Authenticator {
     var unused =
         opened
             .thenComposeAsync(substream -> exchange(substream, peer), THREADS)
-            .exceptionally(failure -> refusalAfter(SwarmException.causeOf(failure), isListed))
-            .thenAccept(result::complete);
+            .exceptionallyCompose(
+                failure -> outcomeOf(SwarmException.causeOf(failure), connection, isListed))
+            .handle(
+                (refusal, failure) ->
+                    failure == null
+                        ? result.complete(refusal)
+                        : result.completeExceptionally(failure));
     return result.whenComplete((refusal, failure) -> timer.close());
   }
 
@@ -102,11 +111,30 @@ public final class CertificateAuthenticator implements Authenticator {
                 response,
                 PeerTrust.timeMs(),
                 reason -> TrustModule.reportRefusedPolicy(trust, peer, reason));
+            trust.checkName(state.authorizer().serviceOf(peer), peer);
             return Optional.empty();
           } catch (MalformedException e) {
             return Optional.of(String.valueOf(e.getMessage()));
           }
         });
+  }
+
+  /** Tells a connection that has ended for an ordinary reason from a peer that must be refused. */
+  private static CompletionStage<Optional<String>> outcomeOf(
+      Throwable cause, Connection connection, boolean isListed) {
+    TransportException closed =
+        switch (cause) {
+          case TransportException.ConnectionClosed before -> before;
+          case SubstreamResetException reset ->
+              new TransportException.ConnectionClosed(reset.end());
+          default -> null;
+        };
+    if (closed == null || !ORDINARY_ENDS.contains(closed.code())) {
+      return CompletableFuture.completedFuture(refusalAfter(cause, isListed));
+    }
+    // The remote peer may have reset only the substream.
+    connection.close(closed.code(), "the exchange of certificates was interrupted");
+    return CompletableFuture.failedFuture(closed);
   }
 
   private static Optional<String> refusalAfter(Throwable cause, boolean isListed) {
@@ -117,7 +145,7 @@ public final class CertificateAuthenticator implements Authenticator {
     if (isUnsupported) {
       return isListed ? Optional.empty() : Optional.of(NO_CERTIFICATE);
     }
-    return Optional.of("it has shown no valid certificate: " + cause.getMessage());
+    return Optional.of("the admission handshake failed: " + Causes.describe(cause));
   }
 
   @Override

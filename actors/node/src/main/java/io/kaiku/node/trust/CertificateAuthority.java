@@ -4,8 +4,8 @@ import io.kaiku.kernel.access.ServiceNames;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.crypto.Sha256;
-import io.kaiku.node.trust.core.Authorities;
-import io.kaiku.node.trust.core.Certificates;
+import io.kaiku.kernel.x509.CertificateFiles;
+import io.kaiku.kernel.x509.Chains;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.math.BigInteger;
@@ -143,7 +143,7 @@ public final class CertificateAuthority {
                   commonName(service),
                   keys.getPublic(),
                   fromMs,
-                  Math.min(untilMs, Authorities.endMs(authority)),
+                  Math.min(untilMs, Chains.endMs(authority)),
                   extensions));
       return new ServiceCertificate(List.of(certificate), keys.getPrivate());
     } catch (IOException e) {
@@ -188,7 +188,7 @@ public final class CertificateAuthority {
         new DERSequence(
             new ASN1Encodable[] {body, ECDSA_SHA256, new DERBitString(signature.toArray())});
     try {
-      return Certificates.decode(Bytes.wrap(certificate.getEncoded(ASN1Encoding.DER)));
+      return CertificateFiles.decode(Bytes.wrap(certificate.getEncoded(ASN1Encoding.DER)));
     } catch (MalformedException e) {
       throw new IllegalArgumentException(e.getMessage(), e);
     }

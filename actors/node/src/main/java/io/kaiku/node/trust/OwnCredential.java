@@ -7,12 +7,18 @@ import io.kaiku.kernel.id.Identity;
 import io.kaiku.node.trust.core.Authorities;
 import io.kaiku.node.trust.core.Credential;
 import io.kaiku.node.trust.core.TrustRules;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * This peer's certificate, and the short-lived credential that is signed with its key and renewed
- * periodically. Not thread-safe.
+ * This peer's certificate and CAs, and the short-lived credential that is signed with its key and
+ * renewed periodically. Not thread-safe.
  */
 final class OwnCredential {
+  private static final Logger LOG = LoggerFactory.getLogger(PeerTrust.class);
+
   /**
    * The age at which the credential is renewed. It leaves time for several repair rounds of the
    * trust exchange, and for a short outage, before the previous credential expires.
@@ -22,6 +28,8 @@ final class OwnCredential {
   private final TrustFiles files;
   private final Identity identity;
   private final String network;
+  private volatile TrustRules rules;
+  private List<Object> content;
   private ServiceCertificate certificate;
   private volatile Authorities.Validated validated;
   private Bytes encoded = Bytes.EMPTY;
@@ -36,8 +44,10 @@ final class OwnCredential {
     this.files = files;
     this.identity = identity;
     this.network = network;
+    this.content = files.content();
+    this.rules = files.rules(network);
     this.certificate = files.certificate(nowMs);
-    this.validated = validate(certificate, nowMs);
+    this.validated = validate(certificate, rules, nowMs);
     issue(nowMs);
   }
 
@@ -54,14 +64,55 @@ final class OwnCredential {
     return encoded;
   }
 
+  /** Returns the rules with the CAs that are in effect. Any thread may call it. */
+  TrustRules rules() {
+    return rules;
+  }
+
   /**
-   * Takes over the current content of the files, and returns whether the certificate has changed.
+   * Takes over the current content of the files.
    *
-   * @throws UnusableFileException if it is not valid now; the previous certificate then stays
+   * @throws UnusableFileException if a peer could not start with it. The certificate or the CAs,
+   *     whichever is at fault, then stay as they were
    */
-  boolean reload(long nowMs) {
-    ServiceCertificate latest = files.have(certificate) ? certificate : files.certificate(nowMs);
-    Authorities.Validated checked = validate(latest, nowMs);
+  void reload(long nowMs) {
+    List<Object> latest = files.content();
+    TrustRules next = files.rules(network);
+    try {
+      boolean isKept = latest.equals(content) && nowMs < validated.expiresMs();
+      adopt(isKept ? certificate : files.certificate(next.authorities(), nowMs), next, nowMs);
+      content = latest;
+    } catch (UnusableFileException e) {
+      content = List.of();
+      MalformedException refusal = refusalBy(next, nowMs);
+      if (refusal == null || refusalBy(rules, nowMs) != null) {
+        rules = next;
+        throw e;
+      }
+      UnusableFileException problem = files.unusableAuthorities(refusal);
+      try {
+        adopt(files.certificate(rules.authorities(), nowMs), rules, nowMs);
+      } catch (UnusableFileException alsoUnusable) {
+        e.addSuppressed(alsoUnusable);
+        throw e;
+      }
+      problem.addSuppressed(e);
+      throw problem;
+    }
+  }
+
+  /** Returns why some rules refuse the certificate in use, or null. */
+  private @Nullable MalformedException refusalBy(TrustRules by, long nowMs) {
+    try {
+      var unused = by.authorities().validate(certificate.chain(), nowMs);
+      return null;
+    } catch (MalformedException e) {
+      return e;
+    }
+  }
+
+  private void adopt(ServiceCertificate latest, TrustRules by, long nowMs) {
+    Authorities.Validated checked = validate(latest, by, nowMs);
     if (!checked.service().equals(validated.service())) {
       // The peer's unacknowledged events carry the previous name.
       throw files.unusable(
@@ -76,10 +127,15 @@ final class OwnCredential {
     boolean lastsLonger = checked.expiresMs() > validated.expiresMs();
     certificate = latest;
     validated = checked;
+    rules = by;
     if (hasChanged || lastsLonger) {
       issue(nowMs);
     }
-    return hasChanged;
+    if (hasChanged) {
+      LOG.info(
+          "this peer now uses a certificate that is valid until {}",
+          Authorities.format(checked.expiresMs()));
+    }
   }
 
   /** Issues a new credential if it is due, or if the clock has been set back. */
@@ -97,10 +153,9 @@ final class OwnCredential {
     encoded = Credential.issue(identity, certificate, network, issuedMs);
   }
 
-  private Authorities.Validated validate(ServiceCertificate pair, long nowMs) {
-    TrustRules rules = files.rules(network);
+  private Authorities.Validated validate(ServiceCertificate pair, TrustRules by, long nowMs) {
     try {
-      return rules.authorities().validate(pair.chain(), nowMs);
+      return by.authorities().validate(pair.chain(), nowMs);
     } catch (MalformedException e) {
       throw files.unusable(e);
     }

@@ -2,6 +2,7 @@ package io.kaiku.node.trust;
 
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Policy;
+import io.kaiku.kernel.access.ServiceNames;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.UnusableFileException;
@@ -18,7 +19,9 @@ import io.kaiku.node.trust.core.SignedPolicy;
 import io.kaiku.node.trust.core.TrustState;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -42,11 +45,6 @@ public final class PeerTrust {
    */
   private static final int TOLERATED_POLLS = 2;
 
-  /** The remaining share of a certificate's lifetime below which its renewal is overdue. */
-  private static final double OVERDUE_SHARE = 0.15;
-
-  private static final long EXPIRY_WARNING_MS = 3_600_000;
-
   final PeerId self;
   final Tools tools;
   private final TrustFiles files;
@@ -56,13 +54,25 @@ public final class PeerTrust {
   private final TrustState state;
   private final ReentrantLock lock = new ReentrantLock();
   private final List<Runnable> authorizerListeners = new CopyOnWriteArrayList<>();
-  private final LogThrottle problemLog = new LogThrottle();
+  private final Map<Source, Problem> problems = new EnumMap<>(Source.class);
+  private final LogThrottle sharedNameLog = new LogThrottle();
+  private final ExpiryWarnings expiryWarnings = new ExpiryWarnings();
   private volatile Runnable newsListener = () -> {};
   private volatile Authorizer authorizer;
   private volatile @Nullable SignedPolicy policy;
   private long revision;
   private int failedPolls;
-  private long expiryWarnedMs;
+  private long fileVersion;
+  private volatile long signerExpiresMs;
+
+  private enum Source {
+    CERTIFICATE_FILES,
+    POLICY_FILE,
+    CREDENTIAL,
+    SIGNER
+  }
+
+  private record Problem(String text, LogThrottle log) {}
 
   /**
    * Issues the peer's first credential, and reads its policy. Blocks.
@@ -85,7 +95,7 @@ public final class PeerTrust {
     this.stored = new StoredPolicy(dataDirectory);
     this.state =
         new TrustState(
-            files.rules(network),
+            own.rules(),
             stored.read(network),
             new DenialLog(tools.counters(), tools.clock()::nowMs));
     this.authorizer = state.authorizer();
@@ -114,6 +124,11 @@ public final class PeerTrust {
     return stored.version();
   }
 
+  /** Returns when the chain of the policy's signer expires, or 0 without a trusted policy. */
+  long signerExpiresMs() {
+    return signerExpiresMs;
+  }
+
   /** Returns this peer's certificate and its CA. */
   public Authorities.Validated certificate() {
     return own.validated();
@@ -131,11 +146,12 @@ public final class PeerTrust {
    */
   public String serviceOf(List<X509Certificate> chain) throws MalformedException {
     Certified.checkLimits(chain);
-    String service = files.rules(network).authorities().validate(chain, timeMs()).service();
+    String service = own.rules().authorities().validate(chain, timeMs()).service();
     Policy current = authorizer.policy();
     if (current != null && current.revokes(chain.getFirst().getSerialNumber().abs())) {
       throw new MalformedException("the policy has revoked this certificate of " + service);
     }
+    checkName(service, "a TLS client");
     return service;
   }
 
@@ -193,9 +209,9 @@ public final class PeerTrust {
     try {
       long nowMs = timeMs();
       state.setMembers(members);
-      state.setRules(files.rules(network), nowMs);
-      state.expire(nowMs);
       UnusableFileException problem = reloadCertificate(nowMs);
+      state.setRules(own.rules(), nowMs);
+      state.expire(nowMs);
       UnusableFileException policyProblem = applyPolicyFile(nowMs);
       failedPolls = problem == null ? 0 : failedPolls + 1;
       var unused = own.renewIfDue(nowMs);
@@ -203,8 +219,19 @@ public final class PeerTrust {
       if (throwsProblems && (problem != null || policyProblem != null)) {
         throw problem != null ? problem : policyProblem;
       }
-      report(failedPolls > TOLERATED_POLLS ? problem : policyProblem);
-      warnOfExpiry(nowMs);
+      report(
+          Source.CERTIFICATE_FILES,
+          problem != null && failedPolls > TOLERATED_POLLS ? problem.getMessage() : null);
+      report(Source.POLICY_FILE, policyProblem == null ? null : policyProblem.getMessage());
+      String distrust = state.distrustOfPolicy();
+      report(
+          Source.SIGNER,
+          distrust == null
+              ? null
+              : "new peers refuse the policy in effect, so apply it again with a current"
+                  + " certificate: "
+                  + distrust);
+      expiryWarnings.checkOwn(own.validated(), nowMs);
     } finally {
       publishAndUnlock();
     }
@@ -212,11 +239,7 @@ public final class PeerTrust {
 
   private @Nullable UnusableFileException reloadCertificate(long nowMs) {
     try {
-      if (own.reload(nowMs)) {
-        LOG.info(
-            "this peer now uses a certificate that is valid until {}",
-            Authorities.format(own.validated().expiresMs()));
-      }
+      own.reload(nowMs);
       return null;
     } catch (UnusableFileException e) {
       return e;
@@ -227,7 +250,16 @@ public final class PeerTrust {
     WatchedFile<SignedPolicy> file = files.policy().orElse(null);
     try {
       if (file != null) {
-        var unused = state.acceptPolicy(file.value(), nowMs);
+        SignedPolicy signed = file.value();
+        boolean hasChanged = fileVersion != 0 && fileVersion != signed.version();
+        fileVersion = signed.version();
+        if (hasChanged && fileVersion < state.policyVersion()) {
+          LOG.warn(
+              "the changed {} has no effect, because {} is newer; sign it again",
+              file.setting(),
+              state.policy());
+        }
+        var unused = state.acceptPolicy(signed, nowMs);
       }
       return null;
     } catch (MalformedException e) {
@@ -243,37 +275,36 @@ public final class PeerTrust {
         state.acceptOwn(own.encoded(), timeMs());
       }
     } catch (MalformedException e) {
-      logProblem("other peers refuse this peer: " + e.getMessage());
+      report(Source.CREDENTIAL, "other peers refuse this peer: " + e.getMessage());
     }
   }
 
-  private void report(@Nullable UnusableFileException problem) {
-    if (problem != null) {
-      logProblem(problem.getMessage());
-    } else if (state.distrustOfPolicy() != null) {
-      logProblem(
-          "new peers refuse the policy in effect, so apply it again with a current certificate: "
-              + state.distrustOfPolicy());
+  /** Logs a problem when it is new, and then once a minute. No source hides another. */
+  private void report(Source source, @Nullable String text) {
+    if (text == null) {
+      problems.remove(source);
+      return;
     }
-  }
-
-  private void logProblem(@Nullable String text) {
-    if (problemLog.record(1, tools.clock().nowMs()) > 0) {
+    Problem problem = problems.get(source);
+    if (problem == null || !problem.text.equals(text)) {
+      problem = new Problem(text, new LogThrottle());
+      problems.put(source, problem);
+    }
+    if (problem.log.record(1, tools.clock().nowMs()) > 0) {
       LOG.error("{}", text);
     }
   }
 
-  private void warnOfExpiry(long nowMs) {
-    Authorities.Validated chain = own.validated();
-    long lifetimeMs = Authorities.endMs(chain.leaf()) - Authorities.startMs(chain.leaf());
-    if (chain.expiresMs() - nowMs < OVERDUE_SHARE * (double) lifetimeMs
-        && nowMs - expiryWarnedMs >= EXPIRY_WARNING_MS) {
-      expiryWarnedMs = nowMs;
+  /** Warns of a remote peer or a TLS client whose name is not that of one service. */
+  void checkName(@Nullable String service, Object holder) {
+    if (service != null
+        && ServiceNames.isShared(service)
+        && sharedNameLog.record(1, tools.clock().nowMs()) > 0) {
       LOG.warn(
-          "the certificate of {}, or its CA, expires at {}, and other peers will then refuse this"
-              + " peer; renew it",
-          chain.service(),
-          Authorities.format(chain.expiresMs()));
+          "{} has the service name {}, and shares its rights with every certificate that begins with"
+              + " that DNS name; issue one that begins with the service's own name",
+          holder,
+          service);
     }
   }
 
@@ -290,6 +321,11 @@ public final class PeerTrust {
       stored.save(latest);
       if (latest != policy && latest != null) {
         LOG.info("{} is in effect{}", latest, latest.policy().isAudit() ? ", in audit mode" : "");
+      }
+      signerExpiresMs = state.signerExpiresMs();
+      if (latest != null) {
+        expiryWarnings.checkSigner(
+            latest, signerExpiresMs, policy != null && latest != policy, timeMs());
       }
       policy = latest;
       hasChanged = authorizer != state.authorizer();

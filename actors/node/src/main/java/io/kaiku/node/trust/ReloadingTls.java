@@ -1,8 +1,8 @@
 package io.kaiku.node.trust;
 
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.x509.CertificateFiles;
 import io.kaiku.node.storage.FileParser;
-import io.kaiku.node.trust.core.Certificates;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -66,9 +66,9 @@ public final class ReloadingTls {
   }
 
   private ServiceCertificate read() throws MalformedException {
-    var chain = FileParser.read(certificateFile, Certificates::parsePem);
+    var chain = FileParser.read(certificateFile, CertificateFiles::parse);
     return FileParser.read(
-        keyFile, key -> ServiceCertificate.of(chain, ServiceCertificate.parseKey(key)));
+        keyFile, key -> ServiceCertificate.of(chain, CertificateFiles.parseKey(key)));
   }
 
   private SSLContext contextOf(ServiceCertificate pair) throws MalformedException {

@@ -4,6 +4,8 @@ import com.typesafe.config.Config;
 import io.kaiku.kernel.access.ServiceNames;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.kernel.x509.CertificateFiles;
+import io.kaiku.kernel.x509.TrustAnchors;
 import io.kaiku.node.storage.FileParser;
 import io.kaiku.node.storage.WatchedFile;
 import io.kaiku.node.trust.core.Authorities;
@@ -15,10 +17,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.PrivateKey;
 import java.security.cert.X509Certificate;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The settings below {@code kaiku.trust}, and the current content of the files that they name. */
 public final class TrustFiles {
@@ -35,6 +40,7 @@ public final class TrustFiles {
           new Layout("svid.pem", "svid_key.pem", "svid_bundle.pem"),
           new Layout("svid.0.pem", "svid.0.key", "bundle.0.pem"));
 
+  private static final Logger LOG = LoggerFactory.getLogger(TrustFiles.class);
   private static final String KEY = "kaiku.trust.";
   private static final String DIRECTORY = "directory";
   private static final String CERTIFICATE = "certificate-file";
@@ -45,17 +51,21 @@ public final class TrustFiles {
 
   private final WatchedFile<List<X509Certificate>> chain;
   private final WatchedFile<PrivateKey> key;
-  private final WatchedFile<List<X509Certificate>> authorities;
+  private final WatchedFile<TrustAnchors> authorities;
   private final Optional<WatchedFile<SignedPolicy>> policy;
   private final List<String> administrators;
+  private final boolean refusesExpiredSigners;
+
+  /** The warnings that were last logged. */
+  private volatile List<String> warnings = List.of();
 
   /** The names of the files in a directory. */
   public record Layout(String certificate, String key, String authorities) {}
 
   private TrustFiles(Config trust) {
-    chain = watch(trust, CERTIFICATE, Layout::certificate, Certificates::parsePem);
-    key = watch(trust, PRIVATE_KEY, Layout::key, ServiceCertificate::parseKey);
-    authorities = watch(trust, AUTHORITIES, Layout::authorities, Certificates::parsePem);
+    chain = watch(trust, CERTIFICATE, Layout::certificate, CertificateFiles::parse);
+    key = watch(trust, PRIVATE_KEY, Layout::key, CertificateFiles::parseKey);
+    authorities = watch(trust, AUTHORITIES, Layout::authorities, TrustAnchors::parse);
     policy =
         Optional.of(trust.getString(POLICY))
             .filter(file -> !file.isEmpty())
@@ -66,6 +76,7 @@ public final class TrustFiles {
                         Path.of(file),
                         SignedPolicy::parsePem,
                         "write it with `kaiku policy sign`"));
+    refusesExpiredSigners = trust.getBoolean("refuse-expired-signers");
     administrators = List.copyOf(trust.getStringList("administrators"));
     if (administrators.isEmpty() || !administrators.stream().allMatch(ServiceNames::isValid)) {
       throw new IllegalArgumentException(
@@ -117,28 +128,44 @@ public final class TrustFiles {
 
   /** Returns the current rules for a network. */
   public TrustRules rules(String network) {
-    return new TrustRules(new Authorities(authorities.value()), network, administrators);
+    return new TrustRules(
+        new Authorities(authorities.value()), network, administrators, refusesExpiredSigners);
   }
 
-  /** Returns whether the files still have a certificate and its key. */
-  boolean have(ServiceCertificate certificate) {
-    return chain.value().equals(certificate.chain()) && key.value().equals(certificate.key());
+  /** Returns a value that equals an earlier one unless the certificate, key or CAs have changed. */
+  List<Object> content() {
+    return List.of(chain.value(), key.value(), authorities.value());
   }
 
   /**
-   * Returns the current certificate with its key.
+   * Returns the current certificate with its key, and logs new warnings about the files.
    *
    * @throws UnusableFileException if they do not match, or other peers would refuse them now
    */
   public ServiceCertificate certificate(long nowMs) {
+    return certificate(new Authorities(authorities.value()), nowMs);
+  }
+
+  ServiceCertificate certificate(Authorities trusted, long nowMs) {
     try {
-      List<X509Certificate> current = chain.value();
-      Certified.checkLimits(current);
-      var unused = new Authorities(authorities.value()).validate(current, nowMs);
-      return ServiceCertificate.of(current, key.value());
+      List<X509Certificate> file = chain.value();
+      ServiceCertificate pair = ServiceCertificate.of(file, key.value());
+      Authorities.Validated valid =
+          trusted.validate(Stream.concat(pair.chain().stream(), file.stream()).toList(), nowMs);
+      List<String> current = new ArrayList<>(trusted.warnings());
+      Certificates.nameWarning(valid.leaf()).ifPresent(current::add);
+      current.stream().filter(text -> !warnings.contains(text)).forEach(LOG::warn);
+      warnings = current;
+      return new ServiceCertificate(Certified.chainToSend(valid, file), pair.key());
     } catch (MalformedException e) {
       throw unusable(e);
     }
+  }
+
+  /** Returns the exception for a changed CA file that does not accept this peer's certificate. */
+  UnusableFileException unusableAuthorities(MalformedException problem) {
+    return authorities.unusable(
+        "the previous CAs stay trusted, because with these " + problem.getMessage(), problem);
   }
 
   UnusableFileException unusable(MalformedException problem) {

@@ -1,8 +1,8 @@
 package io.kaiku.node.trust;
 
+import io.kaiku.kernel.x509.Chains;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
-import io.kaiku.node.trust.core.Authorities;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,9 +27,14 @@ public final class TrustMetrics {
         removers,
         Map.of("peer", peerTag, "certificate", "ca"),
         authority,
-        () -> Authorities.endMs(authority.get()));
+        () -> Chains.endMs(authority.get()));
     removers.add(
         Metrics.gauge(MetricNames.POLICY_VERSION, Map.of("peer", peerTag), trust::storedVersion));
+    removers.add(
+        Metrics.gaugeOfSeconds(
+            MetricNames.POLICY_SIGNER_REMAINING,
+            Map.of("peer", peerTag),
+            () -> Math.max(0, trust.signerExpiresMs() - PeerTrust.timeMs()) / 1_000));
     return removers;
   }
 
@@ -47,8 +52,6 @@ public final class TrustMetrics {
         Metrics.gaugeOfSeconds(
             MetricNames.CERTIFICATE_LIFETIME,
             tags,
-            () ->
-                (Authorities.endMs(certificate.get()) - Authorities.startMs(certificate.get()))
-                    / 1_000));
+            () -> (Chains.endMs(certificate.get()) - Chains.startMs(certificate.get())) / 1_000));
   }
 }

@@ -1,15 +1,11 @@
 package io.kaiku.app.admin;
 
 import io.kaiku.app.trust.InputFile;
-import io.kaiku.node.trust.core.Certificates;
-import java.io.IOException;
+import io.kaiku.kernel.x509.TrustAnchors;
+import io.kaiku.node.trust.ClientTls;
 import java.nio.file.Path;
-import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.X509Certificate;
 import java.util.Optional;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -33,19 +29,6 @@ public final class AdminCaOptions {
   }
 
   static SSLContext trusting(Path file) {
-    try {
-      KeyStore store = KeyStore.getInstance("PKCS12");
-      store.load(null, null);
-      for (X509Certificate authority : InputFile.read(file, Certificates::parsePem)) {
-        store.setCertificateEntry("ca-" + store.size(), authority);
-      }
-      var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-      trust.init(store);
-      SSLContext context = SSLContext.getInstance("TLS");
-      context.init(null, trust.getTrustManagers(), null);
-      return context;
-    } catch (GeneralSecurityException | IOException e) {
-      throw new IllegalStateException("cannot create a TLS context: " + e.getMessage(), e);
-    }
+    return ClientTls.trusting(InputFile.read(file, TrustAnchors::parse));
   }
 }

@@ -9,6 +9,8 @@ import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.app.cli.TypedOnly;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.x509.CertificateFiles;
+import io.kaiku.kernel.x509.Chains;
 import io.kaiku.node.trust.TrustFiles;
 import io.kaiku.node.trust.core.Authorities;
 import io.kaiku.node.trust.core.Certificates;
@@ -168,7 +170,7 @@ public final class CaCommand extends CommandGroup {
       }
     }
     for (Path file : files) {
-      InputFile.read(file, Certificates::parsePem)
+      InputFile.read(file, CertificateFiles::parse)
           .forEach(certificate -> print(certificate, file, outputOptions.output()));
     }
     return ExitCode.OK;
@@ -179,12 +181,16 @@ public final class CaCommand extends CommandGroup {
     String service;
     try {
       service = isAuthority ? null : Certificates.serviceOf(certificate);
+      if (!isAuthority) {
+        Certificates.nameWarning(certificate)
+            .ifPresent(text -> System.err.println("warning: " + path + ": " + text));
+      }
     } catch (MalformedException e) {
       throw new CommandException(ExitCode.FAILED, path + ": " + e.getMessage(), e);
     }
     String name = service == null ? "CA" : service;
     String serial = Certificates.serialOf(certificate);
-    long endMs = Authorities.endMs(certificate);
+    long endMs = Chains.endMs(certificate);
     String end = endMs > System.currentTimeMillis() ? "  valid until " : "  expired at ";
     output.event(
         JsonFields.event("certificate")

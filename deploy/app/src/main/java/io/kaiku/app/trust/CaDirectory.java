@@ -7,13 +7,18 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.kernel.access.ServiceNames;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.text.TextReader;
+import io.kaiku.kernel.x509.CertificateFiles;
+import io.kaiku.kernel.x509.Chains;
+import io.kaiku.kernel.x509.TrustAnchors;
 import io.kaiku.node.trust.CertificateAuthority;
 import io.kaiku.node.trust.ServiceCertificate;
 import io.kaiku.node.trust.TrustFiles;
 import io.kaiku.node.trust.core.Authorities;
 import io.kaiku.node.trust.core.Certificates;
+import io.kaiku.node.trust.core.Spiffe;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -73,8 +78,7 @@ public record CaDirectory(Path path) {
     long nowMs = System.currentTimeMillis();
     for (Path service : serviceDirectories()) {
       X509Certificate leaf = certificateIn(service);
-      if (Authorities.endMs(leaf) > nowMs
-          && !leaf.getIssuerX500Principal().equals(current.getSubjectX500Principal())) {
+      if (Chains.endMs(leaf) > nowMs && !Chains.namesIssuer(leaf, current)) {
         throw new CommandException(
             ExitCode.FAILED,
             service
@@ -100,12 +104,15 @@ public record CaDirectory(Path path) {
       throw new CommandException(
           ExitCode.USAGE, "'" + service + "' is invalid: " + ServiceNames.SYNTAX);
     }
+    if (Spiffe.hasRelativeSegment(service)) {
+      throw new CommandException(
+          ExitCode.USAGE, "'" + service + "' is invalid: a SPIFFE ID has no segment . or ..");
+    }
     Path directory = path.resolve(name);
     Path certificate = directory.resolve(FILES.certificate());
     String owner =
         Files.exists(certificate)
-            ? InputFile.read(
-                certificate, file -> Certificates.serviceOf(Certificates.parsePem(file).getFirst()))
+            ? InputFile.read(certificate, file -> Certificates.serviceOf(leafOf(file)))
             : service;
     if (!owner.equals(service)) {
       throw new CommandException(
@@ -124,7 +131,7 @@ public record CaDirectory(Path path) {
     boolean keepsHosts = hosts.isEmpty() && Files.exists(directory.resolve(FILES.certificate()));
     long nowMs = System.currentTimeMillis();
     CertificateAuthority authority = authority();
-    if (Authorities.endMs(authority.root().chain().getFirst()) <= nowMs) {
+    if (Chains.endMs(authority.root().chain().getFirst()) <= nowMs) {
       throw new CommandException(
           ExitCode.FAILED, "the CA has expired; replace it with `kaiku ca rotate`");
     }
@@ -134,6 +141,12 @@ public record CaDirectory(Path path) {
             keepsHosts ? CertificateAuthority.hostsOf(certificateIn(directory)) : hosts,
             nowMs - BACKDATING_MS,
             nowMs + lifetime.toMillis());
+    try {
+      var unused = new Authorities(trusted()).validate(issued.chain(), nowMs);
+    } catch (MalformedException e) {
+      throw new CommandException(
+          ExitCode.FAILED, "peers would refuse the new certificate: " + e.getMessage(), e);
+    }
     write(directory.resolve(FILES.authorities()), ServiceCertificate.toPem(trusted()), false);
     write(directory.resolve(FILES.key()), issued.keyPem(), true);
     write(directory.resolve(FILES.certificate()), ServiceCertificate.toPem(issued.chain()), false);
@@ -154,8 +167,15 @@ public record CaDirectory(Path path) {
   }
 
   private static X509Certificate certificateIn(Path directory) {
-    return InputFile.read(directory.resolve(FILES.certificate()), Certificates::parsePem)
-        .getFirst();
+    return InputFile.read(directory.resolve(FILES.certificate()), CaDirectory::leafOf);
+  }
+
+  private static X509Certificate leafOf(Bytes file) throws MalformedException {
+    List<X509Certificate> all = CertificateFiles.parse(file);
+    return all.stream()
+        .filter(one -> one.getBasicConstraints() < 0)
+        .findFirst()
+        .orElse(all.getFirst());
   }
 
   private List<X509Certificate> trusted() {
@@ -163,24 +183,20 @@ public record CaDirectory(Path path) {
       throw new CommandException(
           ExitCode.USAGE, path + " has no " + KEY + "; create a CA with `kaiku ca new`");
     }
-    return InputFile.read(path.resolve(FILES.authorities()), Certificates::parsePem);
+    return InputFile.read(path.resolve(FILES.authorities()), TrustAnchors::parse).trusted();
   }
 
   private CertificateAuthority authority() {
     List<X509Certificate> trusted = trusted();
-    PrivateKey key = InputFile.read(path.resolve(KEY), ServiceCertificate::parseKey);
-    MalformedException problem = null;
-    for (X509Certificate candidate : trusted) {
-      try {
-        return CertificateAuthority.of(ServiceCertificate.of(List.of(candidate), key));
-      } catch (MalformedException e) {
-        problem = e;
-      }
+    PrivateKey key = InputFile.read(path.resolve(KEY), CertificateFiles::parseKey);
+    try {
+      return CertificateAuthority.of(ServiceCertificate.of(trusted, key));
+    } catch (MalformedException e) {
+      throw new CommandException(
+          ExitCode.USAGE,
+          path.resolve(KEY) + " cannot be used with " + FILES.authorities() + ": " + e.getMessage(),
+          e);
     }
-    throw new CommandException(
-        ExitCode.USAGE,
-        path.resolve(FILES.authorities()) + " has no CA certificate with the ECDSA key in " + KEY,
-        problem);
   }
 
   /** Replaces a file atomically, because running peers read it. */

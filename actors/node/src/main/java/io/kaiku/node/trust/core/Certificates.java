@@ -1,25 +1,20 @@
 package io.kaiku.node.trust.core;
 
 import io.kaiku.kernel.access.ServiceNames;
-import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.text.Pem;
-import java.io.ByteArrayInputStream;
+import io.kaiku.kernel.text.Printable;
+import io.kaiku.kernel.x509.CertificateExtensions;
 import java.math.BigInteger;
 import java.security.Key;
-import java.security.cert.CertificateException;
-import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.security.interfaces.ECKey;
 import java.security.interfaces.EdECKey;
 import java.security.interfaces.RSAKey;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
+import java.util.Optional;
 
-/** Reads X.509 certificates, and the service name in one. */
+/** Reads the name, the serial number and the algorithm of a service's certificate. */
 public final class Certificates {
   /** The most certificates in a chain, including the service's own. */
   static final int MAX_CHAIN = 5;
@@ -27,66 +22,19 @@ public final class Certificates {
   /** The size limit of all certificates of a chain together. */
   static final int MAX_CHAIN_BYTES = 9 << 10;
 
-  /** The PEM label of a certificate. */
-  public static final String LABEL = "CERTIFICATE";
-
-  // The tags of subject alternative names (RFC 5280, 4.2.1.6).
-  private static final int DNS_NAME = 2;
-  private static final int URI = 6;
-
   private static final int MIN_RSA_BITS = 2_048;
   private static final int MAX_RSA_BITS = 8_192;
 
   private Certificates() {}
 
-  /** Returns the certificates of a PEM file, which must have one. Other blocks are ignored. */
-  public static List<X509Certificate> parsePem(Bytes file) throws MalformedException {
-    List<X509Certificate> certificates = new ArrayList<>();
-    for (Pem block : Pem.parse(file)) {
-      if (block.label().equals(LABEL)) {
-        certificates.add(decode(block.content()));
-      }
-    }
-    if (certificates.isEmpty()) {
-      throw new MalformedException("it contains no certificate in PEM");
-    }
-    return List.copyOf(certificates);
-  }
-
-  /** Decodes exactly one certificate in DER. */
-  public static X509Certificate decode(Bytes der) throws MalformedException {
-    X509Certificate certificate;
-    try {
-      certificate =
-          (X509Certificate)
-              CertificateFactory.getInstance("X.509")
-                  .generateCertificate(new ByteArrayInputStream(der.toArray()));
-    } catch (CertificateException | RuntimeException e) { // The JDK's parser throws many types.
-      throw new MalformedException("a certificate is malformed: " + e.getMessage(), e);
-    }
-    if (!encode(certificate).equals(der)) {
-      throw new MalformedException("a certificate is not in DER, or other bytes follow it");
-    }
-    return certificate;
-  }
-
-  /** Returns the DER form. */
-  public static Bytes encode(X509Certificate certificate) {
-    try {
-      return Bytes.wrap(certificate.getEncoded());
-    } catch (CertificateException e) {
-      throw new IllegalStateException("a decoded certificate cannot be encoded", e);
-    }
-  }
-
   /** Returns the SPIFFE ID of a certificate, or else its first DNS name. */
   public static String serviceOf(X509Certificate certificate) throws MalformedException {
     List<String> ids =
-        names(certificate, URI).stream().filter(uri -> uri.startsWith("spiffe://")).toList();
+        CertificateExtensions.uris(certificate).stream().filter(Spiffe::isId).toList();
     if (ids.size() > 1) {
       throw new MalformedException("the certificate has several SPIFFE IDs, but may have only one");
     }
-    List<String> hosts = names(certificate, DNS_NAME);
+    List<String> hosts = CertificateExtensions.dnsNames(certificate);
     if (ids.isEmpty() && hosts.isEmpty()) {
       throw new MalformedException(
           "the certificate names no service; give it a subjectAltName, such as DNS:billing or"
@@ -95,23 +43,43 @@ public final class Certificates {
     String name = ids.isEmpty() ? hosts.getFirst().toLowerCase(Locale.ROOT) : ids.getFirst();
     if (!ServiceNames.isValid(name)) {
       throw new MalformedException(
-          "the name in the certificate is unusable: " + ServiceNames.SYNTAX);
+          "the name "
+              + Printable.replaceControls(name, '?')
+              + " in the certificate is unusable: "
+              + ServiceNames.SYNTAX
+              + (ids.isEmpty() ? ". " + adviceOn(hosts) : ""));
     }
     return name;
   }
 
-  private static List<String> names(X509Certificate certificate, int tag)
+  /**
+   * Returns a warning if the service name is probably not the intended one. The name stays, because
+   * policies refer to it, and peers of all releases must derive the same one.
+   */
+  public static Optional<String> nameWarning(X509Certificate certificate)
       throws MalformedException {
-    try {
-      Collection<List<?>> all =
-          Objects.requireNonNullElse(certificate.getSubjectAlternativeNames(), List.of());
-      return all.stream()
-          .filter(entry -> entry.getFirst().equals(tag))
-          .map(entry -> String.valueOf(entry.get(1)))
-          .toList();
-    } catch (CertificateException | RuntimeException e) {
-      throw new MalformedException("the names in the certificate are malformed", e);
+    String service = serviceOf(certificate);
+    List<String> hosts = CertificateExtensions.dnsNames(certificate);
+    String fact = "the service name in the certificate is " + service;
+    if (ServiceNames.isShared(service)) {
+      return Optional.of(
+          fact
+              + ", which other services may have too, so that they would share all rights. "
+              + adviceOn(hosts));
     }
+    return CertificateExtensions.commonNames(certificate).stream()
+        .map(name -> name.toLowerCase(Locale.ROOT))
+        .filter(name -> !Spiffe.isId(service) && !name.equals(service))
+        .filter(name -> ServiceNames.isValid(name) && !ServiceNames.isShared(name))
+        .filter(name -> hosts.stream().anyMatch(name::equalsIgnoreCase))
+        .findFirst()
+        .map(name -> fact + ", not its common name " + name + ". " + adviceOn(hosts));
+  }
+
+  private static String adviceOn(List<String> hosts) {
+    return "Only the first of its DNS names counts ("
+        + Printable.replaceControls(String.join(", ", hosts), '?')
+        + "); put the service's own name first, or add a SPIFFE ID";
   }
 
   /** Returns the serial number as {@code openssl x509 -serial} prints it. */
@@ -133,7 +101,12 @@ public final class Certificates {
           "SHA256withRSA";
       default ->
           throw new MalformedException(
-              "the key of a certificate must be ECDSA, Ed25519, or RSA of 2,048 to 8,192 bits");
+              "the key of the certificate is "
+                  + key.getAlgorithm().replace("RSASSA", "RSA")
+                  + (key instanceof RSAKey rsa
+                      ? " of " + rsa.getModulus().bitLength() + " bits"
+                      : "")
+                  + ", but must be ECDSA, Ed25519, or plain RSA of 2,048 to 8,192 bits");
     };
   }
 }

@@ -4,6 +4,8 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.proto.ProtoBytes;
+import io.kaiku.kernel.x509.CertificateFiles;
+import io.kaiku.kernel.x509.Chains;
 import io.kaiku.node.proto.CertifiedMessage;
 import java.security.GeneralSecurityException;
 import java.security.PublicKey;
@@ -36,7 +38,7 @@ public record Certified(Bytes payload, List<X509Certificate> chain, Bytes signat
             .setSignature(ProtoBytes.toByteString(signer.sign(signedBytes(domain, payload))));
     signer
         .chain()
-        .forEach(link -> message.addChain(ProtoBytes.toByteString(Certificates.encode(link))));
+        .forEach(link -> message.addChain(ProtoBytes.toByteString(CertificateFiles.encode(link))));
     return ProtoBytes.encode(message.build());
   }
 
@@ -46,7 +48,7 @@ public record Certified(Bytes payload, List<X509Certificate> chain, Bytes signat
         TrustLimits.CERTIFIED_MESSAGE.parse(encoded, CertifiedMessage.parser());
     List<X509Certificate> chain = new ArrayList<>();
     for (var der : message.getChainList()) {
-      chain.add(Certificates.decode(ProtoBytes.fromByteString(der)));
+      chain.add(CertificateFiles.decode(ProtoBytes.fromByteString(der)));
     }
     checkLimits(chain);
     return new Certified(
@@ -55,12 +57,48 @@ public record Certified(Bytes payload, List<X509Certificate> chain, Bytes signat
         ProtoBytes.fromByteString(message.getSignature()));
   }
 
+  /**
+   * Returns the chain to send, in the order that release 1.1 requires: the valid path, and then, if
+   * they fit, the other issuers in the file, which a peer with other CAs may need.
+   */
+  public static List<X509Certificate> chainToSend(
+      Authorities.Validated valid, List<X509Certificate> file) throws MalformedException {
+    List<X509Certificate> all = new ArrayList<>(valid.path());
+    for (int i = 0; i < all.size(); i++) {
+      for (X509Certificate other : file) {
+        if (!all.contains(other) && Chains.namesIssuer(all.get(i), other)) {
+          all.add(other);
+        }
+      }
+    }
+    int anchor = valid.path().size() - 1;
+    // Release 1.1 ignores what follows a trusted CA, so the anchor separates the other issuers.
+    boolean separates =
+        all.size() > anchor + 1
+            && !all.get(anchor + 1).getPublicKey().equals(valid.authority().getPublicKey());
+    if (!separates && !file.contains(valid.authority())) {
+      all.remove(anchor);
+    }
+    while (all.size() > anchor && !fits(all)) {
+      all.removeLast();
+    }
+    checkLimits(all);
+    return List.copyOf(all);
+  }
+
+  private static boolean fits(List<X509Certificate> chain) {
+    return !chain.isEmpty()
+        && chain.size() <= Certificates.MAX_CHAIN
+        && sizeOf(chain) <= Certificates.MAX_CHAIN_BYTES;
+  }
+
+  private static int sizeOf(List<X509Certificate> chain) {
+    return chain.stream().mapToInt(link -> CertificateFiles.encode(link).size()).sum();
+  }
+
   /** Checks that a chain can be sent. */
   public static void checkLimits(List<X509Certificate> chain) throws MalformedException {
-    int bytes = chain.stream().mapToInt(link -> Certificates.encode(link).size()).sum();
-    if (chain.isEmpty()
-        || chain.size() > Certificates.MAX_CHAIN
-        || bytes > Certificates.MAX_CHAIN_BYTES) {
+    if (!fits(chain)) {
       throw new MalformedException(
           "a chain must have 1 to "
               + Certificates.MAX_CHAIN
@@ -69,13 +107,13 @@ public record Certified(Bytes payload, List<X509Certificate> chain, Bytes signat
               + " bytes in total, but has "
               + chain.size()
               + " of "
-              + bytes
+              + sizeOf(chain)
               + " bytes");
     }
   }
 
   /** Returns whether a key has signed some bytes. */
-  public static boolean verifies(PublicKey key, Bytes data, Bytes signature)
+  private static boolean verifies(PublicKey key, Bytes data, Bytes signature)
       throws MalformedException {
     try {
       Signature verifier = Signature.getInstance(Certificates.algorithmOf(key));

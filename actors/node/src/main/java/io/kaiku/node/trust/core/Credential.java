@@ -8,6 +8,7 @@ import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.proto.ProtoBytes;
 import io.kaiku.kernel.record.SignedEnvelope;
+import io.kaiku.kernel.x509.CertificateFiles;
 import io.kaiku.node.proto.StatementMessage;
 import java.math.BigInteger;
 import java.security.cert.X509Certificate;
@@ -101,7 +102,7 @@ public record Credential(
   }
 
   private static Bytes hashOf(X509Certificate certificate) {
-    return Sha256.of(Certificates.encode(certificate));
+    return Sha256.of(CertificateFiles.encode(certificate));
   }
 
   /**

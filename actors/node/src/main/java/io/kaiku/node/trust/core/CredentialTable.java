@@ -73,7 +73,7 @@ final class CredentialTable {
     return !matching.isEmpty();
   }
 
-  private void remove(Credential credential) {
+  void remove(Credential credential) {
     byNumber.remove(numbers.remove(credential.peer()));
     account(credential, -1);
   }

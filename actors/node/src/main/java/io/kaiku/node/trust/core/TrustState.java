@@ -8,6 +8,7 @@ import io.kaiku.kernel.id.PeerId;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +27,8 @@ public final class TrustState {
   private TrustRules rules;
   private Set<PeerId> members = Collections.emptySet();
   private @Nullable SignedPolicy policy;
+  private @Nullable String distrust;
+  private long signerExpiresMs;
   private Authorizer authorizer;
   private boolean isAuthorizerStale;
 
@@ -42,6 +45,7 @@ public final class TrustState {
     this.policy = stored;
     this.observer = observer;
     this.authorizer = Authorizer.of(stored == null ? null : stored.policy(), observer);
+    assessSigner();
   }
 
   /** Returns the current snapshot, which stays the same instance until a decision could change. */
@@ -96,16 +100,21 @@ public final class TrustState {
     if (!changed.equals(rules)) {
       rules = changed;
       rulesRevision++;
-      isAuthorizerStale |= credentials.removeIf(one -> !isValid(one.encoded(), nowMs));
+      List.copyOf(credentials.all()).forEach(one -> verifyAgain(one, nowMs));
+      assessSigner();
     }
   }
 
-  private boolean isValid(Bytes credential, long nowMs) {
+  /** A credential ends with its CA, so the renewal of the CA can extend it. */
+  private void verifyAgain(Credential held, long nowMs) {
     try {
-      var unused = verify(credential, nowMs);
-      return true;
+      Credential current = verify(held.encoded(), nowMs);
+      if (current.expiresMs() != held.expiresMs()) {
+        credentials.put(current);
+      }
     } catch (MalformedException e) {
-      return false;
+      credentials.remove(held);
+      isAuthorizerStale = true;
     }
   }
 
@@ -199,7 +208,14 @@ public final class TrustState {
       throw new MalformedException(
           "the policy was signed more than five minutes in the future; correct the clocks");
     }
-    rules.checkSigner(signed);
+    long expiresMs = rules.validateSigner(signed, nowMs).expiresMs();
+    if (rules.refusesExpiredSigners() && policy != null && expiresMs <= nowMs) {
+      throw new MalformedException(
+          "the certificate of the policy's signer expired at "
+              + Authorities.format(expiresMs)
+              + ", and kaiku.trust.refuse-expired-signers is on; apply the policy again with a"
+              + " current certificate");
+    }
     // The revocations of a signer that the rules no longer accept must not bar its successor.
     String revocation =
         policy == null || distrustOfPolicy() != null ? null : signed.revocationBy(policy.policy());
@@ -207,6 +223,8 @@ public final class TrustState {
       throw new MalformedException(revocation + ", with which the new policy is signed");
     }
     policy = signed;
+    distrust = null;
+    signerExpiresMs = expiresMs;
     Policy next = signed.policy();
     revokedMembers.values().removeIf(one -> one.revocationBy(next) == null);
     credentials.all().stream()
@@ -220,13 +238,22 @@ public final class TrustState {
 
   /** Returns why a new peer with the same rules would refuse the policy in effect, or null. */
   public @Nullable String distrustOfPolicy() {
+    return distrust;
+  }
+
+  /** Returns when the chain of the policy's signer expires, or 0 without a trusted policy. */
+  public long signerExpiresMs() {
+    return signerExpiresMs;
+  }
+
+  private void assessSigner() {
     try {
-      if (policy != null) {
-        rules.checkSigner(policy);
-      }
-      return null;
+      signerExpiresMs =
+          policy == null ? 0 : rules.validateSigner(policy, Long.MAX_VALUE).expiresMs();
+      distrust = null;
     } catch (MalformedException e) {
-      return e.getMessage();
+      signerExpiresMs = 0;
+      distrust = e.getMessage();
     }
   }
 }

@@ -10,6 +10,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.text.Pem;
+import io.kaiku.kernel.x509.CertificateFiles;
 import io.kaiku.node.trust.ServiceCertificate;
 import java.util.Arrays;
 import java.util.List;
@@ -155,7 +156,7 @@ class TrustStateTest {
     try (var sample = getClass().getResourceAsStream("format-1.pem")) {
       file = Bytes.wrap(sample.readAllBytes());
     }
-    var authorities = new Authorities(Certificates.parsePem(file));
+    var authorities = new Authorities(CertificateFiles.parse(file));
     state.setRules(new TrustRules(authorities, NETWORK, List.of("admin")), NOW);
 
     state.acceptPolicy(SignedPolicy.parsePem(file), NOW);
