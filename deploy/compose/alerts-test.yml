@@ -331,3 +331,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="KaikuCertificateExpiring", instance="a"}', value: 1}
           - {labels: '{alertname="KaikuPolicyOutdated", instance="c"}', value: 1}
+
+  - name: an expired signer raises one alert until the policy is applied again, and a missing policy does not
+    interval: 1m
+    input_series:
+      - {series: 'kaiku_policy_version{job="kaiku", instance="a"}', values: 5x20 7x10}
+      - {series: 'kaiku_policy_signer_remaining_seconds{job="kaiku", instance="a"}', values: 600-60x10 0x9 3600x10}
+      - {series: 'kaiku_policy_version{job="kaiku", instance="b"}', values: 0x30}
+      - {series: 'kaiku_policy_signer_remaining_seconds{job="kaiku", instance="b"}', values: 0x30}
+    alert_rule_test:
+      - {alertname: KaikuPolicySignerExpired, eval_time: 9m}
+      - alertname: KaikuPolicySignerExpired
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: kaiku, severity: warning}
+            exp_annotations: {summary: The certificate that signed the policy of 1 peers has expired or is no longer trusted}
+      - {alertname: KaikuPolicySignerExpired, eval_time: 25m}

@@ -288,6 +288,13 @@ groups:
         annotations:
           summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
 
+      - alert: KaikuPolicySignerExpired
+        expr: count by (job) (kaiku_policy_signer_remaining_seconds == 0 and kaiku_policy_version > 0)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate that signed the policy of {{ $value }} peers has expired or is no longer trusted"
+
       - alert: KaikuPolicyOutdated
         expr: kaiku_policy_version == 0 or kaiku_policy_version < on (job) group_left max by (job) (kaiku_policy_version)
         for: 2m
