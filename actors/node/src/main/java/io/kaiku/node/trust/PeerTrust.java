@@ -321,6 +321,7 @@ public final class PeerTrust {
       stored.save(latest);
       if (latest != policy && latest != null) {
         LOG.info("{} is in effect{}", latest, latest.policy().isAudit() ? ", in audit mode" : "");
+        latest.policy().warnings().forEach(warning -> LOG.warn("{}: {}", latest, warning));
       }
       signerExpiresMs = state.signerExpiresMs();
       if (latest != null) {

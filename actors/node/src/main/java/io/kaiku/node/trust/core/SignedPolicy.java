@@ -32,8 +32,14 @@ public record SignedPolicy(
   private static final String PEM_LABEL = "KAIKU POLICY";
   private static final int FORMAT = 1;
 
-  /** Signs a policy, and returns its encoded form. */
-  public static Bytes sign(Policy policy, Certified.Signer signer, String network, long version) {
+  /**
+   * Signs a policy, and returns its encoded form.
+   *
+   * @throws MalformedException if a word of the policy has no effect
+   */
+  public static Bytes sign(Policy policy, Certified.Signer signer, String network, long version)
+      throws MalformedException {
+    policy.requireSignable();
     var message =
         PolicyMessage.newBuilder()
             .setFormat(FORMAT)
