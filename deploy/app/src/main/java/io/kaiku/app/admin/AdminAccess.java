@@ -14,8 +14,14 @@ import org.jspecify.annotations.Nullable;
  * @param adminToken grants access to every route
  * @param readToken grants access to the routes that only read
  * @param hosts further accepted host names; {@code *.suffix} matches subdomains, {@code *} any name
+ * @param hasServiceTokens whether a client with an invalid token may be a service
  */
-record AdminAccess(Mode mode, TokenFile adminToken, TokenFile readToken, List<String> hosts) {
+record AdminAccess(
+    Mode mode,
+    TokenFile adminToken,
+    TokenFile readToken,
+    List<String> hosts,
+    boolean hasServiceTokens) {
   /** Suffixes that cannot be registered in the public DNS. */
   private static final List<String> PRIVATE_HOSTS =
       List.of("*.localhost", "*.internal", "*.svc", "*.cluster.local");
@@ -39,6 +45,10 @@ record AdminAccess(Mode mode, TokenFile adminToken, TokenFile readToken, List<St
 
   /** The HTTP status and the message with which a request is rejected. */
   record Rejection(int status, String message) {}
+
+  AdminAccess(Mode mode, TokenFile adminToken, TokenFile readToken, List<String> hosts) {
+    this(mode, adminToken, readToken, hosts, false);
+  }
 
   /** Returns a policy under which reads need no token. */
   static AdminAccess openReads(TokenFile adminToken, String... hosts) {
@@ -123,6 +133,12 @@ record AdminAccess(Mode mode, TokenFile adminToken, TokenFile readToken, List<St
               401,
               "this node requires a token for reading; send the header Authorization: Bearer"
                   + " TOKEN");
+    }
+    if (hasServiceTokens && !mayRead) {
+      return reject(
+          401,
+          "missing or invalid token; send the header Authorization: Bearer TOKEN with your own"
+              + " token. If it is right, the node's log says why its file cannot be used");
     }
     if (!adminToken.isConfigured()) {
       return reject(

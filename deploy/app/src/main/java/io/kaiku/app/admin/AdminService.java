@@ -93,6 +93,7 @@ public final class AdminService implements AutoCloseable {
 
   @Mixin private final MetricsOptions metricsOptions = new MetricsOptions();
 
+  private AdminAccess access = AdminAccess.openReads(new TokenFile(null));
   private List<ServiceTokens.Token> serviceTokens = List.of();
   private @Nullable AdminTls tls;
   private @Nullable Telemetry telemetry;
@@ -107,17 +108,18 @@ public final class AdminService implements AutoCloseable {
   public void prepare() {
     if (address != null) {
       String host = AdminAddress.parse(address).host();
-      policy().validate();
+      access = createAccess();
+      access.validate();
       serviceTokens =
           ServiceTokens.parse(
-              ServiceTokens.OPTION, serviceTokenFiles, policy().adminToken(), policy().readToken());
+              ServiceTokens.OPTION, serviceTokenFiles, access.adminToken(), access.readToken());
       if (certificate != null) {
         tls = new AdminTls(certificate, certificateKey == null ? certificate : certificateKey);
       } else if (certificateKey != null) {
         throw new CommandException(
             ExitCode.USAGE, "--admin-certificate-key needs --admin-certificate");
       }
-      policy().exposure(host).ifPresent(LoggerFactory.getLogger(AdminService.class)::warn);
+      access.exposure(host).ifPresent(LoggerFactory.getLogger(AdminService.class)::warn);
       Logging.keepRecentLines();
     }
     if (metricsOptions.address().isPresent()
@@ -127,12 +129,12 @@ public final class AdminService implements AutoCloseable {
     }
   }
 
-  private AdminAccess policy() {
+  private AdminAccess createAccess() {
+    var admin = new TokenFile(tokenFile);
+    var read = new TokenFile(readTokenFile, "--admin-read-token-file");
+    read.shouldDifferFrom(admin, "its holders can also make changes; give it a token of its own");
     return new AdminAccess(
-        AdminAccess.Mode.parse(auth),
-        new TokenFile(tokenFile),
-        new TokenFile(readTokenFile, "--admin-read-token-file"),
-        hosts);
+        AdminAccess.Mode.parse(auth), admin, read, hosts, !serviceTokenFiles.isEmpty());
   }
 
   /** Makes the server show the results of private telemetry. Call it before {@link #start}. */
@@ -191,7 +193,7 @@ public final class AdminService implements AutoCloseable {
     server =
         AdminServer.start(
             AdminAddress.parse(listenAddress),
-            policy(),
+            access,
             ServiceTokens.of(serviceTokens, live.peer()),
             tls,
             routes);

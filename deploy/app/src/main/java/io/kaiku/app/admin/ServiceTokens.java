@@ -49,7 +49,8 @@ final class ServiceTokens {
   /**
    * Parses the values of an option, and checks their files.
    *
-   * @param others the node's own tokens, which no service may share
+   * @param others the node's own tokens, which no service may share. The server must use these same
+   *     instances
    */
   static List<Token> parse(String option, List<String> values, TokenFile... others) {
     List<Token> tokens = new ArrayList<>();
@@ -59,13 +60,11 @@ final class ServiceTokens {
         throw usage(option + " takes SERVICE=FILE, such as billing=billing.token");
       }
       var file = new TokenFile(Path.of(parts[1]), option);
+      List.of(others).forEach(file::mustDifferFrom);
+      tokens.stream()
+          .filter(one -> !one.service.equals(parts[0]))
+          .forEach(one -> file.mustDifferFrom(one.file));
       file.validate();
-      String presented = file.authorization();
-      if (List.of(others).stream().anyMatch(other -> other.matches(presented))
-          || tokens.stream()
-              .anyMatch(one -> !one.service.equals(parts[0]) && one.file.matches(presented))) {
-        throw usage(parts[1] + " has the same token as another file; give each service its own");
-      }
       tokens.add(new Token(parts[0], file));
     }
     return tokens;

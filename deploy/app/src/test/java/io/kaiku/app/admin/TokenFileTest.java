@@ -62,6 +62,24 @@ class TokenFileTest {
     assertThat(token.matches("Bearer " + comment)).isFalse();
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "UTF-8,      '',                           ' # orders'",
+    "UTF-8,      '#the-previous-token-1234\n', '\t#orders'",
+    "ISO-8859-1, '',                           ' # Zürich'"
+  })
+  void aCommentAfterTheTokenIsSkipped(Charset charset, String before, String comment)
+      throws IOException {
+    var token =
+        new TokenFile(Files.writeString(directory.resolve("t"), before + TOKEN + comment, charset));
+
+    assertThat(token.matches("Bearer " + TOKEN)).isTrue();
+    assertThat(token.matches("Bearer " + TOKEN + comment)).isTrue();
+    assertThat(token.matches(token.authorization())).isTrue();
+    assertThat(token.matches("Bearer " + TOKEN + "x" + comment)).isFalse();
+    assertThat(token.matches("Bearer " + before)).isFalse();
+  }
+
   @Test
   void aColouredCommentIsRejected() throws IOException {
     var file = Files.writeString(directory.resolve("t"), "\033[32m# admin token\033[0m\n" + TOKEN);
