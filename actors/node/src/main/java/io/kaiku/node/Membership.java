@@ -9,6 +9,7 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Reason;
+import io.kaiku.kernel.text.Printable;
 import io.kaiku.kernel.text.TextReader;
 import io.kaiku.node.storage.FileParser;
 import io.kaiku.node.storage.WatchedFile;
@@ -168,12 +169,22 @@ public final class Membership {
    * Rereads the files and applies their content immediately. Blocks.
    *
    * @throws UnusableFileException if a file is unreadable or invalid; its previous content stays in
-   *     effect
+   *     effect, and the other files are applied
    */
   void reload() {
     lock.lock();
     try {
-      sources().forEach(WatchedFile::reload);
+      UnusableFileException first = null;
+      for (WatchedFile<?> file : sources().toList()) {
+        try {
+          file.reload();
+        } catch (UnusableFileException e) {
+          first = first == null ? e : first; // The next polls log each problem.
+        }
+      }
+      if (first != null) {
+        throw first;
+      }
     } finally {
       lock.unlock();
     }
@@ -213,7 +224,11 @@ public final class Membership {
           : PeerId.parse(text);
     } catch (MalformedException e) {
       throw new MalformedException(
-          "line " + line.number() + ": '" + text + "' is not a PeerId: " + e.getMessage(), e);
+          "line "
+              + line.number()
+              + Printable.replaceControls(
+                  ": '" + text + "' is not a PeerId: " + e.getMessage(), '?'),
+          e);
     }
   }
 }

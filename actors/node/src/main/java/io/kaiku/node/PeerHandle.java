@@ -294,12 +294,24 @@ public final class PeerHandle {
    * seconds. Blocks on file I/O.
    *
    * @throws UnusableFileException if a file is unreadable or invalid; its previous content stays in
-   *     effect
+   *     effect, and the other files are applied
    */
   public void reloadMembers() {
-    membership().reload();
-    trust.ifPresent(module -> module.trust().refresh(membership().listed(), true));
-    swarm().gate(unchanged -> {});
+    try {
+      membership().reload();
+    } catch (UnusableFileException e) {
+      applyMembers(false);
+      throw e;
+    }
+    applyMembers(true);
+  }
+
+  private void applyMembers(boolean throwsProblems) {
+    try {
+      trust.ifPresent(module -> module.trust().refresh(membership().listed(), throwsProblems));
+    } finally {
+      swarm().gate(unchanged -> {});
+    }
   }
 
   /**

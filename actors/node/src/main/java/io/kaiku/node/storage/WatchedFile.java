@@ -2,9 +2,9 @@ package io.kaiku.node.storage;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.text.TextReader;
-import io.kaiku.node.metrics.LogThrottle;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
@@ -26,10 +26,12 @@ public final class WatchedFile<V> {
   private final Path file;
   private final FileParser<V> parser;
   private final String remedy;
-  private final LogThrottle errorLog = new LogThrottle();
   private volatile V value;
   private Bytes applied;
   private Bytes lastPolled;
+
+  /** The problem that was last logged, or empty if the file has been usable since. */
+  private String loggedProblem = "";
 
   /**
    * Reads a file.
@@ -55,16 +57,20 @@ public final class WatchedFile<V> {
     return value;
   }
 
-  /** Applies a change once two consecutive polls have read the same content. Errors are logged. */
+  /**
+   * Applies a change once two consecutive polls have read the same content. A problem is logged
+   * once, and so is its end.
+   */
   public void poll() {
     try {
       Bytes latest = content();
-      if (latest.equals(lastPolled) && !latest.equals(applied)) {
+      if (latest.equals(lastPolled) && !(latest.equals(applied) && loggedProblem.isEmpty())) {
         apply(latest);
       }
       lastPolled = latest;
     } catch (UnusableFileException e) {
-      if (errorLog.record(1, System.nanoTime() / 1_000_000) > 0) {
+      if (!loggedProblem.equals(e.getMessage())) {
+        loggedProblem = String.valueOf(e.getMessage());
         LOG.error("{}. The previous content of the file stays in effect.", e.getMessage());
       }
     }
@@ -82,6 +88,7 @@ public final class WatchedFile<V> {
   private void apply(Bytes latest) {
     value = parse(latest);
     applied = latest;
+    loggedProblem = "";
     LOG.info("reloaded {}", file);
   }
 
@@ -100,8 +107,9 @@ public final class WatchedFile<V> {
   private V parse(Bytes content) {
     try {
       return parser.parse(content);
-    } catch (MalformedException e) {
-      throw unusable(e.getMessage(), e);
+    } catch (MalformedException | RuntimeException e) {
+      // ASN.1 libraries throw unchecked exceptions, which must not stop the polling of other files.
+      throw unusable(Causes.describe(e), e);
     }
   }
 
