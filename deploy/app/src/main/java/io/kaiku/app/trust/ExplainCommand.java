@@ -10,7 +10,9 @@ import io.kaiku.kernel.access.Explanation;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.access.Right;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.node.trust.core.SignedPolicy;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -53,7 +55,7 @@ final class ExplainCommand implements Callable<Integer> {
   @Option(
       names = "--file",
       paramLabel = "FILE",
-      description = "Ask this policy file instead of the network's policy.")
+      description = "Ask this policy file, signed or not, instead of the network's policy.")
   private @Nullable Path file;
 
   @Mixin private final PeerOptions options = new PeerOptions();
@@ -68,15 +70,18 @@ final class ExplainCommand implements Callable<Integer> {
     if (wanted != Right.CONSUME && !subscription.isEmpty()) {
       throw usage("--as applies only to the right consume");
     }
+    Policy policy = policy();
+    PolicyCommand.printWarnings(policy);
     try {
       var explanation =
-          Explanation.of(policy(), subject, new Permission(wanted, target, subscription));
+          Explanation.of(policy, subject, new Permission(wanted, target, subscription));
       outputOptions
           .output()
           .event(
               JsonFields.event("decision")
                   .put("granted", explanation.isGranted())
-                  .put("reason", explanation.text()),
+                  .put("reason", explanation.text())
+                  .put("warnings", policy.warnings()),
               explanation::text);
       return explanation.isGranted() ? ExitCode.OK : ExitCode.FAILED;
     } catch (MalformedException e) {
@@ -86,7 +91,7 @@ final class ExplainCommand implements Callable<Integer> {
 
   private Policy policy() {
     if (file != null) {
-      return InputFile.read(file, Policy::parse);
+      return InputFile.read(file, ExplainCommand::parse);
     }
     if (!options.hasSeeds()) {
       throw usage("name a policy with --file, or a peer of the network with --seed");
@@ -94,6 +99,12 @@ final class ExplainCommand implements Callable<Integer> {
     try (var network = PolicyClient.join(options)) {
       return network.requirePolicy().policy();
     }
+  }
+
+  private static Policy parse(Bytes content) throws MalformedException {
+    return content.utf8().startsWith("-----BEGIN ")
+        ? SignedPolicy.parsePem(content).policy()
+        : Policy.parse(content);
   }
 
   private static CommandException usage(String message) {

@@ -14,8 +14,11 @@ import io.kaiku.app.peer.TrustOptions;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.UnusableFileException;
+import io.kaiku.kernel.text.TextReader;
 import io.kaiku.node.trust.TrustFiles;
 import io.kaiku.node.trust.core.SignedPolicy;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -45,7 +48,7 @@ public final class PolicyCommand extends CommandGroup {
       @Parameters(paramLabel = "FILE", description = FILE) Path file,
       @Mixin PeerOptions options,
       @Mixin OutputOptions outputOptions) {
-    Policy policy = InputFile.read(file, Policy::parse);
+    Policy policy = readForSigning(file);
     Output output = outputOptions.output();
     try (var network = PolicyClient.join(options)) {
       List<String> withdrawn =
@@ -76,7 +79,7 @@ public final class PolicyCommand extends CommandGroup {
           @Nullable String network,
       @Mixin TrustOptions options,
       @Mixin OutputOptions outputOptions) {
-    Policy policy = InputFile.read(file, Policy::parse);
+    Policy policy = readForSigning(file);
     if (Files.exists(target)) { // Nothing but an earlier result is overwritten.
       var unused = InputFile.read(target, SignedPolicy::parsePem);
     }
@@ -120,13 +123,41 @@ public final class PolicyCommand extends CommandGroup {
         signed = network.requirePolicy();
       }
     }
-    String text = signed.policy().text().utf8().replace("\uFEFF", "").replace("\r\n", "\n");
+    String text = textOf(signed.policy());
+    printWarnings(signed.policy());
     Output output = outputOptions.output();
     if (!output.isJson()) {
       System.err.println(summary(signed));
     }
     output.event(fields("policy", signed).put("text", text), text::stripTrailing);
     return ExitCode.OK;
+  }
+
+  /** Reports the mistakes in a policy before the command needs a certificate or the network. */
+  private static Policy readForSigning(Path file) {
+    return InputFile.read(
+        file,
+        content -> {
+          Policy policy = Policy.parse(content);
+          policy.requireSignable();
+          printWarnings(policy);
+          return policy;
+        });
+  }
+
+  static void printWarnings(Policy policy) {
+    policy.warnings().forEach(warning -> System.err.println("kaiku: warning: " + warning));
+  }
+
+  /** Decodes the file as the parser has, and converts its line ends to LF. */
+  private static String textOf(Policy policy) {
+    try (TextReader reader = TextReader.of(policy.text())) {
+      return new String(policy.text().toArray(), reader.charset())
+          .replace("\uFEFF", "")
+          .replaceAll("\r\n?", "\n");
+    } catch (IOException e) {
+      throw new UncheckedIOException("the text of a parsed policy cannot be read again", e);
+    }
   }
 
   private static JsonFields fields(String event, SignedPolicy signed) {
@@ -136,7 +167,8 @@ public final class PolicyCommand extends CommandGroup {
         .put("network", signed.network())
         .put("mode", signed.policy().isAudit() ? "audit" : "enforce")
         .put("grants", signed.policy().grants())
-        .put("revocations", signed.policy().revocations());
+        .put("revocations", signed.policy().revocations())
+        .put("warnings", signed.policy().warnings());
   }
 
   private static String summary(SignedPolicy signed) {
