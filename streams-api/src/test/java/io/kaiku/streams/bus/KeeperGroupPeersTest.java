@@ -34,7 +34,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Changes groups of real peers with real logs, while two replicas publish in turn. */
-@Tag("long")
 class KeeperGroupPeersTest {
 
   private static final MemoryBuses BUSES = new MemoryBuses();
@@ -55,6 +54,29 @@ class KeeperGroupPeersTest {
   }
 
   @Test
+  @Tag("system")
+  void aLoneKeeperGrowsToThreeAndThenLeaves() {
+    EventBus shop = BUSES.start("eu", "");
+    CatalogueClient catalogue = catalogueOf(shop);
+    List<PeerId> ids = identities(3);
+    start(ids.getFirst(), "", shop);
+    Poll.done(declare(shop, "orders"));
+    var traffic = new Traffic(shop);
+    List<PeerId> others = ids.subList(1, 3);
+    others.forEach(id -> start(id, listing(ids), shop));
+
+    Poll.done(catalogue.found(ids.getFirst(), planOf(ids), text -> {}));
+    traffic.awaitMore();
+    Poll.done(keepers.remove(ids.getFirst()).stop());
+    GroupStatus changed =
+        Poll.done(catalogue.changePlan(others.getFirst(), plan -> planOf(others), text -> {}));
+
+    assertThat(changed.roster().members()).containsOnlyKeys(others);
+    traffic.stopAndCheckFrom(1);
+  }
+
+  @Test
+  @Tag("long")
   void aLoneKeeperGrowsToThreeLosesItsLeaderAndReplacesAMember() {
     EventBus shop = BUSES.start("eu", "");
     CatalogueClient catalogue = catalogueOf(shop);
@@ -95,6 +117,7 @@ class KeeperGroupPeersTest {
   }
 
   @ParameterizedTest
+  @Tag("long")
   @ValueSource(ints = {1, 3})
   void aTopicIsConvertedWhileItIsInUse(int size) {
     EventBus shop = BUSES.start("eu", "");
@@ -112,6 +135,7 @@ class KeeperGroupPeersTest {
   }
 
   @Test
+  @Tag("long")
   void aKeeperJoinsOnlyIfItsSettingsAllowIt() {
     EventBus shop = BUSES.start("eu", "");
     List<PeerId> ids = identities(2);
