@@ -3,11 +3,15 @@ package io.kaiku.keepergroup;
 import io.kaiku.durable.actor.GroupLogProvider;
 import io.kaiku.durable.core.group.GroupLog;
 import io.kaiku.durable.core.group.GroupLog.Event;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.ProtocolContext;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Provides group logs on Apache Ratis. */
 public final class RatisLogProvider implements GroupLogProvider {
@@ -15,13 +19,17 @@ public final class RatisLogProvider implements GroupLogProvider {
   public RatisLogProvider() {}
 
   @Override
-  public GroupLog.Factory factory(Path directory, ProtocolContext context, Runnable wakeUp) {
+  public GroupLog.Factory factory(
+      Path directory,
+      ProtocolContext context,
+      Function<PeerId, @Nullable Denial> members,
+      Runnable wakeUp) {
     return (group, founds, appliedIndex) ->
         RatisLog.open(
             new LogDirectory(directory, new LogVolume()),
             new RatisLog.Options(
                 context.localPeer(), group, founds, appliedIndex, RatisSettings.DEFAULT),
-            new SubstreamTransport(context.swarm(), context.tools()),
+            new SubstreamTransport(context.swarm(), context.tools(), members),
             wakeUp);
   }
 

@@ -1,7 +1,6 @@
 package io.kaiku.keepergroup;
 
 import io.kaiku.durable.actor.GroupLogProvider;
-import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -14,7 +13,6 @@ import io.kaiku.node.carrier.FrameReader;
 import io.kaiku.node.carrier.FrameWriter;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
-import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.Swarm;
 import java.io.IOException;
 import java.util.List;
@@ -28,6 +26,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Carries the requests to each peer on one substream, on which the responses return in order. */
@@ -39,6 +38,7 @@ final class SubstreamTransport implements RaftTransport {
 
   private final Swarm swarm;
   private final Tools tools;
+  private final Function<PeerId, @Nullable Denial> members;
   private final ByteBudget budget = new ByteBudget(4L * RaftFrames.MAX_REQUEST_BYTES);
   private final Map<PeerId, RequestLink> outbound = new ConcurrentHashMap<>();
   private final Map<PeerId, Substream> inbound = new ConcurrentHashMap<>();
@@ -55,9 +55,10 @@ final class SubstreamTransport implements RaftTransport {
 
   private volatile Registration handler = () -> {};
 
-  SubstreamTransport(Swarm swarm, Tools tools) {
+  SubstreamTransport(Swarm swarm, Tools tools, Function<PeerId, @Nullable Denial> members) {
     this.swarm = swarm;
     this.tools = tools;
+    this.members = members;
   }
 
   @Override
@@ -86,7 +87,7 @@ final class SubstreamTransport implements RaftTransport {
     if (threads.isShutdown()) {
       return CompletableFuture.failedFuture(new IOException("the log is closed"));
     }
-    Denial denial = denialOf(to);
+    Denial denial = members.apply(to);
     if (denial != null) {
       return CompletableFuture.failedFuture(new IOException(denial.text()));
     }
@@ -96,15 +97,6 @@ final class SubstreamTransport implements RaftTransport {
             peer ->
                 new RequestLink(peer, swarm, tools.alarms(), link -> outbound.remove(peer, link)))
         .call(request);
-  }
-
-  /**
-   * Returns why the policy denies a peer membership, or null. A peer that is not admitted yet is
-   * not denied, so that it can be dialed; it is checked with the next request.
-   */
-  private @Nullable Denial denialOf(PeerId member) {
-    Authorizer authorizer = Authorizers.of(swarm);
-    return authorizer.admits(member) ? authorizer.check(member, GroupLogProvider.MEMBERSHIP) : null;
   }
 
   @Override
@@ -138,7 +130,7 @@ final class SubstreamTransport implements RaftTransport {
 
     @Override
     public void onFrame(Bytes request) {
-      if (denialOf(substream.connection().remotePeer()) != null) {
+      if (members.apply(substream.connection().remotePeer()) != null) {
         abort(ErrorCode.GATED);
         reader.release(request.size());
         return;

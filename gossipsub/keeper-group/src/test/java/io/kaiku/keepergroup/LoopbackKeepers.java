@@ -82,7 +82,7 @@ final class LoopbackKeepers implements AutoCloseable {
       keeper.attach(
           GroupLogProvider.find()
               .orElseThrow()
-              .factory(root.resolve(id.toString()), startPeer(), keeper::wake)
+              .factory(root.resolve(id.toString()), startPeer(), member -> null, keeper::wake)
               .open(TestKeeper.GROUP, keepers.isEmpty(), 0));
       keeper.log.allow(Set.copyOf(TestGroup.PEERS));
       keepers.add(keeper);

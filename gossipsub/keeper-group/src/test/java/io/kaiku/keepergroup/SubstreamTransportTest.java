@@ -29,7 +29,8 @@ class SubstreamTransportTest {
 
       TestKeeper leader = TestKeeper.leaderOf(keepers);
       ProtocolContext stranger = network.startPeer();
-      try (var transport = new SubstreamTransport(stranger.swarm(), stranger.tools())) {
+      try (var transport =
+          new SubstreamTransport(stranger.swarm(), stranger.tools(), member -> null)) {
         List<Bytes> unknown = List.of(Bytes.utf8("?"));
         assertThat(Wait.failure(transport.call(leader.id, unknown)))
             .hasMessageContaining(ErrorCode.GATED.name());

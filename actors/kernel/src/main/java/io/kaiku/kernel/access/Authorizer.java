@@ -34,6 +34,7 @@ public final class Authorizer {
   private final @Nullable Policy policy;
   private final Map<PeerId, Rights> byPeer;
   private final @Nullable Rights ofMembers;
+  private final @Nullable Rights ofAnyone;
   private final Map<String, Rights> byService = new LinkedHashMap<>();
 
   /** Memoizes the rights that services have by their own names. */
@@ -57,6 +58,7 @@ public final class Authorizer {
     this.byPeer = new LinkedHashMap<>();
     this.ownRights = new ConcurrentHashMap<>();
     this.ofMembers = policy == null ? null : Rights.ofNameless(policy, rule -> rule.isForMembers);
+    this.ofAnyone = policy == null ? null : Rights.ofNameless(policy, rule -> true);
     if (policy != null) {
       for (Rule rule : policy.rules) {
         for (PeerId peer : rule.peers) {
@@ -73,6 +75,7 @@ public final class Authorizer {
     this.byPeer = earlier.byPeer;
     this.ownRights = earlier.ownRights;
     this.ofMembers = earlier.ofMembers;
+    this.ofAnyone = earlier.ofAnyone;
     this.services = services;
     this.members = members;
     Policy current = policy;
@@ -182,6 +185,33 @@ public final class Authorizer {
   public boolean isUndecided(PeerId peer, Permission wanted) {
     Denial denial = denialOf(peer, wanted);
     return denial != null && denial.isTemporary();
+  }
+
+  /**
+   * Returns why a peer is certain to lack a permission, or null if it has it or may turn out to
+   * have it once the first policy or its credential arrives. It reports nothing.
+   *
+   * @param formerService the name in a credential of the peer that may since have expired or been
+   *     revoked, or null
+   */
+  public @Nullable Denial ruleOut(PeerId peer, @Nullable String formerService, Permission wanted) {
+    if (policy == null || allows(peer, wanted)) {
+      return null;
+    }
+    if (services.containsKey(peer) || policy.revokes(peer)) {
+      return denialOf(peer, wanted);
+    }
+    if (formerService != null) {
+      return allowsService(formerService, wanted)
+          ? null
+          : new Denial(Denial.Kind.NOT_GRANTED, formerService, wanted);
+    }
+    boolean isPossible =
+        !members.contains(peer)
+            && (policy.isAudit()
+                || Objects.requireNonNull(ofAnyone)
+                    .contains(new Permission(wanted.right(), wanted.target())));
+    return isPossible ? null : new Denial(Denial.Kind.NOT_GRANTED, subjectOf(peer), wanted);
   }
 
   /** Returns why a service lacks a permission by its own name, or null if it has it. */

@@ -34,6 +34,26 @@ class AuthorizerTest {
   }
 
   @Test
+  void rulesOutOnlyWhatNoCredentialOrFirstPolicyCouldAllow() throws MalformedException {
+    String line = "shop may publish orders\n";
+    assertThat(authorizer(null).ruleOut(ORDERS, null, PUBLISH)).isNull();
+    assertThat(authorizer(line).ruleOut(STRANGER, null, PUBLISH)).isNull();
+    assertThat(authorizer(line).ruleOut(STRANGER, "shop", PUBLISH)).isNull();
+    assertThat(authorizer("mode audit").ruleOut(ORDERS, null, PUBLISH)).isNull();
+    assertThat(authorizer("mode audit").ruleOut(STRANGER, null, PUBLISH)).isNull();
+
+    assertThat(authorizer(line).ruleOut(ORDERS, "shop", PUBLISH).subject()).isEqualTo("orders");
+    assertThat(authorizer(line).ruleOut(STRANGER, "news", PUBLISH).subject()).isEqualTo("news");
+    assertThat(authorizer(line).ruleOut(MEMBER, null, PUBLISH)).isNotNull();
+    assertThat(authorizer("").ruleOut(STRANGER, null, PUBLISH)).isNotNull();
+    assertThat(authorizer(line + "revoke service shop").ruleOut(STRANGER, "shop", PUBLISH))
+        .isNotNull();
+    assertThat(authorizer(line + "revoke peer " + STRANGER).ruleOut(STRANGER, "shop", PUBLISH))
+        .isNotNull();
+    assertThat(observed).isEmpty();
+  }
+
+  @Test
   void deniesEverythingUntilItHasAPolicy() throws MalformedException {
     assertThat(authorizer(null).check(ORDERS, PUBLISH).kind()).isEqualTo(Denial.Kind.NO_POLICY);
     assertThat(authorizer("").check(ORDERS, PUBLISH).kind()).isEqualTo(Denial.Kind.NOT_GRANTED);

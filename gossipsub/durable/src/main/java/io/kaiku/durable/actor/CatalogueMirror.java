@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
@@ -20,6 +21,7 @@ final class CatalogueMirror {
   private final TopicLists lists;
   private final List<String> configured;
   private final Map<String, Manifest> manifests = new ConcurrentHashMap<>();
+  private final AtomicLong revision = new AtomicLong();
   private volatile Consumer<String> observer = topic -> {};
 
   CatalogueMirror(TopicLists lists, List<String> configured) {
@@ -33,6 +35,11 @@ final class CatalogueMirror {
 
   Set<String> names() {
     return Collections.unmodifiableSet(manifests.keySet());
+  }
+
+  /** Returns a number that rises after each change. */
+  long revision() {
+    return revision.get();
   }
 
   /** Reports all present topics, and from then on each that is created, changed or deleted. */
@@ -61,6 +68,7 @@ final class CatalogueMirror {
       lists.onCatalogued(topic, keeper.manifest(topic).access());
       manifests.put(topic, keeper.manifest(topic));
     }
+    revision.incrementAndGet();
     observer.accept(topic);
   }
 }

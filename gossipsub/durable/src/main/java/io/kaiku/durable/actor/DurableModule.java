@@ -67,6 +67,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   final String dataCentre;
   final KeeperFinder finder;
   final CatalogueMirror mirror;
+  final MemberRights memberRights;
   final KnownTopics known = new KnownTopics(this);
   final SuspendedStreams suspended = new SuspendedStreams();
   final WindowBudget budget = new WindowBudget(Runtime.getRuntime().maxMemory());
@@ -128,8 +129,9 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     this.kept = settings.keptBy(self);
     this.lists = new TopicLists(settings, kept);
     this.finder = new KeeperFinder(settings, announcements, kept, lists, self);
-    this.setup = new KeeperSetup(settings, self, dataCentre, lists);
     this.mirror = new CatalogueMirror(lists, kept);
+    this.memberRights = new MemberRights(self, lists, mirror);
+    this.setup = new KeeperSetup(settings, self, dataCentre, lists, memberRights);
     this.kafka = new KafkaTopics(this, settings.kafka, windows);
   }
 
@@ -280,7 +282,9 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
           path);
     }
     try {
-      keeper = new KeeperActor(setup, new Managers(settings, lists, mirror, node), mirror, finder);
+      keeper =
+          new KeeperActor(
+              setup, new Managers(settings, lists, mirror, memberRights, node), mirror, finder);
     } catch (StoreException e) {
       throw new UnusableFileException(
           "kaiku.durable", "this peer cannot keep its topics", String.valueOf(e.getMessage()), e);

@@ -1,15 +1,17 @@
 package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.group.GroupLog;
-import io.kaiku.kernel.access.Permission;
-import io.kaiku.kernel.access.Right;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.ProtocolContext;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.ServiceLoader;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The service that the optional artifact {@code kaiku-keeper-group} provides. Each method takes a
@@ -19,9 +21,6 @@ import java.util.function.Consumer;
 public interface GroupLogProvider {
   /** The protocol between the members of a group. */
   String PROTOCOL = "/kaiku/raft/1.0.0";
-
-  /** What a policy must grant a member of a group. Clients also check the right for each topic. */
-  Permission MEMBERSHIP = new Permission(Right.KEEP, "");
 
   /** Returns the provider, or empty if the artifact is not on the class path. */
   static Optional<GroupLogProvider> find() {
@@ -35,9 +34,15 @@ public interface GroupLogProvider {
    *
    * @param context of a module that declares {@link #PROTOCOL}, so that a shutdown does not wait
    *     for its substreams. The peerstore must know the addresses of the other members.
+   * @param members returns why a peer may neither send nor receive a request now, or null. It does
+   *     not block.
    * @param wakeUp asks the keeper to poll. It runs on any thread and must not block.
    */
-  GroupLog.Factory factory(Path directory, ProtocolContext context, Runnable wakeUp);
+  GroupLog.Factory factory(
+      Path directory,
+      ProtocolContext context,
+      Function<PeerId, @Nullable Denial> members,
+      Runnable wakeUp);
 
   /**
    * Reads the log of a stopped member without changing it: its latest {@link GroupLog.Snapshot}, if

@@ -10,6 +10,7 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.rpc.MessageVerifier;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.ProtocolContext;
 import java.util.List;
@@ -31,15 +32,22 @@ final class KeeperSetup {
 
   private final String dataCentre;
   private final TopicLists lists;
+  private final MemberRights rights;
   private final MessageVerifier verifier = new MessageVerifier();
   private final Optional<GroupLogProvider> provider;
 
-  KeeperSetup(DurableSettings settings, PeerId self, String dataCentre, TopicLists lists) {
+  KeeperSetup(
+      DurableSettings settings,
+      PeerId self,
+      String dataCentre,
+      TopicLists lists,
+      MemberRights rights) {
     this.settings = settings;
     this.self = self;
     this.kept = settings.keptBy(self);
     this.dataCentre = dataCentre;
     this.lists = lists;
+    this.rights = rights;
     this.provider = settings.allowsOrder(kept) ? GroupLogProvider.find() : Optional.empty();
   }
 
@@ -85,7 +93,11 @@ final class KeeperSetup {
                 () ->
                     provider
                         .orElseThrow()
-                        .factory(settings.groupLog.orElseThrow(), context.get(), wakeUp)
+                        .factory(
+                            settings.groupLog.orElseThrow(),
+                            context.get(),
+                            rights::denialOf,
+                            wakeUp)
                         .open(group, founds, appliedIndex));
     return new CatalogueConfig(
         self,
@@ -93,7 +105,7 @@ final class KeeperSetup {
         settings.fellowsOf(self),
         configured,
         settings.catalogue.prefixes(),
-        new Policy(managers, finder, settings),
+        new Policy(managers, finder, rights, settings),
         this::orderedTopic,
         nowMs -> System.currentTimeMillis(),
         canJoinGroup() ? logs : null,
@@ -102,7 +114,10 @@ final class KeeperSetup {
   }
 
   private record Policy(
-      BiPredicate<PeerId, CatalogueRequest> managers, KeeperFinder finder, DurableSettings settings)
+      BiPredicate<PeerId, CatalogueRequest> managers,
+      KeeperFinder finder,
+      MemberRights rights,
+      DurableSettings settings)
       implements CataloguePolicy {
     @Override
     public boolean mayManage(PeerId peer, CatalogueRequest request) {
@@ -112,6 +127,17 @@ final class KeeperSetup {
     @Override
     public @Nullable PeerId keeperOf(String topic) {
       return finder.lastAnnouncerOf(topic);
+    }
+
+    @Override
+    public @Nullable Denial denialOf(PeerId member) {
+      Denial denial = rights.denialOf(member);
+      return denial == null || denial.isTemporary() ? null : denial;
+    }
+
+    @Override
+    public @Nullable Denial denialOf(PeerId keeper, String topic) {
+      return rights.denialOf(keeper, topic);
     }
 
     /** Omits the access lists, because the keeper enforces those of its settings in any case. */

@@ -29,8 +29,15 @@ final class Managers {
   private final TopicLists lists;
   private final PeerConfig node;
   private final CatalogueMirror mirror;
+  private final MemberRights rights;
 
-  Managers(DurableSettings settings, TopicLists lists, CatalogueMirror mirror, PeerConfig node) {
+  Managers(
+      DurableSettings settings,
+      TopicLists lists,
+      CatalogueMirror mirror,
+      MemberRights rights,
+      PeerConfig node) {
+    this.rights = rights;
     this.mirror = mirror;
     this.settings = settings;
     this.lists = lists;
@@ -48,17 +55,25 @@ final class Managers {
 
   boolean includes(
       PeerId peer, CatalogueRequest request, @Nullable Roster roster, ProtocolContext context) {
-    if (!settings.catalogue.enabled() || peer.equals(context.localPeer())) {
+    boolean isSelf = peer.equals(context.localPeer());
+    if (!settings.catalogue.enabled()
+        || (isSelf && (roster == null || roster.members().size() == 1))) {
       return settings.catalogue.enabled();
     }
     Authorizer authorizer = lists.authorizer();
     boolean isKeeper =
-        settings.defaults.keepers().containsKey(peer) || (roster != null && roster.names(peer));
-    if (isKeeper && authorizer.allows(peer, GroupLogProvider.MEMBERSHIP)) {
+        isSelf
+            || settings.defaults.keepers().containsKey(peer)
+            || (roster != null && roster.names(peer));
+    if (isKeeper
+        && (namesTopic(request)
+            ? authorizer.allows(peer, new Permission(Right.KEEP, request.name()))
+            : rights.denialOf(peer) == null)) {
       return true;
     }
     boolean isListed =
-        settings.catalogue.managers().contains(peer)
+        isSelf
+            || settings.catalogue.managers().contains(peer)
             || (includesAll() && !(isAutomatic() && bypassesLists(peer, request)))
             || (isAutomatic() && isOnThisHost(peer, context.swarm()));
     var wanted =

@@ -22,7 +22,6 @@ import io.kaiku.node.concurrent.ActorThreads;
 import io.kaiku.node.protocol.Carrier;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.StateMachineAdapter;
-import io.kaiku.node.swarm.Authorizers;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HashSet;
@@ -197,7 +196,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   private boolean isFromBarredMember(PeerId from, DurableMessage message) {
     return (message instanceof DurableMessage.Forwarded
             || message instanceof DurableMessage.Announce)
-        && Authorizers.of(context.swarm()).check(from, GroupLogProvider.MEMBERSHIP) != null;
+        && module.memberRights.denialOf(from) != null;
   }
 
   private @Nullable Client<?, ?, ?> clientOf(Envelope envelope) {

@@ -21,6 +21,7 @@ import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.core.store.TopicStore;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.ProtocolContext;
@@ -35,6 +36,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -307,7 +309,11 @@ class OrderedStoreAdminTest {
     boolean isSetAside;
 
     @Override
-    public GroupLog.Factory factory(Path directory, ProtocolContext context, Runnable wakeUp) {
+    public GroupLog.Factory factory(
+        Path directory,
+        ProtocolContext context,
+        Function<PeerId, Denial> members,
+        Runnable wakeUp) {
       throw new AssertionError("an offline operation must not start a log");
     }
 

@@ -491,6 +491,7 @@ final class KeeperView {
           && refusal != Refusal.STORE_FAILED
           && refusal != Refusal.NOT_KEPT
           && refusal != Refusal.POLICY_PENDING
+          && refusal != Refusal.KEEPER_DENIED
           && refusal != Refusal.RETIRED) {
         return List.copyOf(keepers());
       }
@@ -502,6 +503,7 @@ final class KeeperView {
     return keepers().stream()
         .filter(keeper -> refusalOf(keeper, nowMs) != null)
         .filter(keeper -> refusalOf(keeper, nowMs) != Refusal.POLICY_PENDING)
+        .filter(keeper -> refusalOf(keeper, nowMs) != Refusal.KEEPER_DENIED)
         .filter(keeper -> !isOrdered() || refusalOf(keeper, nowMs) != Refusal.NOT_KEPT)
         .toList();
   }

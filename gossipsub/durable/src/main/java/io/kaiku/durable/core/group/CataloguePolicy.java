@@ -2,6 +2,7 @@ package io.kaiku.durable.core.group;
 
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
 import org.jspecify.annotations.Nullable;
 
@@ -13,6 +14,16 @@ public interface CataloguePolicy {
 
   /** Returns a peer that announces a topic, or has recently done so, or null. */
   default @Nullable PeerId keeperOf(String topic) {
+    return null;
+  }
+
+  /** Returns the right that a member lacks for the present topics, or null. */
+  default @Nullable Denial denialOf(PeerId member) {
+    return null;
+  }
+
+  /** Returns why a peer may not keep a topic, or with an empty name any topic, or null. */
+  default @Nullable Denial denialOf(PeerId keeper, String topic) {
     return null;
   }
 

@@ -16,6 +16,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -178,6 +179,13 @@ final class CatalogueRules {
   }
 
   Decision put(long expectedVersion, TopicEntry entry, Sequencer sequencer) {
+    Set<PeerId> keepers = new TreeSet<>(sequencer.roster().members().keySet());
+    keepers.addAll(sequencer.roster().plan().keepers().keySet());
+    String denial =
+        expectedVersion == 0 ? context.objectionTo(keepers, List.of(entry.name())) : null;
+    if (denial != null) {
+      return Decision.refused(denial);
+    }
     TopicSpec spec = entry.spec();
     String shortfall =
         GroupPlan.shortfallOf(
@@ -298,6 +306,11 @@ final class CatalogueRules {
       return Decision.of(CatalogueReply.Outcome.CONFLICT, "the group has changed meanwhile");
     }
     String objection = objectionTo(plan, roster.members().keySet(), sequencer.entries().values());
+    if (objection == null) {
+      List<PeerId> added =
+          plan.keepers().keySet().stream().filter(keeper -> !roster.names(keeper)).toList();
+      objection = context.objectionTo(added, sequencer.entries().keySet());
+    }
     return objection != null
         ? Decision.refused(objection)
         : Decision.needs(

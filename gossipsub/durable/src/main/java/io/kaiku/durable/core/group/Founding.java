@@ -33,8 +33,12 @@ final class Founding {
         return "the keeper " + keeper + " is already a member of a group";
       }
     }
-    return CatalogueRules.objectionTo(
-        plan, Collections.singleton(context.self), context.catalogue.entries().values());
+    String denial =
+        context.objectionTo(plan.keepers().keySet(), context.catalogue.entries().keySet());
+    return denial != null
+        ? denial
+        : CatalogueRules.objectionTo(
+            plan, Collections.singleton(context.self), context.catalogue.entries().values());
   }
 
   /**

@@ -23,10 +23,12 @@ import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.Roster;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.store.EventStore;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -223,6 +225,52 @@ final class GroupContext implements GroupView {
         self, config.dataCentre(), mark(), storedRevision, topics.lagging(), problem());
   }
 
+  /**
+   * Returns the status of the other keepers that are present, and of the members whose pulses the
+   * policy excludes.
+   */
+  List<GroupStatus.Member> statusOfOthers() {
+    Map<PeerId, GroupStatus.Member> others = new TreeMap<>();
+    contacts.keySet().stream()
+        .map(this::pulseOf)
+        .filter(Objects::nonNull)
+        .forEach(pulse -> others.put(pulse.status().peer(), pulse.status()));
+    Roster roster = roster();
+    if (roster != null) {
+      roster
+          .plan()
+          .keepers()
+          .forEach(
+              (keeper, dataCentre) -> {
+                Denial denial = keeper.equals(self) ? null : config.policy().denialOf(keeper);
+                if (denial != null) {
+                  Contact last = contacts.get(keeper);
+                  Mark mark = last == null ? Mark.START : last.pulse.status().mark();
+                  others.put(
+                      keeper,
+                      new GroupStatus.Member(keeper, dataCentre, mark, 0, 0, denial.text()));
+                }
+              });
+    }
+    return List.copyOf(others.values());
+  }
+
+  /** Returns why the policy does not let all of some keepers keep some topics, or null. */
+  @Nullable String objectionTo(Collection<PeerId> keepers, Collection<String> names) {
+    for (PeerId keeper : keepers) {
+      for (String name : names.isEmpty() ? List.of("") : names) {
+        Denial denial = config.policy().denialOf(keeper, name);
+        if (denial != null) {
+          return "the keeper "
+              + keeper
+              + " needs the right for every topic of its catalogue, but "
+              + denial.text();
+        }
+      }
+    }
+    return null;
+  }
+
   /** Returns why this keeper cannot do its work, or an empty string. */
   String problem() {
     if (stop != null) {
@@ -241,6 +289,10 @@ final class GroupContext implements GroupView {
     }
     if (topics.unwrittenBytes() > 0) {
       return Refusal.DISK_FULL.text();
+    }
+    Denial denial = config.policy().denialOf(self);
+    if (denial != null) {
+      return denial.text();
     }
     if (log == null) {
       return config.logs() == null && !isLone() ? config.whyNoLogs() : "";

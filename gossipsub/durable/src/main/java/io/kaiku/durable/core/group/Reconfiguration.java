@@ -5,6 +5,7 @@ import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Roster;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Comparator;
 import java.util.List;
@@ -184,7 +185,7 @@ final class Reconfiguration {
    */
   private @Nullable String lagOf(PeerId keeper, Roster roster) {
     GroupStatus.Member status = context.statusOf(keeper);
-    if (status == null) {
+    if (status == null || context.config.policy().denialOf(keeper) != null) {
       return absenceOf(keeper);
     }
     if (!status.problem().isEmpty()) {
@@ -199,6 +200,10 @@ final class Reconfiguration {
   }
 
   private String absenceOf(PeerId keeper) {
+    Denial denial = context.config.policy().denialOf(keeper);
+    if (denial != null) {
+      return " cannot work: " + denial.text();
+    }
     Pulse pulse = context.pulseOf(keeper);
     if (pulse == null) {
       return " does not respond; it must run, and kaiku.durable.topic.keepers must list the group's"

@@ -167,6 +167,9 @@ final class Appender {
     if (!context.manifest.isKeeper(context.self)) {
       return Refusal.RETIRED;
     }
+    if (context.rights.authorizer.ruleOut(context.self, null, context.rights.keep) != null) {
+      return Refusal.KEEPER_DENIED;
+    }
     if (context.isClockBehind()) {
       return Refusal.CLOCK_BEHIND;
     }

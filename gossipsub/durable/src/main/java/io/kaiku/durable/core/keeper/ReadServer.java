@@ -120,11 +120,14 @@ final class ReadServer {
     weights.merge(from, read.weight(), Integer::sum);
   }
 
-  /** Drops the waiting requests of peers that may no longer read. */
+  /** Drops the waiting requests of peers that may no longer read or keep the topic. */
   void onAccessChanged() {
     waiting.entrySet().stream()
         .filter(
-            entry -> !entry.getValue().request.replica() && !context.mayRead(entry.getKey().peer))
+            entry ->
+                entry.getValue().request.replica()
+                    ? !context.rights.authorizer.allows(entry.getKey().peer, context.rights.keep)
+                    : !context.mayRead(entry.getKey().peer))
         .map(Map.Entry::getKey)
         .toList()
         .forEach(this::remove);

@@ -62,6 +62,7 @@ final class RequestGuard {
       case Read request when request.replica() ->
           rights.check(
               from, manifest.isKeeper(from) || manifest.retired().contains(from), rights.keep);
+      case DurableMessage.Description response -> rights.check(from, true, rights.keep);
       case Page response -> rights.check(from, true, rights.keep);
       case PagePart response -> rights.check(from, true, rights.keep);
       case Read request -> rights.check(from, access.mayRead(from), rights.read);

@@ -56,7 +56,8 @@ public enum Refusal {
       37, "the policy does not grant this peer the right 'consume' for the subscription"),
   NO_RIGHT_TO_MANAGE(38, "the policy does not grant this peer the right 'manage' for the topic"),
   NO_RIGHT_TO_KEEP(39, "the policy does not grant this peer the right 'keep' for the topic"),
-  POLICY_PENDING(40, "it has no policy yet, or no certificate of this peer");
+  POLICY_PENDING(40, "it has no policy yet, or no certificate of this peer"),
+  KEEPER_DENIED(41, "the policy does not grant it the right 'keep' for the topic");
 
   private final int code;
   private final String text;
@@ -101,7 +102,14 @@ public enum Refusal {
           DENIED;
       case DEAD_LETTER_QUOTA -> QUOTA;
       case CLOCK_BEHIND, TOO_LATE -> EXPIRED;
-      case NO_LEADER, BUSY, LOG_LIMIT, RULE_UNMET, NO_OFFSETS, BEYOND_END, POLICY_PENDING ->
+      case NO_LEADER,
+          BUSY,
+          LOG_LIMIT,
+          RULE_UNMET,
+          NO_OFFSETS,
+          BEYOND_END,
+          POLICY_PENDING,
+          KEEPER_DENIED ->
           UNKNOWN;
       default -> this;
     };
@@ -124,6 +132,7 @@ public enum Refusal {
     return this == NO_LEADER
         || this == BUSY
         || this == POLICY_PENDING
+        || this == KEEPER_DENIED
         || this == ID_LIMIT
         || this == PRODUCER_LIMIT
         || this == LOG_LIMIT;
