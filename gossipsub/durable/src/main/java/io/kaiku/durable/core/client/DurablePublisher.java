@@ -255,7 +255,7 @@ public final class DurablePublisher
   }
 
   private String explain(long nowMs) {
-    var text = new StringBuilder(view.explain(nowMs));
+    var text = new StringBuilder(view.explainToPublisher(nowMs));
     for (PeerId keeper : refusingStream(nowMs)) {
       text.append("; keeper ")
           .append(keeper)

@@ -571,17 +571,28 @@ final class KeeperView {
     return Math.clamp(clocks.get(clocks.size() / 2), 0, Batch.MAX_NUMBER);
   }
 
-  /** Returns the state of each keeper, for an error message. */
+  /** Returns the state of each keeper, for the error message of a client that does not publish. */
   String explain(long nowMs) {
-    String objection = objection(nowMs);
-    String cause = objection != null ? objection : config.trust().explainIgnored();
-    if (cause == null) {
-      return explainKeepers(nowMs);
-    }
-    return manifest == null && seeds.isEmpty() ? cause : explainKeepers(nowMs) + "; " + cause;
+    return explain(false, nowMs);
   }
 
-  private String explainKeepers(long nowMs) {
+  /** Returns the state of each keeper, including what would only keep it from storing a batch. */
+  String explainToPublisher(long nowMs) {
+    return explain(true, nowMs);
+  }
+
+  private String explain(boolean publishes, long nowMs) {
+    String objection = publishes ? objection(nowMs) : null;
+    String cause = objection != null ? objection : config.trust().explainIgnored();
+    if (cause == null) {
+      return explainKeepers(publishes, nowMs);
+    }
+    return manifest == null && seeds.isEmpty()
+        ? cause
+        : explainKeepers(publishes, nowMs) + "; " + cause;
+  }
+
+  private String explainKeepers(boolean publishes, long nowMs) {
     PeerId rival = rival(nowMs);
     if (rival != null) {
       return "the peer "
@@ -600,11 +611,11 @@ final class KeeperView {
     }
     return (manifest == null ? seeds : keepers())
         .stream()
-            .map(keeper -> "keeper " + keeper + stateOf(keeper, nowMs))
+            .map(keeper -> "keeper " + keeper + stateOf(keeper, publishes, nowMs))
             .collect(Collectors.joining("; "));
   }
 
-  private String stateOf(PeerId keeper, long nowMs) {
+  private String stateOf(PeerId keeper, boolean publishes, long nowMs) {
     if (!isReachable(keeper, nowMs)) {
       String denial = config.trust().denialOf(keeper);
       return denial == null ? " is unreachable" : " is not used, because " + denial;
@@ -613,13 +624,13 @@ final class KeeperView {
     if (refusal == Refusal.NOT_KEPT && config.trust().isCatalogueOnly(keeper)) {
       return " has no topic of this name";
     }
-    if (refusal != null) {
+    if (refusal != null && (publishes || refusal.concernsAllClients())) {
       return " refuses, because " + refusal.text();
     }
     if (isOrdered() && contactOf(keeper).leader == null) {
       return " is reachable, but " + Refusal.NO_LEADER.text();
     }
-    return hasCommonTime(keeper, clockMs(nowMs), nowMs)
+    return !publishes || hasCommonTime(keeper, clockMs(nowMs), nowMs)
         ? " is reachable"
         : " has a clock that differs from the others by more than four minutes";
   }

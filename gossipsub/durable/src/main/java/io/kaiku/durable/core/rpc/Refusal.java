@@ -120,6 +120,18 @@ public enum Refusal {
     return general() == DENIED;
   }
 
+  /**
+   * Returns whether a keeper that would refuse a batch for this reason also cannot serve consumers,
+   * replays or requests.
+   */
+  public boolean concernsAllClients() {
+    return switch (this) {
+      case RETIRED, STORE_FAILED, DISK_FULL, NOT_KEPT, NO_LEADER, POLICY_PENDING, KEEPER_DENIED ->
+          true;
+      default -> false;
+    };
+  }
+
   /** Returns whether sending the same batch again cannot help. */
   public boolean isFinal() {
     return this == INVALID || this == EXPIRED || this == FUTURE || this == FORK || this == TOO_LATE;
