@@ -1,5 +1,6 @@
 package io.kaiku.services;
 
+import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.bytes.Bytes;
@@ -47,7 +48,7 @@ final class GroupCalls implements Carrier<GroupStatus> {
   private static final ThreadFactory THREADS = Thread.ofVirtual().name("kaiku-group").factory();
 
   private final Services services;
-  private final String protocol;
+  private final Claim claim;
   private final Predicate<PeerId> members;
   private final Function<PeerId, @Nullable Denial> callers;
   private final GroupWarnings log;
@@ -59,8 +60,8 @@ final class GroupCalls implements Carrier<GroupStatus> {
   GroupCalls(
       Services services, String topic, String group, Predicate<PeerId> listed, GroupWarnings log) {
     this.services = services;
-    this.protocol = ServiceProtocols.group(topic, group);
-    Permission membership = Permission.consume(topic, group);
+    this.claim = ServiceProtocols.memberOf(topic, group);
+    Permission membership = claim.permission();
     this.members = peer -> services.authorizer().selects(peer, membership, listed);
     this.callers = peer -> services.authorizer().check(peer, membership, listed);
     this.log = log;
@@ -74,7 +75,7 @@ final class GroupCalls implements Carrier<GroupStatus> {
    */
   Services.Served serve(
       Predicate<In<Command, GroupStatus, Tick>> machine, Supplier<CompletionStage<Void>> onDrain) {
-    return services.serve(protocol, 0, callers, call -> respond(call, machine), limits, onDrain);
+    return services.serve(claim, 0, callers, call -> respond(call, machine), limits, onDrain);
   }
 
   /**
@@ -86,11 +87,11 @@ final class GroupCalls implements Carrier<GroupStatus> {
     return environment
         .bootstrapped()
         .get()
-        .thenCompose(done -> environment.directory().lookUp(environment.peer(), protocol));
+        .thenCompose(done -> environment.directory().lookUp(environment.peer(), claim));
   }
 
   Set<PeerId> offered() {
-    return services.environment().directory().index().providersOf(protocol).stream()
+    return services.environment().directory().index().providersOf(claim).stream()
         .map(Offer::peer)
         .filter(members)
         .limit(MAX_PEERS)
@@ -132,7 +133,7 @@ final class GroupCalls implements Carrier<GroupStatus> {
             false,
             members,
             List.of(to));
-    return decode(services.client(protocol, limits).newCall(request).call());
+    return decode(services.client(claim, limits).newCall(request).call());
   }
 
   /** Waits for the actor without a timeout, so that the limits on calls also bound its mailbox. */

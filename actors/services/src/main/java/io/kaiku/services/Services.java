@@ -1,6 +1,7 @@
 package io.kaiku.services;
 
 import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
@@ -52,7 +53,7 @@ public final class Services {
   private final PeerNames names;
   private final GroupModule groupModule;
   private final Set<Runnable> stopActions = ConcurrentHashMap.newKeySet();
-  private final Map<String, ServiceClient> clients = new ConcurrentHashMap<>();
+  private final Map<Claim, ServiceClient> clients = new ConcurrentHashMap<>();
 
   /** The local services, each with what it does when the peer begins to stop. */
   private final Map<Served, Supplier<CompletionStage<Void>>> served = new ConcurrentHashMap<>();
@@ -65,14 +66,15 @@ public final class Services {
 
   /** A service of this peer. */
   public final class Served {
-    private final String protocol;
+    private final Claim claim;
     private final Endpoint endpoint;
     private final Registration handler;
     private final Registration resumableHandler;
     private @Nullable CompletionStage<Void> closed;
 
-    private Served(String protocol, Endpoint endpoint) {
-      this.protocol = protocol;
+    private Served(Claim claim, Endpoint endpoint) {
+      String protocol = claim.protocol();
+      this.claim = claim;
       this.endpoint = endpoint;
       this.handler = peer.swarm().handle(List.of(protocol), endpoint::accept);
       this.resumableHandler =
@@ -90,10 +92,10 @@ public final class Services {
     public CompletionStage<Void> close() {
       synchronized (Services.this) {
         if (closed == null) {
-          environment.endpoints().remove(protocol);
+          environment.endpoints().remove(claim.protocol());
           handler.close();
           resumableHandler.close();
-          CompletionStage<Void> withdrawn = environment.directory().offer(peer, protocol, null);
+          CompletionStage<Void> withdrawn = environment.directory().offer(peer, claim, null);
           closed =
               withdrawn
                   .thenCombine(endpoint.close(), (announced, drained) -> served.remove(this))
@@ -204,11 +206,11 @@ public final class Services {
    * @throws IllegalArgumentException if too many are
    */
   public Served serve(
-      String protocol,
+      Claim claim,
       int version,
       Function<PeerId, @Nullable Denial> callers,
       ServerCall.Handler handler) {
-    return serve(protocol, version, callers, handler, settings.limits(), null);
+    return serve(claim, version, callers, handler, settings.limits(), null);
   }
 
   /**
@@ -217,7 +219,7 @@ public final class Services {
    * @param onDrain called by {@link #drain} in place of withdrawing the service, or null
    */
   synchronized Served serve(
-      String protocol,
+      Claim claim,
       int version,
       Function<PeerId, @Nullable Denial> callers,
       ServerCall.Handler handler,
@@ -231,7 +233,7 @@ public final class Services {
     }
     var service =
         new Served(
-            protocol,
+            claim,
             new Endpoint(
                 version,
                 callers,
@@ -240,9 +242,9 @@ public final class Services {
                 environment.budget(),
                 environment.counters(),
                 peer.tools().alarms()));
-    environment.endpoints().put(protocol, service.endpoint);
+    environment.endpoints().put(claim.protocol(), service.endpoint);
     served.put(service, onDrain == null ? service::close : onDrain);
-    var unused = environment.directory().offer(peer, protocol, version);
+    var unused = environment.directory().offer(peer, claim, version);
     return service;
   }
 
@@ -251,22 +253,21 @@ public final class Services {
     return environment
         .directory()
         .index()
-        .providersOf(ServiceProtocols.group(topic, group))
+        .providersOf(ServiceProtocols.memberOf(topic, group))
         .stream()
         .anyMatch(offer -> !offer.peer().equals(peer.id()));
   }
 
   /** Returns the client of a protocol. Do not keep it, because an unused one is discarded. */
-  public ServiceClient client(String protocol) {
-    return client(protocol, settings.limits());
+  public ServiceClient client(Claim claim) {
+    return client(claim, settings.limits());
   }
 
-  ServiceClient client(String protocol, CallLimits limits) {
-    ServiceClient client = clients.get(protocol);
+  ServiceClient client(Claim claim, CallLimits limits) {
+    ServiceClient client = clients.get(claim);
     if (client == null) {
       client =
-          clients.computeIfAbsent(
-              protocol, same -> new ServiceClient(protocol, environment, limits));
+          clients.computeIfAbsent(claim, same -> new ServiceClient(claim, environment, limits));
       scheduleSweep();
     }
     return client;
@@ -300,12 +301,12 @@ public final class Services {
       var unused = service.close();
       int running = service.endpoint.abort();
       // The other members of a group send their status until this one is gone.
-      if (running > 0 && !ServiceProtocols.isGroup(service.protocol)) {
+      if (running > 0 && !ServiceProtocols.isGroup(service.claim.protocol())) {
         LOG.warn(
             "cancelled {} calls of {} because the peer closed before they had ended; end streams"
                 + " first, or raise kaiku.streams.shutdown-timeout",
             running,
-            service.protocol);
+            service.claim.protocol());
       }
     }
     clients.values().forEach(client -> client.closeIdle(true));

@@ -144,6 +144,21 @@ class GatewayAccessTest extends GatewayFixture {
   }
 
   @Test
+  void aKeeperWithoutTheRightDoesNotMakeATopicDurable() throws Exception {
+    apply(POLICY + "shop may publish news");
+    EventBus prices = start("prices", "kaiku.durable.keep = [news]");
+    var unused = prices.requests("prices", Codec.utf8(), Codec.utf8()).respond(request -> "3");
+    Inbox<String> atAdmin = Inbox.of(admin.topic("news", Codec.utf8()));
+    Connection shop = withToken("shop-token");
+    // The response shows that the gateway has the offer, which also announces the topic.
+    assertThat(shop.request("prices", bytes("tea"), TIMEOUT).getData()).isEqualTo(bytes("3"));
+
+    shop.publish("news", bytes("open"));
+
+    assertThat(atAdmin.take().value()).isEqualTo("open");
+  }
+
+  @Test
   void aClientHasOnlyTheRightsOfItsService() throws Exception {
     Connection shop = withToken("shop-token");
     Connection billing = withCertificate(authority.issue("billing", List.of(), 0, untilMs));

@@ -1,6 +1,7 @@
 package io.kaiku.streams.rpc;
 
 import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
@@ -50,7 +51,7 @@ final class ServiceHandle {
   final String name;
 
   private final Services services;
-  private final String protocol;
+  private final Claim claim;
   private final Predicate<PeerId> servers;
   private final Predicate<PeerId> callers;
   private final Permission serving;
@@ -66,8 +67,8 @@ final class ServiceHandle {
   ServiceHandle(Peer peer, String name, String protocol, ServiceRules rules) {
     this.peer = peer;
     this.name = name;
-    this.protocol = protocol;
-    this.serving = new Permission(Right.SERVE, name);
+    this.claim = new Claim(Claim.Kind.SERVER, protocol, name);
+    this.serving = claim.permission();
     this.calling = new Permission(Right.CALL, name);
     this.services = PeerAccess.servicesOf(peer);
     PeerAccess.assumedNamesOf(peer).check("services", "access", name);
@@ -132,12 +133,12 @@ final class ServiceHandle {
     }
     try {
       Services.Served served =
-          checked("serve", () -> services.serve(protocol, version, this::checkCaller, handler));
+          checked("serve", () -> services.serve(claim, version, this::checkCaller, handler));
       return () -> {
         var unused = served.close();
       };
     } catch (IllegalStateException e) {
-      throw new KaikuException.AlreadyServed(List.of(protocol), e);
+      throw new KaikuException.AlreadyServed(List.of(claim.protocol()), e);
     }
   }
 
@@ -214,7 +215,7 @@ final class ServiceHandle {
   }
 
   ServiceClient client() {
-    return services.client(protocol);
+    return services.client(claim);
   }
 
   /** Runs a call on this thread, and throws its failure as a {@link KaikuException}. */

@@ -1,6 +1,7 @@
 package io.kaiku.services.actor;
 
 import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.carrier.PeerQuota;
@@ -13,6 +14,7 @@ import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.Tools;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.LocalPeer;
+import io.kaiku.node.swarm.Swarm;
 import io.kaiku.services.core.DirectoryMessage;
 import io.kaiku.services.core.Offer;
 import io.kaiku.services.core.ServiceDirectory;
@@ -30,7 +32,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,13 +51,14 @@ public final class DirectoryModule
       new Requests.Bounds(5_000, new PeerQuota.Bounds(32, 1_024));
 
   private final String dataCentre;
-  private final OfferIndex index = new OfferIndex();
+  private final OfferIndex index = new OfferIndex(this::authorizer);
+  private final LocalClaims claims = new LocalClaims(this::authorizer);
   private final Map<String, Integer> services = new TreeMap<>();
   private final NavigableMap<Long, CompletableFuture<Boolean>> announcements =
       new ConcurrentSkipListMap<>();
   private final Map<String, CompletableFuture<Boolean>> lookups = new ConcurrentHashMap<>();
   private final Set<String> hints = new TreeSet<>();
-  private volatile Consumer<Offer> observer = offer -> {};
+  private volatile @Nullable Swarm swarm;
   private long token;
 
   /** Creates the module of a peer in a data centre. */
@@ -74,6 +76,12 @@ public final class DirectoryModule
     return index;
   }
 
+  /** Returns the current policy and service names. Nothing is ruled out before the first start. */
+  public Authorizer authorizer() {
+    Swarm current = swarm;
+    return current == null ? Authorizer.LISTS_ONLY : Authorizers.of(current);
+  }
+
   /** Returns the number of services that this peer offers. */
   public synchronized int offered() {
     return services.size();
@@ -86,8 +94,10 @@ public final class DirectoryModule
    * @return completes when the neighbours have received the change
    */
   public synchronized CompletionStage<Void> offer(
-      PeerHandle peer, String protocol, @Nullable Integer version) {
-    services.compute(protocol, (same, previous) -> version);
+      PeerHandle peer, Claim claim, @Nullable Integer version) {
+    claims.set(claim, version != null);
+    claims.check(peer.id());
+    services.compute(claim.protocol(), (same, previous) -> version);
     CompletableFuture<Boolean> announced = await(announcements, ++token);
     peer.protocol(this).tell(localState(peer.self()));
     return announced.thenRun(() -> {});
@@ -98,17 +108,13 @@ public final class DirectoryModule
    * an offer, and a peer without services announces none, so they never add a peer to the
    * directory.
    */
-  public synchronized void hint(PeerHandle peer, String name, boolean applies) {
+  public synchronized void hint(PeerHandle peer, Claim claim, boolean applies) {
+    String name = claim.protocol();
     boolean changed = applies ? hints.add(name) : hints.remove(name);
     if (changed && !services.isEmpty()) {
       token++;
       peer.protocol(this).tell(localState(peer.self()));
     }
-  }
-
-  /** Adds an observer of each new or changed offer of a remote peer. It runs in the actor. */
-  public synchronized void observeOffers(Consumer<Offer> observer) {
-    this.observer = this.observer.andThen(observer);
   }
 
   /**
@@ -117,21 +123,21 @@ public final class DirectoryModule
    *
    * @return false if the neighbours have not responded in time
    */
-  public CompletionStage<Boolean> lookUp(PeerHandle peer, String protocol) {
+  public CompletionStage<Boolean> lookUp(PeerHandle peer, Claim claim) {
+    String protocol = claim.protocol();
     CompletableFuture<Boolean> done = await(lookups, protocol);
     peer.protocol(this).tell(new ServiceDirectory.Lookup(protocol));
-    return done.thenCompose(answered -> awaitCredentials(peer, protocol, answered));
+    return done.thenCompose(answered -> awaitCredentials(peer, claim, answered));
   }
 
   /** A peer that has just joined may learn of a provider before it has its credential. */
-  private CompletionStage<Boolean> awaitCredentials(
-      PeerHandle peer, String protocol, boolean result) {
+  private CompletionStage<Boolean> awaitCredentials(PeerHandle peer, Claim claim, boolean result) {
     var known = new CompletableFuture<Boolean>();
     Runnable check =
         () -> {
           Authorizer authorizer = Authorizers.of(peer.swarm());
           if (!authorizer.needsPolicy()
-              || index().providersOf(protocol).stream()
+              || index.possibleProvidersOf(claim).stream()
                   .allMatch(offer -> authorizer.admits(offer.peer()))) {
             known.complete(result);
           }
@@ -170,6 +176,18 @@ public final class DirectoryModule
   @Override
   protected ServiceDirectory machine(ProtocolContext context) {
     index.clear();
+    if (swarm == null) {
+      swarm = context.swarm();
+      PeerId self = context.localPeer();
+      var unused =
+          Authorizers.onChange(
+              context.swarm(),
+              () -> {
+                index.onAuthorizerChanged();
+                claims.check(self);
+              });
+      claims.check(self);
+    }
     return new ServiceDirectory(context.self().identity(), dataCentre, context.tools().random());
   }
 
@@ -191,10 +209,7 @@ public final class DirectoryModule
   @Override
   protected void happened(Event event, Life<Command, DirectoryMessage> incarnation) {
     switch (event) {
-      case ServiceDirectory.Updated(Offer offer) -> {
-        observer.accept(offer);
-        index.set(offer.peer(), offer);
-      }
+      case ServiceDirectory.Updated(Offer offer) -> index.set(offer.peer(), offer);
       case ServiceDirectory.Removed(PeerId peer) -> index.set(peer, null);
       case ServiceDirectory.Announced(long upTo) ->
           announcements.headMap(upTo, true).values().forEach(announced -> announced.complete(true));

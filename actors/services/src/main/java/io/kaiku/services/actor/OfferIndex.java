@@ -1,5 +1,8 @@
 package io.kaiku.services.actor;
 
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Claim;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.services.core.Offer;
 import java.util.ArrayList;
@@ -10,33 +13,111 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The offers of remote peers by service, for readers on any thread. The directory's actor writes
- * it.
+ * The offers of remote peers, for readers on any thread. The directory's actor writes it.
+ *
+ * <p>Each read applies the current policy and credentials. Offers cannot be filtered when they
+ * arrive, because they name topics only by a hash, and a right can be granted later.
  */
 public final class OfferIndex {
   private final Map<PeerId, Offer> byPeer = new HashMap<>();
   private final Map<String, List<Offer>> byProtocol = new ConcurrentHashMap<>();
 
-  OfferIndex() {}
+  /** The last verified service name of each provider, whose offer can outlive its credential. */
+  private final Map<PeerId, String> names = new ConcurrentHashMap<>();
 
-  /** Returns the offers that include a service. */
-  public List<Offer> providersOf(String protocol) {
+  private final Supplier<Authorizer> authorizer;
+  private final List<BiConsumer<Offer, @Nullable String>> observers = new ArrayList<>();
+
+  OfferIndex(Supplier<Authorizer> authorizer) {
+    this.authorizer = authorizer;
+  }
+
+  /** Returns the offers of the peers that make a claim and have its permission. */
+  public List<Offer> providersOf(Claim claim) {
+    Authorizer current = authorizer.get();
+    return select(claim, current, peer -> current.allows(peer, claim.permission()));
+  }
+
+  /**
+   * Returns the {@linkplain #providersOf providers}, and the peers that may turn out to be
+   * providers once their credential or the first policy arrives. It is for decisions in which
+   * overlooking a provider would lose events. These peers must not be given any data.
+   */
+  public List<Offer> possibleProvidersOf(Claim claim) {
+    Authorizer current = authorizer.get();
+    return select(
+        claim, current, peer -> current.ruleOut(peer, names.get(peer), claim.permission()) == null);
+  }
+
+  /** Returns why the other peers that make a claim are ignored, for an error message. */
+  public List<Denial> denialsOf(Claim claim) {
+    Authorizer current = authorizer.get();
+    return unchecked(claim.protocol()).stream()
+        .map(Offer::peer)
+        .flatMap(
+            peer -> Stream.ofNullable(current.ruleOut(peer, names.get(peer), claim.permission())))
+        .distinct()
+        .toList();
+  }
+
+  private List<Offer> select(Claim claim, Authorizer current, Predicate<PeerId> counts) {
+    List<Offer> offers = unchecked(claim.protocol());
+    return offers.isEmpty() || !current.needsPolicy()
+        ? offers
+        : offers.stream().filter(offer -> counts.test(offer.peer())).toList();
+  }
+
+  private List<Offer> unchecked(String protocol) {
     return byProtocol.getOrDefault(protocol, List.of());
+  }
+
+  /**
+   * Passes each new offer to an observer with the service name of its peer, and again if that name
+   * becomes known later. The observer must not block, and must apply {@link Authorizer#ruleOut}
+   * whenever it uses what it has recorded.
+   */
+  public synchronized void observeUnchecked(BiConsumer<Offer, @Nullable String> observer) {
+    observers.add(observer);
+  }
+
+  synchronized void onAuthorizerChanged() {
+    for (Offer offer : byPeer.values()) {
+      if (identify(offer.peer())) {
+        notifyObservers(offer);
+      }
+    }
+  }
+
+  /** Records the service name of a peer, and returns whether it is new. */
+  private boolean identify(PeerId peer) {
+    String name = authorizer.get().serviceOf(peer);
+    return name != null && !name.equals(names.put(peer, name));
+  }
+
+  private void notifyObservers(Offer offer) {
+    observers.forEach(observer -> observer.accept(offer, names.get(offer.peer())));
   }
 
   /** Replaces the offer of a peer; null removes it. */
   synchronized void set(PeerId peer, @Nullable Offer offer) {
+    if (offer != null) {
+      identify(peer);
+      notifyObservers(offer);
+    }
     Offer previous = offer == null ? byPeer.remove(peer) : byPeer.put(peer, offer);
     Set<String> protocols = new HashSet<>();
     Stream.of(previous, offer)
         .filter(Objects::nonNull)
         .forEach(each -> protocols.addAll(each.services().keySet()));
     for (String protocol : protocols) {
-      List<Offer> providers = new ArrayList<>(providersOf(protocol));
+      List<Offer> providers = new ArrayList<>(unchecked(protocol));
       providers.removeIf(each -> each.peer().equals(peer));
       if (offer != null && offer.services().containsKey(protocol)) {
         providers.add(offer);
@@ -44,10 +125,14 @@ public final class OfferIndex {
       byProtocol.compute(
           protocol, (same, old) -> providers.isEmpty() ? null : List.copyOf(providers));
     }
+    if (offer == null) {
+      names.remove(peer);
+    }
   }
 
   synchronized void clear() {
     byPeer.clear();
     byProtocol.clear();
+    names.clear();
   }
 }

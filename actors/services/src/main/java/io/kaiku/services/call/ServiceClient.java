@@ -1,5 +1,7 @@
 package io.kaiku.services.call;
 
+import io.kaiku.kernel.access.Claim;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
@@ -43,6 +45,7 @@ public final class ServiceClient {
   final CallEnvironment environment;
   final CallLimits limits;
 
+  private final Claim claim;
   private final String protocol;
   private final PeerId self;
   private final Swarm swarm;
@@ -55,8 +58,9 @@ public final class ServiceClient {
   private record Provider(PeerId peer, String dataCentre, List<Multiaddr> addresses) {}
 
   /** Creates the client of a protocol. */
-  public ServiceClient(String protocol, CallEnvironment environment, CallLimits limits) {
-    this.protocol = protocol;
+  public ServiceClient(Claim claim, CallEnvironment environment, CallLimits limits) {
+    this.claim = claim;
+    this.protocol = claim.protocol();
     this.environment = environment;
     this.limits = limits;
     this.self = environment.peer().id();
@@ -240,7 +244,11 @@ public final class ServiceClient {
         return "no replica can be reached: " + failure;
       }
     }
-    List<Offer> offers = environment.directory().index().providersOf(protocol);
+    List<Offer> offers = environment.directory().index().possibleProvidersOf(claim);
+    List<Denial> denials = environment.directory().index().denialsOf(claim);
+    if (offers.isEmpty() && !denials.isEmpty()) {
+      return "no peer that offers it has the right serve; " + denials.getFirst().text();
+    }
     if (!request.targets().isEmpty()
         || (!offers.isEmpty()
             && offers.stream().noneMatch(offer -> request.servers().test(offer.peer())))) {
@@ -261,7 +269,7 @@ public final class ServiceClient {
     if (System.nanoTime() - lookedUpNanos >= LOOKUP_VALID_NANOS) {
       var unused =
           deadline.await(
-              environment.directory().lookUp(environment.peer(), protocol).toCompletableFuture());
+              environment.directory().lookUp(environment.peer(), claim).toCompletableFuture());
       lookedUpNanos = System.nanoTime();
     }
   }
@@ -277,7 +285,7 @@ public final class ServiceClient {
     if (local != null && local.version() >= request.minVersion()) {
       found.add(new Provider(self, environment.directory().dataCentre(), List.of()));
     }
-    for (Offer offer : environment.directory().index().providersOf(protocol)) {
+    for (Offer offer : environment.directory().index().providersOf(claim)) {
       if (offer.services().getOrDefault(protocol, 0) >= request.minVersion()) {
         found.add(new Provider(offer.peer(), offer.dataCentre(), offer.addresses()));
       }

@@ -1,5 +1,6 @@
 package io.kaiku.services.call;
 
+import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.Varint;
 import io.kaiku.kernel.crypto.Sha256;
@@ -31,6 +32,11 @@ public final class ServiceProtocols {
         + Sha256.of(Varint.delimited(Bytes.utf8(topic)).concat(Bytes.utf8(group)))
             .slice(0, 16)
             .hex();
+  }
+
+  /** Returns what the members of a queue group announce. */
+  public static Claim memberOf(String topic, String group) {
+    return new Claim(Claim.Kind.QUEUE_MEMBER, group(topic, group), topic, group);
   }
 
   /** Returns whether a protocol has Kaiku's frames, and so headers, deadlines and status codes. */

@@ -15,6 +15,8 @@ import io.kaiku.durable.file.FileSnapshot;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.actor.PublishWindow;
+import io.kaiku.kernel.access.Claim;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
@@ -52,11 +54,9 @@ import org.slf4j.LoggerFactory;
 public final class DurableModule implements ProtocolModule<DurableModule.Command>, TopicBackend {
   static final String PROTOCOL = Envelope.PROTOCOL;
 
-  /** The service of the keepers that create topics at run time. */
-  public static final String CATALOGUE_SERVICE = "/kaiku/catalogue";
-
-  /** The service of all keepers that may have ordered topics. */
-  static final String ORDER_SERVICE = "/kaiku/ordering-keeper";
+  /** What all keepers announce that may have ordered topics. */
+  static final Claim ORDERING_KEEPER =
+      new Claim(Claim.Kind.ORDERING_KEEPER, "/kaiku/ordering-keeper", "");
 
   /** Runs callbacks and handlers, each on a thread of its own. */
   static final Executor CALLBACKS = task -> Thread.ofVirtual().name("kaiku-callback").start(task);
@@ -110,13 +110,19 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   /** Reports that a child has ended, which it should do only if it has finished. */
   record ChildEnded(ChildActor<?, ?, ?, ?> child, Runnable respawn) implements Command {}
 
-  /** The services that other peers announce. */
+  /** The roles that other peers announce, as far as the policy allows them. No method blocks. */
   public interface Announcements {
-    /** Returns the peers that announce a service, with their addresses. It must not block. */
-    Map<PeerId, List<Multiaddr>> providersOf(String service);
+    /** Returns the peers that make a claim and have its permission, with their addresses. */
+    Map<PeerId, List<Multiaddr>> providersOf(Claim claim);
 
-    /** Returns a peer that announces the service of a topic, or has recently done so, or null. */
-    @Nullable PeerId lastProviderOf(String service);
+    /** Returns those peers, and the ones whose credential may yet show the permission. */
+    Map<PeerId, List<Multiaddr>> possibleProvidersOf(Claim claim);
+
+    /** Returns why the remaining peers that make a claim are ignored. */
+    List<Denial> denialsOf(Claim claim);
+
+    /** Returns a possible keeper that announces a topic, or has recently done so, or null. */
+    @Nullable PeerId lastKeeperOf(String topic);
   }
 
   /** Creates the module of a peer. */
@@ -143,25 +149,33 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
     this.gossipsub = gossipsub;
   }
 
-  /** Returns the service that the keepers of a topic announce. */
-  public static String serviceOf(String topic) {
-    return "/kaiku/keeper/"
-        + Sha256.of(Bytes.utf8(DeadLetterRecord.originOf(topic))).slice(0, 16).hex();
+  /** Returns what the keepers announce that have a topic in their settings. */
+  public static Claim keeperOf(String topic) {
+    String origin = DeadLetterRecord.originOf(topic);
+    return new Claim(
+        Claim.Kind.KEEPER,
+        "/kaiku/keeper/" + Sha256.of(Bytes.utf8(origin)).slice(0, 16).hex(),
+        origin);
   }
 
-  /** Returns the services that this peer must announce. */
-  public List<String> services() {
-    List<String> services = new ArrayList<>();
-    kept.forEach(topic -> services.add(serviceOf(topic)));
+  /** Returns the claim of the catalogues that may have a topic, or any topic if it is empty. */
+  public static Claim catalogueOf(String topic) {
+    return new Claim(Claim.Kind.CATALOGUE, "/kaiku/catalogue", DeadLetterRecord.originOf(topic));
+  }
+
+  /** Returns what this peer must announce. */
+  public List<Claim> claims() {
+    List<Claim> claims = new ArrayList<>();
+    kept.forEach(topic -> claims.add(keeperOf(topic)));
     // Clients must still find the stored topics of a catalogue that has been turned off.
     boolean hasCatalogue = settings.catalogue.enabled() || !kept.containsAll(mirror.names());
     if (hasCatalogue || settings.allowsOrder(kept) || !mirror.names().isEmpty()) {
-      services.add(ORDER_SERVICE);
+      claims.add(ORDERING_KEEPER);
     }
     if (hasCatalogue) {
-      services.add(CATALOGUE_SERVICE);
+      claims.add(catalogueOf(""));
     }
-    return services;
+    return claims;
   }
 
   /** Returns where a topic is stored. */

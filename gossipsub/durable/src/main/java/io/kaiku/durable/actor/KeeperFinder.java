@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
@@ -68,7 +69,7 @@ final class KeeperFinder {
    */
   List<PeerId> locate(String topic, ProtocolContext context) {
     return union(
-        locateByName(topic, context), catalogues(DurableModule.CATALOGUE_SERVICE, topic, context));
+        locateByName(topic, context), catalogues(DurableModule.catalogueOf(topic), topic, context));
   }
 
   /** Returns the keepers to ask about a topic, or with {@link Envelope#GROUP}, about all topics. */
@@ -78,9 +79,9 @@ final class KeeperFinder {
           settings.all().flatMap(manifest -> listed(manifest, context).stream()).toList();
       return union(
           union(selfIf(settings.allowsOrder(kept)), listed),
-          catalogues(DurableModule.ORDER_SERVICE, topic, context));
+          catalogues(DurableModule.ORDERING_KEEPER, topic, context));
     }
-    List<PeerId> catalogues = catalogues(DurableModule.CATALOGUE_SERVICE, topic, context);
+    List<PeerId> catalogues = catalogues(DurableModule.catalogueOf(topic), topic, context);
     List<PeerId> named = locateByName(topic, context);
     return named.isEmpty() ? catalogues : named;
   }
@@ -106,9 +107,9 @@ final class KeeperFinder {
     return List.copyOf(manifest.keepers().keySet());
   }
 
-  private List<PeerId> catalogues(String service, String topic, ProtocolContext context) {
+  private List<PeerId> catalogues(Claim claim, String topic, ProtocolContext context) {
     List<PeerId> announced =
-        accepted(announcements.providersOf(service), topic, MAX_CATALOGUE_KEEPERS, context);
+        accepted(announcements.providersOf(claim), topic, MAX_CATALOGUE_KEEPERS, context);
     return settings.of(topic).keepers().isEmpty()
         ? union(selfIf(settings.catalogue.enabled()), announced)
         : List.of();
@@ -117,7 +118,7 @@ final class KeeperFinder {
   private List<PeerId> accepted(
       Map<PeerId, List<Multiaddr>> announced, String topic, int limit, ProtocolContext context) {
     List<PeerId> peers =
-        announced.keySet().stream().filter(peer -> accepts(topic, peer)).limit(limit).toList();
+        announced.keySet().stream().filter(peer -> isListed(topic, peer)).limit(limit).toList();
     peers.forEach(peer -> introduce(peer, announced.getOrDefault(peer, List.of()), context));
     return peers;
   }
@@ -135,7 +136,9 @@ final class KeeperFinder {
     if (isAbsent(member, context) && takeTurn(member, MEMBER_REDIAL_NANOS)) {
       // The member has signed the addresses in its announcement.
       List<Multiaddr> announced =
-          announcements.providersOf(DurableModule.ORDER_SERVICE).getOrDefault(member, List.of());
+          announcements
+              .possibleProvidersOf(DurableModule.ORDERING_KEEPER)
+              .getOrDefault(member, List.of());
       List<Multiaddr> addresses =
           Stream.concat(
                   settings
@@ -150,12 +153,12 @@ final class KeeperFinder {
   }
 
   boolean knowsOrderingKeeper() {
-    return !announcements.providersOf(DurableModule.ORDER_SERVICE).isEmpty();
+    return !announcements.possibleProvidersOf(DurableModule.ORDERING_KEEPER).isEmpty();
   }
 
   /** Returns whether another peer announces that it creates topics at run time. */
   boolean knowsCatalogue() {
-    return !catalogueAnnouncers().isEmpty();
+    return !announcements.possibleProvidersOf(DurableModule.catalogueOf("")).isEmpty();
   }
 
   /** Returns whether the settings list a peer as a keeper of a topic, or it announces the topic. */
@@ -164,19 +167,11 @@ final class KeeperFinder {
   }
 
   @Nullable PeerId lastAnnouncerOf(String topic) {
-    return announcements.lastProviderOf(DurableModule.serviceOf(topic));
+    return announcements.lastKeeperOf(topic);
   }
 
   private Map<PeerId, List<Multiaddr>> announcersOf(String topic) {
-    return announcements.providersOf(DurableModule.serviceOf(topic));
-  }
-
-  private Map<PeerId, List<Multiaddr>> catalogueAnnouncers() {
-    return announcements.providersOf(DurableModule.CATALOGUE_SERVICE);
-  }
-
-  private boolean accepts(String topic, PeerId keeper) {
-    return isListed(topic, keeper) && lists.authorizer().allows(keeper, keeping(topic));
+    return announcements.providersOf(DurableModule.keeperOf(topic));
   }
 
   private static Permission keeping(String topic) {
@@ -256,21 +251,65 @@ final class KeeperFinder {
 
     @Override
     public @Nullable String explainIgnored() {
-      Map<PeerId, List<Multiaddr>> named = announcersOf(topic);
-      Collection<PeerId> announced =
-          named.isEmpty() ? catalogueAnnouncers().keySet() : named.keySet();
-      List<PeerId> ignored =
-          union(List.copyOf(announced), List.copyOf(settings.of(topic).keepers().keySet())).stream()
-              .filter(
-                  peer -> announced.contains(peer) ? !accepts(topic, peer) : isBarred(topic, peer))
-              .limit(MAX_ANNOUNCED)
-              .toList();
-      if (ignored.isEmpty()) {
-        return null;
+      List<PeerId> unlisted =
+          possibleKeepers().filter(peer -> !isListed(topic, peer)).limit(MAX_ANNOUNCED).toList();
+      if (!unlisted.isEmpty()) {
+        return objectionTo(unlisted);
       }
-      return Objects.requireNonNullElse(
-          objectionTo(ignored),
-          "no valid certificate is known of the announced keepers " + ignored);
+      List<PeerId> undecided = undecided();
+      if (undecided.isEmpty()) {
+        return settings.of(topic).keepers().keySet().stream()
+            .map(this::denialOf)
+            .filter(Objects::nonNull)
+            .findFirst()
+            .orElse(null);
+      }
+      return lists.authorizer().policy() == null
+          ? "this peer has no policy yet; apply one with `kaiku policy apply`"
+          : "no valid certificate is known of the announced keepers " + undecided;
+    }
+
+    @Override
+    public List<PeerId> undecided() {
+      return possibleKeepers()
+          .filter(peer -> !lists.authorizer().allows(peer, keeping(topic)))
+          .limit(MAX_ANNOUNCED)
+          .toList();
+    }
+
+    private Stream<PeerId> possibleKeepers() {
+      return claims()
+          .map(announcements::possibleProvidersOf)
+          .filter(found -> !found.isEmpty())
+          .limit(1)
+          .flatMap(found -> found.keySet().stream());
+    }
+
+    /** Returns the claims that lead to the topic, beginning with the one that takes precedence. */
+    private Stream<Claim> claims() {
+      return topic.equals(Envelope.GROUP)
+          ? Stream.of(DurableModule.ORDERING_KEEPER)
+          : Stream.of(DurableModule.keeperOf(topic), DurableModule.catalogueOf(topic));
+    }
+
+    @Override
+    public @Nullable String explainDenied() {
+      return claims()
+          .flatMap(claim -> announcements.denialsOf(claim).stream())
+          .findFirst()
+          .map(denial -> "an announced keeper is ignored, because " + denial.text())
+          .orElse(null);
+    }
+
+    @Override
+    public boolean mayKeep(PeerId keeper, String listed) {
+      return keeper.equals(self)
+          || lists.authorizer().ruleOut(keeper, null, keeping(listed)) == null;
+    }
+
+    @Override
+    public Authorizer authorizer() {
+      return lists.authorizer();
     }
 
     @Override
@@ -287,7 +326,8 @@ final class KeeperFinder {
     public boolean isCatalogueOnly(PeerId seed) {
       return seed.equals(self)
           ? (settings.catalogue.enabled() && !kept.contains(DeadLetterRecord.originOf(topic)))
-          : (catalogueAnnouncers().containsKey(seed) && !announcersOf(topic).containsKey(seed));
+          : (announcements.providersOf(DurableModule.catalogueOf(topic)).containsKey(seed)
+              && !announcersOf(topic).containsKey(seed));
     }
 
     private String setting(String section, String key) {

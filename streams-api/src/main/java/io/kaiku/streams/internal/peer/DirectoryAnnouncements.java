@@ -1,6 +1,8 @@
 package io.kaiku.streams.internal.peer;
 
 import io.kaiku.durable.actor.DurableModule;
+import io.kaiku.kernel.access.Claim;
+import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.services.actor.DirectoryModule;
@@ -20,25 +22,37 @@ final class DirectoryAnnouncements implements DurableModule.Announcements {
   DirectoryAnnouncements(DirectoryModule directory, boolean remembersKeepers) {
     this.directory = directory;
     if (remembersKeepers) {
-      directory.observeOffers(keepers::onOffer);
+      keepers.observe(directory.index());
     }
   }
 
   @Override
-  public Map<PeerId, List<Multiaddr>> providersOf(String service) {
+  public Map<PeerId, List<Multiaddr>> providersOf(Claim claim) {
+    return addressesOf(directory.index().providersOf(claim));
+  }
+
+  @Override
+  public Map<PeerId, List<Multiaddr>> possibleProvidersOf(Claim claim) {
+    return addressesOf(directory.index().possibleProvidersOf(claim));
+  }
+
+  private static Map<PeerId, List<Multiaddr>> addressesOf(List<Offer> offers) {
     Map<PeerId, List<Multiaddr>> providers = new LinkedHashMap<>();
-    directory
-        .index()
-        .providersOf(service)
-        .forEach(offer -> providers.put(offer.peer(), offer.addresses()));
+    offers.forEach(offer -> providers.put(offer.peer(), offer.addresses()));
     return providers;
   }
 
   @Override
-  public @Nullable PeerId lastProviderOf(String service) {
-    List<Offer> offers = directory.index().providersOf(service);
+  public List<Denial> denialsOf(Claim claim) {
+    return directory.index().denialsOf(claim);
+  }
+
+  @Override
+  public @Nullable PeerId lastKeeperOf(String topic) {
+    Claim claim = DurableModule.keeperOf(topic);
+    List<Offer> offers = directory.index().possibleProvidersOf(claim);
     return offers.isEmpty()
-        ? keepers.onMissing(service, System.currentTimeMillis())
+        ? keepers.onMissing(claim, directory.authorizer(), System.currentTimeMillis())
         : offers.getFirst().peer();
   }
 }

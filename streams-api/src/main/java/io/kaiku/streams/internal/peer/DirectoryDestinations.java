@@ -12,6 +12,7 @@ import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
@@ -75,7 +76,7 @@ public final class DirectoryDestinations implements Destinations {
     this.catalogued = durable.knownTopics();
     this.liveTopics = uplink.liveTopics();
     if (uplink.serviceEnabled()) {
-      directory.observeOffers(keepers::onOffer);
+      keepers.observe(directory.index());
     }
   }
 
@@ -120,10 +121,11 @@ public final class DirectoryDestinations implements Destinations {
 
   /** Returns null if the topic is not durable. */
   private @Nullable Route durableRouteOf(Running local, String topic) {
-    String service = DurableModule.serviceOf(topic);
-    List<Offer> offers = directory.index().providersOf(service);
+    Claim claim = DurableModule.keeperOf(topic);
+    List<Offer> offers = directory.index().possibleProvidersOf(claim);
     if (!offers.isEmpty()) {
-      keepers.onAnnounced(service, offers.getFirst().peer());
+      PeerId keeper = offers.getFirst().peer();
+      keepers.onAnnounced(claim.protocol(), keeper, directory.authorizer().serviceOf(keeper));
     }
     if (!offers.isEmpty()
         || durable.keeps(topic)
@@ -135,7 +137,7 @@ public final class DirectoryDestinations implements Destinations {
               : obstacleTo(local, topic);
       return obstacle == null ? Way.STORED : new Declined("the topic is durable, but " + obstacle);
     }
-    PeerId former = keepers.onMissing(service, System.currentTimeMillis());
+    PeerId former = keepers.onMissing(claim, directory.authorizer(), System.currentTimeMillis());
     if (former == null && !configured.contains(topic)) {
       return null;
     }
@@ -176,7 +178,9 @@ public final class DirectoryDestinations implements Destinations {
   }
 
   private List<PeerId> peersWith(String kind, String topic) {
-    return directory.index().providersOf(hintOf(kind, topic)).stream().map(Offer::peer).toList();
+    return directory.index().possibleProvidersOf(hintOf(kind, topic)).stream()
+        .map(Offer::peer)
+        .toList();
   }
 
   @Override
@@ -204,11 +208,11 @@ public final class DirectoryDestinations implements Destinations {
       lookup =
           CompletableFuture.allOf(
               Stream.of(
-                      DurableModule.serviceOf(topic),
+                      DurableModule.keeperOf(topic),
                       hintOf(ALL_IGNORE, topic),
                       hintOf(SOME_IGNORE, topic),
-                      DurableModule.CATALOGUE_SERVICE)
-                  .map(service -> directory.lookUp(local.peer, service).toCompletableFuture())
+                      DurableModule.catalogueOf(topic))
+                  .map(claim -> directory.lookUp(local.peer, claim).toCompletableFuture())
                   .toArray(CompletableFuture<?>[]::new));
     }
     lookups.putLast(key, lookup);
@@ -249,7 +253,10 @@ public final class DirectoryDestinations implements Destinations {
     }
   }
 
-  private static String hintOf(String kind, String topic) {
-    return kind + Sha256.of(Bytes.utf8(topic)).slice(0, 16).hex();
+  private static Claim hintOf(String kind, String topic) {
+    return new Claim(
+        Claim.Kind.ORDERED_SUBSCRIBER,
+        kind + Sha256.of(Bytes.utf8(topic)).slice(0, 16).hex(),
+        topic);
   }
 }

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.gossipsub.core.TopicAccess;
+import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerHandle;
@@ -45,8 +46,8 @@ public final class DurableRuntime {
     this.offers = protocols.directory().index();
     this.peer = peer;
     this.config = config;
-    for (String service : module.services()) {
-      var unused = protocols.directory().offer(peer, service, 0);
+    for (Claim claim : module.claims()) {
+      var unused = protocols.directory().offer(peer, claim, 0);
     }
   }
 
@@ -126,13 +127,13 @@ public final class DurableRuntime {
 
   /**
    * Returns whether a topic is in this peer's settings, is known to be in a catalogue, or is
-   * announced by a keeper.
+   * announced by a peer that the policy does not rule out as its keeper.
    */
   public boolean isDurable(String topic) {
     return module.configuredTopics().anyMatch(topic::equals)
         || module.knownTopics().contains(topic)
         || (DeadLetterRecord.originOf(topic).equals(topic)
-            && !offers.providersOf(DurableModule.serviceOf(topic)).isEmpty());
+            && !offers.possibleProvidersOf(DurableModule.keeperOf(topic)).isEmpty());
   }
 
   /**
@@ -140,12 +141,12 @@ public final class DurableRuntime {
    * keepers.
    */
   public Runnable warningIfKept(String topic) {
-    String service = DurableModule.serviceOf(topic);
+    Claim keeper = DurableModule.keeperOf(topic);
     boolean isKeptHere = module.keptTopics().contains(topic);
     return () -> {
       if ((isKeptHere
               || module.knownTopics().contains(topic)
-              || !offers.providersOf(service).isEmpty())
+              || !offers.providersOf(keeper).isEmpty())
           && warned.size() < MAX_WARNINGS
           && warned.add(topic)) {
         LOG.atWarn()

@@ -184,17 +184,18 @@ public final class CatalogueOperations {
                     || (session.isGraceOver()
                         && catalogues(session).stream()
                             .anyMatch(group -> group.prefixes().isEmpty())),
-            () -> list(session, membersOf(catalogues(session)), "", new ArrayList<>()));
+            () -> list(session, membersOf(catalogues(session)), "", 0, new ArrayList<>()));
   }
 
   private static void list(
       CatalogueSession<List<TopicEntry>> session,
       List<PeerId> groups,
       String after,
+      int received,
       List<TopicEntry> all) {
     if (groups.isEmpty()) {
       session.complete(all.stream().sorted(Comparator.comparing(TopicEntry::name)).toList());
-    } else if (all.size() > MAX_LISTED) {
+    } else if (received > MAX_LISTED) {
       session.fail(Outcome.REFUSED, "the keepers report more than " + MAX_LISTED + " topics");
     } else {
       session.askGroup(
@@ -202,10 +203,17 @@ public final class CatalogueOperations {
           CatalogueRequest.list(after),
           page -> {
             if (!page.topics().isEmpty()) {
-              all.addAll(page.topics());
-              list(session, groups, all.getLast().name(), all);
+              page.topics().stream()
+                  .filter(entry -> session.survey.mayKeep(groups.getFirst(), entry.name()))
+                  .forEach(all::add);
+              list(
+                  session,
+                  groups,
+                  page.topics().getLast().name(),
+                  received + page.topics().size(),
+                  all);
             } else if (session.requireDone(page)) {
-              list(session, groups.subList(1, groups.size()), "", all);
+              list(session, groups.subList(1, groups.size()), "", received, all);
             }
           });
     }

@@ -4,6 +4,7 @@ import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import java.util.Collection;
@@ -88,9 +89,33 @@ public record ClientConfig(
       return false;
     }
 
-    /** Returns why peers that announce the topic are not among the seeds, or null if all are. */
+    /** Returns why possible keepers of the topic are not among the seeds, or null if all are. */
     default @Nullable String explainIgnored() {
       return null;
+    }
+
+    /**
+     * Returns why the policy rules out a peer that announces the topic, or null if there is none.
+     */
+    default @Nullable String explainDenied() {
+      return null;
+    }
+
+    /**
+     * Returns the announced keepers whose right depends on a credential or policy yet to arrive.
+     */
+    default List<PeerId> undecided() {
+      return List.of();
+    }
+
+    /** Returns whether a topic counts that a keeper lists in its catalogue. */
+    default boolean mayKeep(PeerId keeper, String listed) {
+      return true;
+    }
+
+    /** Returns the snapshot by which {@link #denialOf} decides now. */
+    default Authorizer authorizer() {
+      return Authorizer.LISTS_ONLY;
     }
 
     /** Returns whether a seed can have the topic only if a manager has created it there. */

@@ -139,12 +139,24 @@ final class GroupSurvey {
   }
 
   boolean knowsNoKeeper() {
-    return contacts.isEmpty() && config.trust().explainIgnored() == null;
+    return contacts.isEmpty()
+        && config.trust().explainIgnored() == null
+        && config.trust().explainDenied() == null;
   }
 
-  /** Returns whether each seed has answered, or another member of its group has. */
+  /** Returns whether the policy lets any member of a keeper's group keep a topic. */
+  boolean mayKeep(PeerId keeper, String topic) {
+    GroupStatus status = contactOf(keeper).status;
+    Roster roster = status == null ? null : status.roster();
+    return (roster == null ? List.of(keeper) : roster.members().keySet())
+        .stream().anyMatch(member -> config.trust().mayKeep(member, topic));
+  }
+
+  /** Returns whether each possible keeper has answered, or another member of its group has. */
   boolean isComplete() {
-    return !seeds.isEmpty() && unknownSeeds().isEmpty();
+    return !seeds.isEmpty()
+        && unknown(seeds).isEmpty()
+        && unknown(config.trust().undecided()).isEmpty();
   }
 
   /** Returns whether the survey is complete, and the leader of each group has answered. */
@@ -153,7 +165,7 @@ final class GroupSurvey {
         && groups().stream().allMatch(group -> group.id().isEmpty() || isFromLeader(group));
   }
 
-  private List<PeerId> unknownSeeds() {
+  private List<PeerId> unknown(List<PeerId> keepers) {
     List<Roster> rosters =
         contacts.values().stream()
             .map(
@@ -163,7 +175,7 @@ final class GroupSurvey {
                         : null)
             .filter(Objects::nonNull)
             .toList();
-    return seeds.stream()
+    return keepers.stream()
         .filter(seed -> !contacts.containsKey(seed) || !contactOf(seed).hasAnswered())
         .filter(seed -> rosters.stream().noneMatch(roster -> roster.names(seed)))
         .toList();
@@ -228,13 +240,14 @@ final class GroupSurvey {
 
   /** Returns why no catalogue has been found, for an error message. */
   String explain() {
-    if (!unknownSeeds().isEmpty()) {
-      return explainSilence(unknownSeeds());
+    if (!unknown(seeds).isEmpty()) {
+      return explainSilence(unknown(seeds));
     }
     return Optional.ofNullable(config.trust().explainIgnored())
         .or(
             () ->
                 statuses().map(GroupSurvey::troubleOf).filter(text -> !text.isEmpty()).findFirst())
+        .or(() -> Optional.ofNullable(config.trust().explainDenied()))
         .orElse(
             "no keeper with a catalogue is known; start one with kaiku.durable.catalogue.enabled ="
                 + " on");

@@ -12,6 +12,7 @@ import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.gossipsub.core.rpc.DeviceEvents;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
+import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
@@ -75,6 +76,7 @@ final class KeeperView {
   private final Map<PeerId, OpenProbes> unanswered = new HashMap<>();
 
   private List<PeerId> seeds = List.of();
+  private Authorizer authorizer = Authorizer.LISTS_ONLY;
   private @Nullable Manifest manifest;
 
   /** The store in which a keeper last had the topic, or null after its loss has been reported. */
@@ -264,6 +266,7 @@ final class KeeperView {
 
   /** Handles the inputs that concern the view. */
   void observe(In<?, DurableMessage, ?> in, long nowMs, Outbox<DurableMessage, ?, ?> out) {
+    dropDenied();
     if (in instanceof In.PeerUp<?, ?, ?> up && isTrusted(up.peer())) {
       describe(up.peer(), nowMs, out);
     } else if (in instanceof In.PeerDown<?, ?, ?> down) {
@@ -272,6 +275,16 @@ final class KeeperView {
     } else if (in instanceof In.Received<?, ?, ?> received
         && received.message() instanceof Description response) {
       onDescription(received.from(), response, nowMs, out);
+    }
+  }
+
+  /** Stops using a keeper as soon as it has lost its right, without waiting for a probe. */
+  private void dropDenied() {
+    Authorizer current = config.trust().authorizer();
+    if (!current.equals(authorizer)) {
+      authorizer = current;
+      contacts.keySet().removeIf(keeper -> config.trust().denialOf(keeper) != null);
+      servedMs.keySet().retainAll(contacts.keySet());
     }
   }
 
@@ -602,12 +615,15 @@ final class KeeperView {
           + "; stop one of them, or list all keepers in one manifest";
     }
     if (isAbsent(nowMs)) {
+      String denied = config.trust().explainDenied();
       return "the topic "
           + DeadLetterRecord.originOf(config.topic())
-          + " does not exist; create it first, or correct its name";
+          + " does not exist; create it first, or correct its name"
+          + (denied == null ? "" : "; " + denied);
     }
     if (manifest == null && seeds.isEmpty()) {
-      return "no peer of the network is known to keep the topic";
+      return Objects.requireNonNullElse(
+          config.trust().explainDenied(), "no peer of the network is known to keep the topic");
     }
     return (manifest == null ? seeds : keepers())
         .stream()

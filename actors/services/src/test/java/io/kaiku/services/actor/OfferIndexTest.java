@@ -1,0 +1,55 @@
+package io.kaiku.services.actor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.kernel.access.Authorizer;
+import io.kaiku.kernel.access.Claim;
+import io.kaiku.kernel.access.Policy;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.id.PeerId;
+import io.kaiku.services.core.Offer;
+import io.kaiku.simkit.SimPeer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class OfferIndexTest {
+  private static final PeerId PEER = SimPeer.numbered(1);
+  private static final Claim CLAIM = new Claim(Claim.Kind.KEEPER, "/hash", "orders");
+
+  private Authorizer authorizer = Authorizer.of(null, (denial, isEnforced) -> {});
+  private final OfferIndex index = new OfferIndex(() -> authorizer);
+
+  @ParameterizedTest
+  @ValueSource(strings = {"keeper", "reports"})
+  void anOfferThatPrecedesOrOutlivesItsCredentialIsAtMostPossible(String service)
+      throws MalformedException {
+    List<String> observed = new ArrayList<>();
+    index.observeUnchecked((offer, name) -> observed.add(name));
+    index.set(PEER, new Offer(PEER, 1, "", List.of(), Map.of("/hash", 0), Bytes.EMPTY));
+    assertCounts(0, 1);
+
+    authorizer =
+        Authorizer.of(Policy.parse(Bytes.utf8("keeper may keep *")), (denial, isEnforced) -> {});
+    assertCounts(0, 1);
+
+    int rightful = service.equals("keeper") ? 1 : 0;
+    authorizer = authorizer.withPeers(Map.of(PEER, service), Set.of());
+    assertCounts(rightful, rightful);
+
+    authorizer = authorizer.withPeers(Map.of(), Set.of());
+    assertCounts(0, rightful);
+    assertThat(observed).containsExactly(null, service);
+  }
+
+  private void assertCounts(int providers, int possible) {
+    index.onAuthorizerChanged();
+    assertThat(index.providersOf(CLAIM)).hasSize(providers);
+    assertThat(index.possibleProvidersOf(CLAIM)).hasSize(possible);
+    assertThat(index.denialsOf(CLAIM)).hasSize(1 - possible);
+  }
+}

@@ -1,0 +1,123 @@
+package io.kaiku.streams.bus;
+
+import static io.kaiku.streams.bus.Catalogues.keeperIn;
+import static io.kaiku.streams.bus.ServiceNetwork.apply;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.durable.actor.DurableModule;
+import io.kaiku.kernel.access.Claim;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.peer.PeerRuntime;
+import io.kaiku.streams.rpc.RequestTopic;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import io.kaiku.uplink.actor.Destinations;
+import java.nio.file.Path;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Takes the right to each kind of claim away from a peer that announces it, and returns it. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class ClaimsTest {
+  /** Another service has each right, so that the name of the announcing one decides. */
+  private static final String POLICY =
+      """
+      admin may publish, call *
+      other may keep, serve, consume *
+      """;
+
+  private final MemoryBuses buses = new MemoryBuses();
+  private ServiceNetwork network;
+  private Path directory;
+  private EventBus admin;
+
+  @BeforeEach
+  void start(@TempDir Path temporary) throws Exception {
+    directory = temporary;
+    network = new ServiceNetwork(buses, directory);
+    admin = network.start("admin", "");
+    apply(admin, POLICY);
+  }
+
+  @AfterEach
+  void stop() {
+    buses.stopAll();
+  }
+
+  @AfterAll
+  void close() {
+    buses.close();
+  }
+
+  /**
+   * How a kind of claim is tested.
+   *
+   * @param grant the end of the policy's line that allows it
+   * @param hasEffect whether another peer acts on it
+   */
+  private record Case(String grant, BooleanSupplier hasEffect) {}
+
+  /** Has no default, so that a new kind does not compile until it is covered. */
+  private Case caseOf(Claim.Kind kind, EventBus claimant) {
+    PeerRuntime observer = PeerAccess.runtimeOf(admin.peer());
+    DurableModule durable = observer.durable().module();
+    return switch (kind) {
+      case SERVER ->
+          new Case(
+              "serve prices",
+              () ->
+                  Poll.done(prices(admin).request("").handle((reply, failure) -> failure == null)));
+      case QUEUE_MEMBER ->
+          new Case(
+              "consume news as workers",
+              () -> observer.services().hasOtherMembers("news", "workers"));
+      case ORDERED_SUBSCRIBER ->
+          new Case(
+              "subscribe news",
+              () ->
+                  observer.protocols().destinations().routeOf("news", false)
+                      != Destinations.Way.PLAIN);
+      case KEEPER ->
+          new Case(
+              "keep orders",
+              () -> admin.isDurable("orders") || durable.isKeeper("orders", claimant.peer().id()));
+      case CATALOGUE ->
+          new Case(
+              "keep logs", () -> Boolean.TRUE.equals(Poll.done(durable.knownTopics().refresh())));
+      case ORDERING_KEEPER -> new Case("keep logs", durable.catalogue()::knowsCatalogue);
+    };
+  }
+
+  @Test
+  void eachClaimHasAnEffectOnlyWithItsRight() throws Exception {
+    apply(admin, "mode audit");
+    EventBus claimant =
+        network.start(
+            "reports", keeperIn(directory.resolve("data")) + "durable.keep = [orders]", admin);
+    var unused = prices(claimant).respond(request -> "");
+    var unusedMember =
+        claimant.topic("news", Codec.utf8()).consumer().group("workers").start(event -> {});
+
+    for (Claim.Kind kind : Claim.Kind.values()) {
+      Case claim = caseOf(kind, claimant);
+      apply(admin, POLICY + "reports may " + claim.grant, claimant);
+      Poll.until(kind + " counts with its right", claim.hasEffect);
+
+      apply(admin, POLICY, claimant);
+      assertThat(claim.hasEffect.getAsBoolean()).as("%s without its right", kind).isFalse();
+
+      apply(admin, POLICY + "mode audit", claimant);
+      Poll.until(kind + " counts in audit mode", claim.hasEffect);
+    }
+  }
+
+  private static RequestTopic<String, String> prices(EventBus bus) {
+    return bus.requests("prices", Codec.utf8(), Codec.utf8());
+  }
+}

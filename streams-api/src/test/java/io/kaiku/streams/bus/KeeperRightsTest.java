@@ -1,0 +1,165 @@
+package io.kaiku.streams.bus;
+
+import static io.kaiku.streams.bus.Catalogues.catalogueOf;
+import static io.kaiku.streams.bus.Catalogues.declare;
+import static io.kaiku.streams.bus.Catalogues.keeperIn;
+import static io.kaiku.streams.bus.ServiceNetwork.apply;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.typesafe.config.ConfigUtil;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.store.GroupReport;
+import io.kaiku.streams.internal.store.KeeperGroups;
+import io.kaiku.streams.testing.MemoryBuses;
+import io.kaiku.streams.testing.Poll;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Takes the right to a topic from one of three running keepers. */
+@Tag("system")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class KeeperRightsTest {
+  private static final String POLICY =
+      """
+      admin    may manage, publish, subscribe *
+      keeper-* may keep logs
+      keeper-0 may keep orders
+      keeper-1 may keep orders, news
+      keeper-2 may keep orders, news
+      """;
+  private static final String REDUCED = POLICY.replace("keeper-0 may keep orders", "");
+  private static final String MISSING = "the policy lacks 'keeper-0 may keep orders'";
+
+  private final MemoryBuses buses = new MemoryBuses();
+  private ServiceNetwork network;
+  private Path directory;
+  private EventBus admin;
+
+  @BeforeEach
+  void start(@TempDir Path temporary) throws Exception {
+    directory = temporary;
+    network = new ServiceNetwork(buses, directory);
+    admin = network.start("admin", "");
+    apply(admin, POLICY);
+  }
+
+  @AfterEach
+  void stop() {
+    buses.stopAll();
+  }
+
+  @AfterAll
+  void close() {
+    buses.close();
+  }
+
+  @Test
+  void aMemberOfAGroupIsExcludedUntilItMayKeepAllTopics() throws Exception {
+    EventBus[] keepers = startKeepers("");
+    var groups = new KeeperGroups(admin.peer());
+    var unused = groups.found(Stream.of(keepers).map(EventBus::id).toList(), "");
+    Poll.until("the group is healthy", () -> statusAt(keepers[1]).isHealthy());
+    Poll.done(declare(admin, "orders"));
+    Poll.done(declare(admin, "logs"));
+    publish("orders", "the first order");
+    Poll.until("the member has the event", () -> holds(0, "the first order"));
+
+    apply(admin, REDUCED, keepers);
+    publish("orders", "the second order");
+
+    Poll.until(
+        "the others have it", () -> holds(1, "the second order") && holds(2, "the second order"));
+    assertThat(holds(0, "the second order")).isFalse();
+    for (EventBus keeper : keepers) {
+      GroupReport report = statusAt(keeper);
+      assertThat(report.isHealthy()).isFalse();
+      assertThat(report.toString()).contains(MISSING);
+    }
+    assertThat(Orders.failureOf(catalogueOf(keepers[0]).delete("orders")))
+        .hasMessageContaining("may not manage");
+    assertThat(Orders.failureOf(declare(admin, "news")))
+        .hasMessageContaining("the policy lacks 'keeper-0 may keep news'");
+
+    apply(admin, POLICY, keepers);
+    Poll.until("the member has caught up", () -> holds(0, "the second order"));
+    Poll.until("the group is healthy", () -> statusAt(keepers[1]).isHealthy());
+
+    apply(admin, "admin may publish *\nkeeper-* may keep logs", keepers);
+    publish("logs", "a topic that no member may keep does not stop the others");
+  }
+
+  @Test
+  void aKeeperOfATopicWithoutOrderGetsNoFurtherEvent() throws Exception {
+    EventBus[] keepers = startKeepers("durable.keep = [orders]");
+    publish("orders", "the first order");
+    Poll.until("the keeper has the event", () -> holds(0, "the first order"));
+
+    apply(admin, REDUCED, keepers);
+    publish("orders", "the second order");
+    publish("orders", "the third order");
+
+    assertThat(holds(0, "the second order")).isFalse();
+    apply(admin, POLICY, keepers);
+    Poll.until("the keeper has caught up", () -> holds(0, "the second order"));
+  }
+
+  private EventBus[] startKeepers(String settings) throws IOException {
+    var keepers = new EventBus[3];
+    for (int i = 0; i < keepers.length; i++) {
+      keepers[i] =
+          buses.start("eu", "node.data-folder = " + ConfigUtil.quoteString(volume(i).toString()));
+      keepers[i].close();
+    }
+    String listing = "durable.topic.keepers.eu = " + Catalogues.idsOf(keepers);
+    for (int i = 0; i < keepers.length; i++) {
+      keepers[i] = network.start("keeper-" + i, keeperIn(volume(i)) + listing + settings, admin);
+    }
+    return keepers;
+  }
+
+  private Path volume(int keeper) {
+    return directory.resolve("volume-" + keeper);
+  }
+
+  private GroupReport statusAt(EventBus keeper) {
+    return new KeeperGroups(admin.peer()).status(keeper.id()).getFirst();
+  }
+
+  private void publish(String topic, String text) {
+    Poll.done(admin.topic(topic, Codec.utf8()).durable().publish(text));
+  }
+
+  /** Returns whether a text is in the store of a keeper, or in its copy of the group's log. */
+  private boolean holds(int keeper, String text) {
+    return contains(volume(keeper), text);
+  }
+
+  private static boolean contains(Path path, String text) {
+    try {
+      if (Files.isDirectory(path)) {
+        try (Stream<Path> children = Files.list(path)) {
+          return children.anyMatch(child -> contains(child, text));
+        }
+      }
+      try (var start = Files.newInputStream(path)) {
+        return new String(start.readNBytes(1 << 18), StandardCharsets.ISO_8859_1).contains(text);
+      }
+    } catch (NoSuchFileException renamed) {
+      return false;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}
