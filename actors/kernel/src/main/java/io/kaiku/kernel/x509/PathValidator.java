@@ -124,6 +124,7 @@ public record PathValidator(
       List<X509Certificate> whole = append(path, anchor);
       checkEach(whole, true);
       checkIssuers(whole);
+      checkSignatures(path);
       checkNames(Stream.concat(path.stream(), anchors.lineageOf(anchor).stream()).toList());
     }
     runPkix(path, current.getLast());
@@ -210,6 +211,21 @@ public record PathValidator(
             || (anchor.getVersion() == 1 && Chains.isSelfIssued(anchor)));
   }
 
+  /**
+   * Verifies from the top, so that only certified keys are used. It precedes the comparison of
+   * names, whose cost is quadratic, so that an outsider cannot cause that work.
+   */
+  private void checkSignatures(List<X509Certificate> path) throws MalformedException {
+    for (int i = path.size() - 1; i > 0; i--) {
+      if (!TrustAnchors.isSignedBy(path.get(i - 1), path.get(i))) {
+        throw new MalformedException(
+            describe(path, i)
+                + " has another key than the one that has signed; present the CA's"
+                + " matching certificate");
+      }
+    }
+  }
+
   private void checkNames(List<X509Certificate> path) throws MalformedException {
     List<GeneralName> below = NameScope.namesOfLeaf(path.getFirst(), purpose == Purpose.SERVER);
     for (int i = 1; i < path.size(); i++) {
@@ -228,7 +244,7 @@ public record PathValidator(
     }
   }
 
-  /** Checks the signatures, the strength of their algorithms, and the certificate policies. */
+  /** Runs the JDK's validation, which adds the strength of algorithms and certificate policies. */
   @SuppressWarnings("JavaUtilDate") // PKIX takes no Instant.
   private void runPkix(List<X509Certificate> path, X509Certificate anchor)
       throws MalformedException {

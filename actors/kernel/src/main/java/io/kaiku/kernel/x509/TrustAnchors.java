@@ -61,9 +61,9 @@ public record TrustAnchors(List<X509Certificate> trusted, List<X509Certificate> 
     return lineage;
   }
 
-  static boolean isSignedBy(X509Certificate certificate, X509Certificate anchor) {
+  static boolean isSignedBy(X509Certificate certificate, X509Certificate issuer) {
     try {
-      certificate.verify(anchor.getPublicKey());
+      certificate.verify(issuer.getPublicKey());
       return true;
     } catch (GeneralSecurityException otherKey) {
       return false;

@@ -95,6 +95,10 @@ class CertificatePlacesTest {
             "path length",
             Holder.of(belowFlat.leaf(NAME), flat).presenting(belowFlat),
             "path length"),
+        new Case(
+            "forged",
+            Holder.of(Draft.root("Team CA").leaf(NAME), root).presenting(team),
+            "another key"),
         new Case("expired root", below(expired, NAME), "expired at"),
         new Case(
             "anchor is no CA", below(root.leaf("DNS:other").subject("CN=other"), NAME), "CA:TRUE"),
