@@ -16,7 +16,7 @@ import org.junit.jupiter.api.TestFactory;
 
 /** Checks the main classes of every module against {@link ArchitectureRules}. */
 class ArchitectureTest {
-  private static final JavaClasses CLASSES =
+  static final JavaClasses CLASSES =
       new ClassFileImporter()
           .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
           .importPackages("io.kaiku");

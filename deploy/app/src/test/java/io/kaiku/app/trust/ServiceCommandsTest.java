@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ServiceCommandsTest {
   private static final String SHOP =
       """
-      keeper  may keep orders
+      keeper may keep *\nadmin may manage *
       orders  may publish orders
       billing may consume orders
       """;
@@ -58,10 +58,11 @@ class ServiceCommandsTest {
     try (var keeper =
         KaikuProcess.start(
             arguments(
-                "node --json as keeper --keep orders --data-dir @data --listen "
+                "node --json as keeper --keeper --data-dir @data --listen "
                     + KaikuProcess.LOOPBACK))) {
       String seed = " --seed " + keeper.address();
       succeed("policy apply @shop.policy as admin" + seed);
+      succeed("topics create orders as admin" + seed);
       succeed("pub orders first --durable as orders" + seed);
       var billing =
           succeed(
@@ -77,14 +78,14 @@ class ServiceCommandsTest {
           "policy apply @shop.policy as billing --policy-signer billing" + seed,
           "refuses the policy");
       writePolicy(SHOP + "billing can publish orders");
-      assertFails("policy apply @shop.policy as admin" + seed, "shop.policy: line 4");
+      assertFails("policy apply @shop.policy as admin" + seed, "shop.policy: line 5");
       assertThat(succeed("policy show @data/policy.pem").lines()).isEqualTo(SHOP.lines().toList());
 
       writePolicy(SHOP + "revoke service orders");
       succeed("policy apply @shop.policy as admin" + seed);
       assertFails("pub orders late --durable as orders" + seed, "has revoked the service orders");
       assertThat(succeed("policy explain billing consume orders as billing" + seed).lines())
-          .containsExactly("billing may consume orders, by line 3: billing may consume orders");
+          .containsExactly("billing may consume orders, by line 4: billing may consume orders");
     }
   }
 

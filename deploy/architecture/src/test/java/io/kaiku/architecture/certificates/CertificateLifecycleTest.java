@@ -21,6 +21,8 @@ import io.kaiku.kernel.net.SubstreamResetException;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.kernel.text.Pem;
 import io.kaiku.node.trust.CertificateAuthenticator;
+import io.kaiku.node.trust.PeerTrust;
+import io.kaiku.node.trust.TrustMetrics;
 import io.kaiku.node.trust.core.Certificates;
 import io.kaiku.node.trust.core.SignedPolicy;
 import io.kaiku.node.trust.core.TrustState;
@@ -36,6 +38,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import kamon.Kamon;
+import kamon.metric.Instrument;
+import kamon.metric.MeasurementUnit;
 import org.bouncycastle.asn1.DERSequence;
 import org.bouncycastle.asn1.x509.KeyPurposeId;
 import org.junit.jupiter.api.AfterEach;
@@ -133,6 +138,28 @@ class CertificateLifecycleTest {
     assertThat(logged())
         .containsOnlyOnce("is in effect, but its signer")
         .containsOnlyOnce("has replaced the previous one, but its signer");
+  }
+
+  @Test
+  void aGaugeShowsTheRemainingValidityOfTheSigner() throws Exception {
+    PeerTrust trust = peerWithBackdatedPolicyPending(false).trust();
+    assertThat(signerGaugeOf(trust)).isZero();
+
+    trust.apply(Policy.parse(Bytes.EMPTY));
+
+    assertThat(signerGaugeOf(trust) * 1_000 / DAY).isBetween(29.0, 30.0);
+  }
+
+  private static double signerGaugeOf(PeerTrust trust) {
+    List<Runnable> removers = TrustMetrics.register(trust, "signer-test");
+    try {
+      var gauge =
+          Kamon.gauge("kaiku.policy.signer.remaining", MeasurementUnit.time().seconds())
+              .withTag("peer", "signer-test");
+      return (Double) ((Instrument.Snapshotting<?>) gauge).snapshot(false);
+    } finally {
+      removers.forEach(Runnable::run);
+    }
   }
 
   @Test
