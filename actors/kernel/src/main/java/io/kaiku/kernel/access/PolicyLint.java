@@ -44,6 +44,9 @@ final class PolicyLint {
         findings.add(term.warning("and later names are too many to be compared with each other"));
       }
     }
+    if (policy.rules.isEmpty() && !policy.isAudit()) {
+      findings.add(new Finding(1, "the policy has no grant, so it denies everything", false));
+    }
     findings.sort(
         Comparator.comparing((Finding one) -> !one.preventsSigning())
             .thenComparingInt(Finding::line));

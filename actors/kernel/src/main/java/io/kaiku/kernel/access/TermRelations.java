@@ -128,6 +128,19 @@ final class TermRelations {
     if (wildcards(term.text()) > wildcards(name)) {
       return term.warning("matches services that share the default subscription " + name + risk);
     }
+    if (term.hasWildcard() && mayCompare(grantees.size())) {
+      NameSet pattern = NameSet.of(term.word());
+      Map<String, String> byShortForm = new LinkedHashMap<>();
+      for (String service : grantees.exact) {
+        if (pattern.contains(service) && !policy.revokes(service)) {
+          String other = byShortForm.put(ServiceNames.shortForm(service), service);
+          if (other != null) {
+            return term.warning(
+                "gives " + other + " and " + service + " one default subscription" + risk);
+          }
+        }
+      }
+    }
     List<Term> earlier = consumers.computeIfAbsent(name, same -> new ArrayList<>());
     for (Term other : earlier) {
       NameSet topics = ruleOf(other).targets;

@@ -3,8 +3,8 @@ package io.kaiku.kernel.access;
 import io.kaiku.kernel.access.Term.Finding;
 import java.math.BigInteger;
 import java.text.Normalizer;
+import java.util.List;
 import java.util.Locale;
-import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -28,8 +28,8 @@ final class TermSyntax {
   private static final Pattern PEER_ID_AS_NAME =
       Pattern.compile("(bafz|k51|k2k|kzw|12d3koo|16uiu2|qm)[a-z0-9]{40,}");
 
-  private static final Set<String> WORDS_FOR_ALL =
-      Set.of("all", "any", "anyone", "everyone", "everything");
+  private static final List<String> WORDS_FOR_ALL =
+      List.of("all", "any", "anyone", "everyone", "everything");
 
   /** Of the random hexadecimal numbers of this length, fewer than 1 in 100 have no letter. */
   private static final int LONG_SERIAL_DIGITS = 10;
@@ -120,7 +120,7 @@ final class TermSyntax {
     String doubt = null;
     if (WORDS_FOR_ALL.contains(name) || name.equals("members")) {
       doubt = "is the name of one service; a grant takes * for all, and @members for listed peers";
-    } else if (name.equals("localhost")) {
+    } else if (ServiceNames.isShared(name)) {
       doubt = "is in the certificates of many services; give each service its own name";
     } else if (!name.contains("/") && !name.equals(name.toLowerCase(Locale.ROOT))) {
       doubt = "matches no DNS name, because those are compared in lower case";
@@ -132,7 +132,7 @@ final class TermSyntax {
   private static boolean canMatchService(String pattern) {
     String sample = "spiffe://a/a";
     int star = pattern.indexOf('*');
-    for (String filler : new String[] {"a", "a/a"}) {
+    for (String filler : List.of("a", "a/a")) {
       String rest = pattern.substring(star + 1).replace("*", filler);
       for (int end = sample.length(); end > 0; end--) {
         for (int start = end; start >= 0; start--) {

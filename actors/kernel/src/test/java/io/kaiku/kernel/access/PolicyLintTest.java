@@ -153,6 +153,8 @@ class PolicyLintTest {
           revoke certificate 4096                           | 0x1000 if it is decimal
           revoke certificate DA39A3EE5E6B4B0D3255BFEF95601890AFD80709 | fingerprint
           spiffe://s/prod/b may consume x & spiffe://s/test/b may consume * | with spiffe://s/prod/b in line 1
+          * may consume x & b.prod, b.test may publish x    | gives b.prod and b.test one default
+          ''                                                | denies everything
           b.prod, b.test may consume x                      | default subscription b
           spiffe://s/ns/*/sa/b may consume x                | default subscription b
           """)
@@ -170,7 +172,7 @@ class PolicyLintTest {
         "a may publish \"orders;\", \"orders.>\", \"all\", \"a#b\", \"a b\"# comment",
         "a may publish tenant=*, \"tenant=*\" #comment",
         "*, *.shop.svc, spiffe://*, *://shop/*, */sa/Stock, spiffe:* may publish *",
-        "revoke certificate 0x1234567890123, serial=1000, 12:34, 0123, 7, 0D",
+        "revoke certificate 0x1234567890123, serial=1000, 12:34, 0123, 7, 0D & mode audit",
         "revoke service \"billing\" & billing.shop may publish a",
         "revoke service billing.shop & *.shop may publish a",
         "b.prod may consume x & b.test may consume y",
