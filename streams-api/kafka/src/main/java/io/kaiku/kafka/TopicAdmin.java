@@ -4,25 +4,28 @@ import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.actor.KafkaSettings;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
-import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.TopicSpec;
-import io.kaiku.gossipsub.core.rpc.Batch;
+import io.kaiku.kernel.error.Causes;
 import java.util.Collection;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.AlterConfigsOptions;
 import org.apache.kafka.clients.admin.Config;
 import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.CreateTopicsOptions;
 import org.apache.kafka.clients.admin.ListOffsetsOptions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
@@ -34,12 +37,15 @@ import org.apache.kafka.common.errors.InvalidReplicationFactorException;
 import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Creates and describes the three Kafka topics of a durable topic: its events, its dead letters and
  * its {@link ControlLog}. The methods block, and throw Kafka's exceptions. Thread-safe.
  */
 final class TopicAdmin {
+  private static final Logger LOG = LoggerFactory.getLogger(TopicAdmin.class);
   private static final long REFRESH_MS = 10_000;
 
   /** How long a broker may take to learn of a new topic. */
@@ -48,10 +54,6 @@ final class TopicAdmin {
   private static final long READY_MS = 10_000;
   private static final long PAUSE_MS = 50;
 
-  /** The largest event, with room for its headers and those of its dead letter. */
-  private static final int MAX_RECORD_BYTES = Manifest.MAX_EVENT_BYTES + (64 << 10);
-
-  private static final long MAX_SEGMENT_BYTES = 1 << 30;
   private static final int DEFAULT_REPLICAS = 3;
 
   final String name;
@@ -64,6 +66,20 @@ final class TopicAdmin {
   private record Known(TopicInfo info, long foundMs, AtomicLong refreshMs) {
     Known(TopicInfo info, long nowMs) {
       this(info, nowMs, new AtomicLong(nowMs + REFRESH_MS));
+    }
+  }
+
+  /** A Kafka topic is known to be missing, and the ACLs forbid its creation. */
+  private static final class CreationDenied extends AuthorizationException {
+    private static final long serialVersionUID = 1;
+
+    CreationDenied(TopicProperties topic, AuthorizationException cause) {
+      super(
+          "the topic "
+              + topic.kafkaTopic
+              + " does not exist; allow this client to Create it, or create it with "
+              + topic.required(),
+          cause);
     }
   }
 
@@ -108,8 +124,10 @@ final class TopicAdmin {
     } catch (UnknownTopicOrPartitionException e) {
       return Optional.empty();
     } catch (TopicAuthorizationException e) {
-      throw new TopicAuthorizationException(
-          "this client needs Describe and DescribeConfigs on the topic " + kafkaTopic);
+      throw Causes.attach(
+          new TopicAuthorizationException(
+              "this client needs Describe and DescribeConfigs on the topic " + kafkaTopic),
+          e);
     }
   }
 
@@ -173,15 +191,7 @@ final class TopicAdmin {
               + " brokers' auto.create.topics.enable");
     } else if (found.isEmpty()) {
       TopicInfo events = require(name);
-      create(
-          control.topic(),
-          1,
-          events.replicas(),
-          Map.of(
-              "cleanup.policy", "compact",
-              // Each consumer reads it at its start, and only closed segments are compacted.
-              "segment.bytes", Integer.toString(1 << 20),
-              "min.insync.replicas", Integer.toString(events.minCopies())));
+      create(TopicProperties.ofControl(control.topic(), events.minCopies()), 1, events.replicas());
     }
   }
 
@@ -191,21 +201,35 @@ final class TopicAdmin {
     if (isNew) {
       int replicas =
           settings.replicationFactor() > 0 ? settings.replicationFactor() : defaultReplicas();
-      Map<String, String> config = configOf(spec, settings.partitions(), replicas);
-      config.put("cleanup.policy", settings.isCompacted() ? "compact" : "delete");
-      create(settings.kafkaTopic(), settings.partitions(), replicas, withFormat(config));
+      create(TopicProperties.ofEvents(settings, spec, replicas), settings.partitions(), replicas);
     }
-    TopicSpec actual = require(name).spec();
-    try {
-      require(DeadLetterRecord.topicFor(name));
-      requireControl();
-    } catch (AuthorizationException e) {
-      // A publisher declares a topic at each start, and needs no right on the other two.
-      if (isNew) {
-        throw e;
+    TopicInfo events = require(name);
+    if (!isNew) {
+      TopicProperties.checkSegments(events);
+    }
+    for (Runnable step : List.<Runnable>of(this::declareDeadLetters, this::requireControl)) {
+      try {
+        step.run();
+      } catch (AuthorizationException e) {
+        // A publisher declares a topic at each start, and needs no right on the other two.
+        if (isNew) {
+          throw e;
+        } else if (e instanceof CreationDenied) {
+          LOG.warn("the topic {} is incomplete: {}", name, e.getMessage());
+        }
       }
     }
-    return actual;
+    return events.spec();
+  }
+
+  private void declareDeadLetters() {
+    TopicInfo letters = require(DeadLetterRecord.topicFor(name));
+    if (letters.isCompacted()) {
+      LOG.warn(
+          "the Kafka topic {} keeps only the last dead letter of each key, and refuses those"
+              + " without a key; set its cleanup.policy to delete",
+          letters.kafkaTopic());
+    }
   }
 
   /**
@@ -230,48 +254,18 @@ final class TopicAdmin {
 
   private void createDeadLetters(TopicInfo events) {
     TopicSpec spec = events.expires() ? events.spec() : settings.defaults();
-    Map<String, String> config = configOf(spec, 1, events.replicas());
-    config.put("cleanup.policy", "delete");
-    create(kafkaTopicOf(DeadLetterRecord.topicFor(name)), 1, events.replicas(), withFormat(config));
+    String kafkaTopic = kafkaTopicOf(DeadLetterRecord.topicFor(name));
+    create(
+        TopicProperties.ofDeadLetters(kafkaTopic, spec, events.minCopies()), 1, events.replicas());
   }
 
-  /** The brokers set the timestamps, as keepers do, so that a start at a time is exact. */
-  private static Map<String, String> withFormat(Map<String, String> config) {
-    config.put("message.timestamp.type", "LogAppendTime");
-    config.put("max.message.bytes", Integer.toString(MAX_RECORD_BYTES));
-    return config;
-  }
-
-  private static Map<String, String> configOf(TopicSpec spec, int partitions, int replicas) {
-    if (spec.copies() > replicas) {
-      throw DurableFailure.refused(
-          DurableFailure.Kind.UNAVAILABLE,
-          spec.copies() + " copies are required, but the replication factor is " + replicas);
-    }
-    Manifest.Retention retention = spec.retention();
-    long ageMs = retention.maxAgeMs() == Batch.MAX_NUMBER ? -1 : retention.maxAgeMs();
-    long bytes =
-        retention.maxBytes() == Long.MAX_VALUE
-            ? -1
-            : Math.ceilDiv(retention.maxBytes(), partitions);
-    int copies = spec.copies() > 0 ? spec.copies() : Math.min(2, replicas);
-    // Kafka deletes only whole segments.
-    long segment =
-        bytes < 0
-            ? MAX_SEGMENT_BYTES
-            : Math.clamp(bytes / 4, 2L * MAX_RECORD_BYTES, MAX_SEGMENT_BYTES);
-    return new HashMap<>(
-        Map.of(
-            "segment.bytes", Long.toString(segment),
-            "retention.ms", Long.toString(ageMs),
-            "retention.bytes", Long.toString(bytes),
-            "min.insync.replicas", Integer.toString(copies)));
-  }
-
-  private void create(String kafkaTopic, int partitions, int replicas, Map<String, String> config) {
-    var topic = new NewTopic(kafkaTopic, partitions, (short) replicas).configs(config);
+  private void create(TopicProperties properties, int partitions, int replicas) {
+    String kafkaTopic = properties.kafkaTopic;
+    var topic = new NewTopic(kafkaTopic, partitions, (short) replicas);
     try {
-      Cluster.await(cluster.admin().createTopics(List.of(topic)).all());
+      Map<String, String> accepted =
+          properties.negotiate(config -> sendCreation(topic.configs(config), true));
+      Cluster.await(sendCreation(topic.configs(accepted), false));
       awaitLeaders(
           IntStream.range(0, partitions).mapToObj(i -> new TopicPartition(kafkaTopic, i)).toList());
     } catch (InvalidReplicationFactorException e) {
@@ -280,7 +274,14 @@ final class TopicAdmin {
           DurableFailure.Kind.UNAVAILABLE, "Kafka has too few brokers: " + e.getMessage());
     } catch (TopicExistsException e) {
       awaitLeaders(List.of(new TopicPartition(kafkaTopic, 0)));
+    } catch (AuthorizationException e) {
+      throw new CreationDenied(properties, e);
     }
+  }
+
+  private Future<?> sendCreation(NewTopic topic, boolean onlyValidates) {
+    var options = new CreateTopicsOptions().validateOnly(onlyValidates);
+    return cluster.admin().createTopics(List.of(topic), options).all();
   }
 
   /**
@@ -300,6 +301,10 @@ final class TopicAdmin {
     }
   }
 
+  /**
+   * Writes the properties that a change concerns. All requests are validated first, and the events
+   * are changed last, so that a repetition completes a change that was interrupted.
+   */
   TopicSpec alter(UnaryOperator<TopicSpec> change) {
     TopicInfo events =
         find(name).orElseThrow(() -> new DurableFailure(DurableFailure.Kind.NOT_FOUND, name));
@@ -307,18 +312,54 @@ final class TopicAdmin {
     if (!events.expires() && !wanted.retention().equals(events.spec().retention())) {
       throw DurableFailure.refused(DurableFailure.Kind.UNAVAILABLE, KafkaSettings.COMPACTED);
     }
-    Map<ConfigResource, Collection<AlterConfigOp>> changes = new HashMap<>();
-    for (TopicInfo topic : List.of(events, require(DeadLetterRecord.topicFor(name)))) {
-      changes.put(
-          new ConfigResource(ConfigResource.Type.TOPIC, topic.kafkaTopic()),
-          configOf(wanted, topic.size(), topic.replicas()).entrySet().stream()
-              .filter(entry -> events.expires() || !entry.getKey().startsWith("retention."))
-              .map(entry -> new ConfigEntry(entry.getKey(), entry.getValue()))
-              .map(entry -> new AlterConfigOp(entry, AlterConfigOp.OpType.SET))
-              .toList());
+    Map<String, Map<String, String>> changes = new LinkedHashMap<>();
+    if (wanted.copies() != events.spec().copies()) {
+      try {
+        describe(name, control.topic())
+            .ifPresent(log -> plan(TopicProperties.ofChange(log, events, wanted), changes));
+      } catch (AuthorizationException e) {
+        LOG.warn(
+            "the Kafka topic {} keeps its min.insync.replicas, because this client lacks"
+                + " DescribeConfigs or AlterConfigs on it",
+            control.topic());
+      }
     }
-    Cluster.await(cluster.admin().incrementalAlterConfigs(changes).all());
+    for (TopicInfo topic : List.of(require(DeadLetterRecord.topicFor(name)), events)) {
+      plan(TopicProperties.ofChange(topic, events, wanted), changes);
+    }
+    changes.forEach((kafkaTopic, config) -> Cluster.await(sendChange(kafkaTopic, config, false)));
+    changes.forEach(this::awaitVisible);
     return wanted;
+  }
+
+  private void plan(TopicProperties change, Map<String, Map<String, String>> changes) {
+    if (!change.required().isEmpty()) {
+      changes.put(
+          change.kafkaTopic,
+          change.negotiate(config -> sendChange(change.kafkaTopic, config, true)));
+    }
+  }
+
+  private Future<?> sendChange(
+      String kafkaTopic, Map<String, String> config, boolean onlyValidates) {
+    List<AlterConfigOp> operations =
+        config.entrySet().stream()
+            .map(entry -> new ConfigEntry(entry.getKey(), entry.getValue()))
+            .map(entry -> new AlterConfigOp(entry, AlterConfigOp.OpType.SET))
+            .toList();
+    var topic = new ConfigResource(ConfigResource.Type.TOPIC, kafkaTopic);
+    var options = new AlterConfigsOptions().validateOnly(onlyValidates);
+    return cluster.admin().incrementalAlterConfigs(Map.of(topic, operations), options).all();
+  }
+
+  /** Waits briefly until a broker reports a change, because the next change is compared with it. */
+  private void awaitVisible(String kafkaTopic, Map<String, String> config) {
+    Predicate<TopicInfo> isStale =
+        topic -> config.keySet().stream().anyMatch(key -> !topic.text(key).equals(config.get(key)));
+    long deadlineMs = Cluster.nowMs() + SPREAD_MS;
+    while (describe(name, kafkaTopic).filter(isStale).isPresent() && Cluster.nowMs() < deadlineMs) {
+      cluster.pause(PAUSE_MS);
+    }
   }
 
   /** Deletes the events last, so that a repetition completes a deletion that was interrupted. */

@@ -21,6 +21,9 @@ import org.apache.kafka.common.Uuid;
  * @param name the durable topic that it holds
  */
 record TopicInfo(String name, TopicDescription description, Config config) {
+  /** Kafka's default for {@code segment.ms}. */
+  static final long DEFAULT_SEGMENT_MS = TimeUnit.DAYS.toMillis(7);
+
   private static final long CLOCK_MARGIN_MS = TimeUnit.DAYS.toMillis(1);
 
   String kafkaTopic() {
@@ -66,7 +69,8 @@ record TopicInfo(String name, TopicDescription description, Config config) {
   }
 
   /**
-   * Returns whether the brokers set the timestamps, as they do in each topic that Kaiku creates.
+   * Returns whether the brokers set the timestamps, which Kaiku requests for each topic that it
+   * creates.
    */
   boolean hasBrokerTimes() {
     return text("message.timestamp.type").equals("LogAppendTime");
@@ -97,18 +101,25 @@ record TopicInfo(String name, TopicDescription description, Config config) {
    * segment when its newest record has expired, and a producer's own timestamp can be of any age.
    */
   long expiredMs(long clockMs) {
-    long segmentMs = Math.clamp(number("segment.ms"), 0, Batch.MAX_NUMBER);
+    // Segments from before a change of segment.ms can still span the default time.
+    long segmentMs = Math.clamp(number("segment.ms"), DEFAULT_SEGMENT_MS, Batch.MAX_NUMBER);
     return hasBrokerTimes()
         ? Math.max(0, clockMs - spec().retention().maxAgeMs() - segmentMs - CLOCK_MARGIN_MS)
         : 0;
   }
 
-  private String text(String key) {
+  /** Returns whether a property is set for this topic, and not inherited from the brokers. */
+  boolean overrides(String key) {
+    ConfigEntry entry = config.get(key);
+    return entry != null && entry.source() == ConfigEntry.ConfigSource.DYNAMIC_TOPIC_CONFIG;
+  }
+
+  String text(String key) {
     ConfigEntry entry = config.get(key);
     return entry == null || entry.value() == null ? "" : entry.value();
   }
 
-  private long number(String key) {
+  long number(String key) {
     return text(key).isEmpty() ? -1 : Long.parseLong(text(key));
   }
 }
