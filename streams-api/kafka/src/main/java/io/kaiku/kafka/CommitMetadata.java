@@ -15,6 +15,7 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.LongStream;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.jspecify.annotations.Nullable;
@@ -24,9 +25,14 @@ import org.jspecify.annotations.Nullable;
  * of a sequence of varints and strings, as {@link #write} orders them.
  *
  * @param finished the number of finished events beyond the offset, even if the state omits some
+ * @param epoch see {@link EpochTracker}; it is stored in the field that Kafka has for it
  */
 record CommitMetadata(
-    long generation, PartitionState state, long finished, SubscriptionDetails.Load load) {
+    long generation,
+    PartitionState state,
+    long finished,
+    SubscriptionDetails.Load load,
+    Optional<Integer> epoch) {
   /** The default limit of the brokers. */
   static final int MAX_CHARS = 4_096;
 
@@ -34,7 +40,11 @@ record CommitMetadata(
 
   /** Returns the metadata of a complete state. */
   static CommitMetadata of(long generation, PartitionState state, SubscriptionDetails.Load load) {
-    return new CommitMetadata(generation, state, state.finished().count(), load);
+    return new CommitMetadata(generation, state, state.finished().count(), load, Optional.empty());
+  }
+
+  CommitMetadata withEpoch(Optional<Integer> leaderEpoch) {
+    return new CommitMetadata(generation, state, finished, load, leaderEpoch);
   }
 
   /**
@@ -57,8 +67,8 @@ record CommitMetadata(
       ranges = ranges * 7 / 8;
       encoded = write(failures, textChars, ranges);
     }
-    return new OffsetAndMetadata(
-        state.handled(), PREFIX + Base64.getEncoder().encodeToString(encoded));
+    return new Position(state.handled(), epoch)
+        .toCommit(PREFIX + Base64.getEncoder().encodeToString(encoded));
   }
 
   private byte[] write(int failures, int textChars, int ranges) {
@@ -119,7 +129,9 @@ record CommitMetadata(
               CodedInputStream.newInstance(
                   Base64.getDecoder().decode(commit.metadata().substring(PREFIX.length()))),
               partition);
-      return decoded.state.handled() == commit.offset() ? decoded : null;
+      return decoded.state.handled() == commit.offset()
+          ? decoded.withEpoch(commit.leaderEpoch())
+          : null;
     } catch (IOException | IllegalArgumentException e) {
       return null;
     }
@@ -153,7 +165,11 @@ record CommitMetadata(
     var owner = new PartitionState.Owner(token, (flags & 1) != 0, (flags & 2) != 0);
     Ranges done = Ranges.ofBounds(bounds.build().toArray());
     return new CommitMetadata(
-        generation, new PartitionState(handled, done, owner, failures, progressMs), finished, load);
+        generation,
+        new PartitionState(handled, done, owner, failures, progressMs),
+        finished,
+        load,
+        Optional.empty());
   }
 
   private static FailedEvent readFailure(CodedInputStream in, KafkaPartition partition)

@@ -33,12 +33,14 @@ final class Committer {
   private final KafkaMember member;
   private final Subscription subscription;
   private final Consumer<byte[], byte[]> consumer;
+  private final PartitionReader reader;
   private final long sessionMs;
 
   /** The last states of released partitions that Kafka has not accepted yet. */
   private final Map<Integer, PartitionState> released = new HashMap<>();
 
   private Map<Integer, PartitionState> committed = Map.of();
+  private Map<TopicPartition, OffsetAndMetadata> committedOffsets = Map.of();
   private int maxMetadataChars = CommitMetadata.MAX_CHARS;
   private long generation;
   private long checkedMs;
@@ -59,10 +61,12 @@ final class Committer {
       KafkaMember member,
       Subscription subscription,
       Consumer<byte[], byte[]> consumer,
+      PartitionReader reader,
       long sessionMs) {
     this.member = member;
     this.subscription = subscription;
     this.consumer = consumer;
+    this.reader = reader;
     this.sessionMs = sessionMs;
     this.succeededMs = member.nowMs();
     this.copyMs = succeededMs + COPY_INTERVAL_MS;
@@ -72,6 +76,7 @@ final class Committer {
     generation = current;
     released.clear();
     committed = Map.of();
+    committedOffsets = Map.of();
   }
 
   /**
@@ -91,17 +96,18 @@ final class Committer {
     PartitionDispatcher.Commit commit = member.update(PartitionDispatcher::commit);
     if (commit.states().isEmpty()) {
       committed = Map.of();
+      committedOffsets = Map.of();
       succeededMs = nowMs;
     } else if (isAwaited
         || nowMs - succeededMs >= sessionMs / 3
         || !commit.states().equals(committed)) {
       sentMs = nowMs;
+      Map<TopicPartition, OffsetAndMetadata> offsets = encode(commit.states());
       if (blocks) {
-        onResult(commit, nowMs, tryCommit(commit.states()));
+        onResult(commit, offsets, nowMs, tryCommit(offsets));
       } else {
         isInFlight = true;
-        consumer.commitAsync(
-            encode(commit.states()), (offsets, cause) -> onResult(commit, nowMs, cause));
+        consumer.commitAsync(offsets, (same, cause) -> onResult(commit, offsets, nowMs, cause));
       }
     }
   }
@@ -113,14 +119,19 @@ final class Committer {
       member.onOutage(new TimeoutException("it has accepted no commit for 10 s"));
     } else if (nowMs >= copyMs) {
       copyMs = nowMs + COPY_INTERVAL_MS;
-      copy(committed);
+      copy(committedOffsets);
     }
   }
 
-  private void onResult(PartitionDispatcher.Commit commit, long atMs, @Nullable Exception cause) {
+  private void onResult(
+      PartitionDispatcher.Commit commit,
+      Map<TopicPartition, OffsetAndMetadata> offsets,
+      long atMs,
+      @Nullable Exception cause) {
     isInFlight = false;
     if (cause == null) {
       committed = commit.states();
+      committedOffsets = offsets;
       succeededMs = Math.max(succeededMs, atMs);
       member.runner.update(() -> member.dispatcher.onCommitted(commit, atMs + sessionMs * 9 / 10));
     } else {
@@ -191,24 +202,26 @@ final class Committer {
    * blocks.
    */
   boolean commitReleased() {
-    KafkaException cause = released.isEmpty() ? null : tryCommit(released);
+    Map<TopicPartition, OffsetAndMetadata> offsets = encode(released);
+    KafkaException cause = offsets.isEmpty() ? null : tryCommit(offsets);
     if (cause != null) {
       onFailed(cause);
       return false;
     }
-    copy(released);
+    copy(offsets);
     released.clear();
     return true;
   }
 
-  private void copy(Map<Integer, PartitionState> states) {
-    states.forEach(
-        (index, state) -> subscription.rememberPosition(generation, index, state.handled()));
+  private void copy(Map<TopicPartition, OffsetAndMetadata> offsets) {
+    offsets.forEach(
+        (address, commit) ->
+            subscription.rememberPosition(generation, address.partition(), Position.of(commit)));
   }
 
-  private @Nullable KafkaException tryCommit(Map<Integer, PartitionState> states) {
+  private @Nullable KafkaException tryCommit(Map<TopicPartition, OffsetAndMetadata> offsets) {
     try {
-      consumer.commitSync(encode(states));
+      consumer.commitSync(offsets);
       return null;
     } catch (KafkaException e) {
       return e;
@@ -222,7 +235,9 @@ final class Committer {
         (index, state) ->
             commits.put(
                 subscription.topic().address(index),
-                CommitMetadata.of(generation, state, load).encode(maxMetadataChars)));
+                CommitMetadata.of(generation, state, load)
+                    .withEpoch(reader.epochOf(index))
+                    .encode(maxMetadataChars)));
     return commits;
   }
 }

@@ -4,8 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.durable.actor.DurableFailure;
+import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.KafkaPartition;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,6 +26,7 @@ import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.KafkaException;
@@ -34,7 +38,8 @@ import org.slf4j.LoggerFactory;
 /**
  * A copy of the compacted Kafka topic that holds what a consumer group cannot: the definitions of
  * the subscriptions, and the requests of operators. Each key is a path that begins with the kind of
- * its entry, and each value is a JSON object. The methods block. Not thread-safe.
+ * its entry, and each value is a JSON object. A reader ignores unknown fields, so an optional field
+ * needs no new version. The methods block. Not thread-safe.
  */
 final class ControlLog implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ControlLog.class);
@@ -77,19 +82,42 @@ final class ControlLog implements AutoCloseable {
    * @param start the first offset in each partition; later partitions start at 0
    */
   record Definition(
-      long generation, String topicId, List<String> subjects, List<Long> start, boolean deleted) {}
+      long generation,
+      String topicId,
+      List<String> subjects,
+      List<Position> start,
+      boolean deleted) {}
 
-  /** An entry that refers to an offset. */
-  record Mark(long generation, int partition, long offset) {}
+  /**
+   * An entry that refers to an offset.
+   *
+   * @param timeMs the timestamp of the event of a retry, or 0 if it is unknown. It distinguishes
+   *     the records that have had the same offset before and after a truncation.
+   */
+  record Mark(long generation, int partition, Position position, long timeMs) {
+    static Mark of(long generation, EventRef record, long timeMs) {
+      var position = new Position(record.number() - 1, Optional.empty());
+      return new Mark(generation, KafkaPartition.indexOf(record.stream()), position, timeMs);
+    }
+
+    long offset() {
+      return position.offset();
+    }
+
+    boolean isForEventAt(long eventMs) {
+      return timeMs == 0 || timeMs == eventMs;
+    }
+  }
 
   /** Reads the whole log, for the subscriptions of a durable topic or of its dead letters. */
   ControlLog(TopicAdmin admin, String topic) {
     admin.requireControl();
     this.admin = admin;
     this.prefix = topic.equals(admin.name) ? "" : "dead/";
-    this.consumer = admin.cluster.clients.consumer(Map.of("auto.offset.reset", "earliest"));
+    this.consumer = admin.cluster.clients.consumer();
     try {
       consumer.assign(List.of(admin.control));
+      consumer.seekToBeginning(List.of(admin.control));
       catchUp();
     } catch (RuntimeException e) {
       close();
@@ -101,7 +129,7 @@ final class ControlLog implements AutoCloseable {
   void catchUp() {
     long end = admin.offsets(List.of(admin.control), OffsetSpec.latest()).getFirst();
     long deadlineMs = Cluster.nowMs() + CATCH_UP_MS;
-    while (end > 0 && consumer.position(admin.control) < end) {
+    while (end > 0 && !hasReached(end)) {
       if (poll(Duration.ofMillis(50))) {
         deadlineMs = Cluster.nowMs() + CATCH_UP_MS;
       } else if (Cluster.nowMs() >= deadlineMs) {
@@ -110,9 +138,41 @@ final class ControlLog implements AutoCloseable {
     }
   }
 
+  private boolean hasReached(long offset) {
+    try {
+      return consumer.position(admin.control) >= offset;
+    } catch (OffsetOutOfRangeException e) {
+      onTruncated(e);
+      return false;
+    }
+  }
+
+  /**
+   * Reads on where the log now ends. The copy keeps the lost entries, so that its member goes on.
+   */
+  private void onTruncated(OffsetOutOfRangeException cause) {
+    LOG.warn(
+        "the Kafka topic {} has lost records; check the subscriptions of {}, repeat recent resets,"
+            + " skips and retries, and turn off unclean leader elections",
+        admin.control.topic(),
+        admin.name);
+    Position.ofDivergence(cause, admin.control)
+        .ifPresentOrElse(
+            end -> end.seek(consumer, admin.control),
+            () -> consumer.seekToBeginning(List.of(admin.control)));
+  }
+
   /** Reads what has arrived, and returns whether there was anything. */
   boolean poll(Duration timeout) {
-    ConsumerRecords<byte[], byte[]> records = consumer.poll(timeout);
+    try {
+      return admin.cluster.clients.read(consumer, timeout, this::applyAll);
+    } catch (OffsetOutOfRangeException e) {
+      onTruncated(e);
+      return false;
+    }
+  }
+
+  private boolean applyAll(ConsumerRecords<byte[], byte[]> records) {
     for (ConsumerRecord<byte[], byte[]> record : records) {
       try {
         apply(
@@ -125,7 +185,7 @@ final class ControlLog implements AutoCloseable {
             record.topic());
       }
     }
-    return !records.isEmpty();
+    return true;
   }
 
   private void apply(String key, @Nullable JsonNode value) {
@@ -155,9 +215,11 @@ final class ControlLog implements AutoCloseable {
       return null;
     }
     List<String> subjects = new ArrayList<>();
-    List<Long> start = new ArrayList<>();
+    List<Position> start = new ArrayList<>();
     entry.path("subjects").forEach(subject -> subjects.add(subject.asText()));
-    entry.path("start").forEach(offset -> start.add(Math.max(0, offset.asLong())));
+    for (JsonNode offset : entry.path("start")) {
+      start.add(positionOf(offset, entry.path("leaderEpochs").path(start.size())));
+    }
     return new Definition(
         generationOf(entry),
         entry.path("topicId").asText(),
@@ -194,7 +256,13 @@ final class ControlLog implements AutoCloseable {
     return new Mark(
         generationOf(entry),
         Math.max(0, entry.path("partition").asInt()),
-        Math.max(0, entry.path("offset").asLong()));
+        positionOf(entry.path("offset"), entry.path("leaderEpoch")),
+        entry.path("timeMs").asLong());
+  }
+
+  private static Position positionOf(JsonNode offset, JsonNode epoch) {
+    return new Position(
+        Math.max(0, offset.asLong()), Optional.of(epoch.asInt(-1)).filter(known -> known >= 0));
   }
 
   private NavigableMap<String, JsonNode> below(String path) {
@@ -212,14 +280,20 @@ final class ControlLog implements AutoCloseable {
   void put(String name, Definition definition) {
     ObjectNode entry = newEntry(definition.generation).put("topicId", definition.topicId);
     definition.subjects.forEach(entry.putArray("subjects")::add);
-    definition.start.forEach(entry.putArray("start")::add);
-    change(prefix + SUBSCRIPTION + name, entry.put("deleted", definition.deleted));
+    ArrayNode offsets = entry.putArray("start");
+    ArrayNode epochs = entry.put("deleted", definition.deleted).putArray("leaderEpochs");
+    for (Position position : definition.start) {
+      offsets.add(position.offset());
+      epochs.add(position.epoch().orElse(-1));
+    }
+    change(prefix + SUBSCRIPTION + name, entry);
   }
 
   void put(Kind kind, String name, String id, Mark mark) {
-    change(
-        pathOf(kind, name) + id,
-        newEntry(mark.generation).put("partition", mark.partition).put("offset", mark.offset));
+    ObjectNode entry =
+        newEntry(mark.generation).put("partition", mark.partition).put("offset", mark.offset());
+    mark.position.epoch().ifPresent(epoch -> entry.put("leaderEpoch", epoch));
+    change(pathOf(kind, name) + id, mark.timeMs == 0 ? entry : entry.put("timeMs", mark.timeMs));
   }
 
   void remove(Kind kind, String name, String id) {

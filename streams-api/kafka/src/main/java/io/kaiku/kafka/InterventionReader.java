@@ -85,12 +85,14 @@ final class InterventionReader implements AutoCloseable {
     }
     TopicPartition address = topic.address(mark.partition());
     ConsumerRecord<byte[], byte[]> record =
-        fetcher.first(Map.of(address, mark.offset())).get(address);
+        fetcher.first(Map.of(address, mark.offset()), whole -> whole).get(address);
     EventRecords.Event event =
         record == null || record.offset() != mark.offset()
             ? null
             : EventRecords.toEvent(topic.partition(mark.partition()), record);
-    if (event != null && member.options.filter().test(event.attributes().subject())) {
+    if (event != null
+        && mark.isForEventAt(event.stored().origin().timeMs())
+        && member.options.filter().test(event.attributes().subject())) {
       String key = event.attributes().key();
       member.runner.update(
           () -> member.dispatcher.addRetry(event.stored(), key, letter, member.nowMs()));
@@ -98,7 +100,8 @@ final class InterventionReader implements AutoCloseable {
     }
     LOG.warn(
         "the subscription {} of topic {} cannot retry the record at offset {} of partition {},"
-            + " because it has expired or was compacted; publish its dead letter again if needed",
+            + " because it has expired, or was compacted or truncated; publish its"
+            + " dead letter again if needed",
         subscription.name(),
         topic.name(),
         mark.offset(),

@@ -58,7 +58,7 @@ final class InterventionWriter {
         ControlLog.Kind.SKIP,
         name,
         Subscription.idOf(event),
-        new ControlLog.Mark(position.generation(), index, event.number() - 1));
+        ControlLog.Mark.of(position.generation(), event, 0));
     return InterventionState.PENDING;
   }
 
@@ -78,12 +78,13 @@ final class InterventionWriter {
       InterventionState state = stateOf(retry, starts);
       if (state == InterventionState.OPEN && request.applies()) {
         room = (room == 0 ? awaitRoom() : room) - 1;
-        EventRef event = retry.event();
+        String id = Subscription.idOf(retry.letter());
+        if (log.mark(ControlLog.Kind.RESOLVED, name, id) != null) {
+          // The mark belongs to a lost dead letter that had the same offset.
+          log.remove(ControlLog.Kind.RESOLVED, name, id);
+        }
         log.put(
-            ControlLog.Kind.RETRY,
-            name,
-            Subscription.idOf(retry.letter()),
-            new ControlLog.Mark(0, KafkaPartition.indexOf(event.stream()), event.number() - 1));
+            ControlLog.Kind.RETRY, name, id, ControlLog.Mark.of(0, retry.event(), retry.timeMs()));
         state = InterventionState.PENDING;
       }
       states.add(state);
@@ -92,17 +93,21 @@ final class InterventionWriter {
   }
 
   private InterventionState stateOf(FailureState.Retry retry, List<Long> starts) {
-    String id = Subscription.idOf(retry.letter());
     EventRef event = retry.event();
-    if (log.mark(ControlLog.Kind.RESOLVED, name, id) != null) {
+    if (isMarked(ControlLog.Kind.RESOLVED, retry)) {
       return InterventionState.RESOLVED;
     } else if (!isInTopic(event)
         || event.number() <= starts.get(KafkaPartition.indexOf(event.stream()))) {
       return InterventionState.NO_EVENT;
     }
-    return log.mark(ControlLog.Kind.RETRY, name, id) == null
-        ? InterventionState.OPEN
-        : InterventionState.PENDING;
+    return isMarked(ControlLog.Kind.RETRY, retry)
+        ? InterventionState.PENDING
+        : InterventionState.OPEN;
+  }
+
+  private boolean isMarked(ControlLog.Kind kind, FailureState.Retry retry) {
+    ControlLog.Mark mark = log.mark(kind, name, Subscription.idOf(retry.letter()));
+    return mark != null && mark.isForEventAt(retry.timeMs());
   }
 
   /** Waits until further retries may be stored, and returns how many. */

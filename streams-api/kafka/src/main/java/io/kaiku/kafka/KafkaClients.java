@@ -1,14 +1,18 @@
 package io.kaiku.kafka;
 
 import io.kaiku.streams.KaikuException;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.consumer.Consumer;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.Producer;
@@ -16,20 +20,43 @@ import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.config.ConfigDef;
+import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.jspecify.annotations.Nullable;
 
-/** Creates Kafka clients from the user's properties and those that Kaiku needs. */
+/**
+ * Creates Kafka clients from the user's properties and those that Kaiku needs, and bounds what its
+ * consumers read at a time.
+ */
 final class KafkaClients {
+  private static final String MAX_RECORDS = "max.poll.records";
+
+  /**
+   * The most records that Kafka's consumer may decompress at a time. Its limits in bytes apply to
+   * compressed data, so only this number bounds the heap that a poll needs.
+   */
+  private static final int RECORDS_PER_POLL = 16;
+
+  /** The decompressed size at which a {@link #read} ends. */
+  private static final int BYTES_PER_READ = 4 << 20;
+
+  /** About what the objects of a header take on the heap. */
+  private static final int HEADER_OVERHEAD = 64;
+
   private static final Map<String, String> DEFAULTS =
       Map.of(
           // Each key of a bridge waits for its record, so a delay would lower its rate.
-          "linger.ms", "0",
-          // These two bound the events that are in memory.
-          "max.poll.records", "2048",
-          "fetch.max.bytes", Integer.toString(8 << 20),
-          "isolation.level", "read_committed",
-          "allow.auto.create.topics", "false");
+          "linger.ms",
+          "0",
+          MAX_RECORDS,
+          "2048",
+          "fetch.max.bytes",
+          Integer.toString(8 << 20),
+          "isolation.level",
+          "read_committed",
+          "allow.auto.create.topics",
+          "false");
 
   /** The timeouts are close to those of keepers, and the largest event fits into a request. */
   private static final Map<String, String> DEFAULTS_OF_TOPICS =
@@ -138,8 +165,58 @@ final class KafkaClients {
 
   Consumer<byte[], byte[]> consumer(Map<String, String> overrides) {
     Map<String, Object> all = new HashMap<>(properties);
+    all.put(MAX_RECORDS, Math.min(RECORDS_PER_POLL, recordsPerRead()));
     all.putAll(overrides);
     return new KafkaConsumer<>(all, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+  }
+
+  /**
+   * Polls a consumer until it has no more records at hand, or has returned about {@code
+   * max.poll.records} records or {@link #BYTES_PER_READ} bytes. Each poll can throw or rebalance,
+   * also after the sink has received records.
+   *
+   * @param timeout how long the first poll waits
+   * @param sink receives the records of each poll, and returns whether it has room for more
+   * @return whether the position in any partition has advanced
+   */
+  boolean read(
+      Consumer<byte[], byte[]> consumer,
+      Duration timeout,
+      Predicate<ConsumerRecords<byte[], byte[]>> sink) {
+    int recordsLeft = recordsPerRead();
+    long bytesLeft = BYTES_PER_READ;
+    for (boolean isFirst = true; ; isFirst = false) {
+      ConsumerRecords<byte[], byte[]> records = consumer.poll(isFirst ? timeout : Duration.ZERO);
+      if (records.isEmpty() && records.nextOffsets().isEmpty()) {
+        return !isFirst;
+      }
+      recordsLeft -= records.count();
+      for (ConsumerRecord<byte[], byte[]> record : records) {
+        bytesLeft -= sizeOf(record);
+      }
+      if (!sink.test(records)
+          || records.count() < RECORDS_PER_POLL
+          || recordsLeft < RECORDS_PER_POLL
+          || bytesLeft <= 0) {
+        return true;
+      }
+    }
+  }
+
+  private int recordsPerRead() {
+    return (int) ConfigDef.parseType(MAX_RECORDS, get(MAX_RECORDS, ""), ConfigDef.Type.INT);
+  }
+
+  private static long sizeOf(ConsumerRecord<byte[], byte[]> record) {
+    long bytes = lengthOf(record.key()) + lengthOf(record.value());
+    for (Header header : record.headers()) {
+      bytes += lengthOf(header.value()) + header.key().length() + HEADER_OVERHEAD;
+    }
+    return bytes;
+  }
+
+  private static long lengthOf(byte @Nullable [] bytes) {
+    return bytes == null ? 0 : bytes.length;
   }
 
   Admin admin() {

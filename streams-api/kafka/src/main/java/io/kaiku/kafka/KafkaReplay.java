@@ -84,13 +84,13 @@ final class KafkaReplay implements TopicBackend.Reader {
 
   private void read(TopicInfo topic, Consumer<byte[], byte[]> consumer)
       throws InterruptedException {
-    List<Long> first = admin.offsetsOf(topic, start);
+    List<Position> first = admin.positionsOf(topic, start);
     List<Long> last = admin.offsets(topic.partitions(), OffsetSpec.latest());
     consumer.assign(topic.partitions());
     for (int index = 0; index < topic.size(); index++) {
-      consumer.seek(topic.address(index), first.get(index));
+      first.get(index).seek(consumer, topic.address(index));
       ends.put(topic.address(index), follows ? Long.MAX_VALUE : last.get(index));
-      onRead(consumer, topic.address(index), first.get(index));
+      onRead(consumer, topic.address(index), first.get(index).offset());
     }
     long progressMs = Cluster.nowMs();
     while (!isClosed && !ends.isEmpty()) {
@@ -105,14 +105,30 @@ final class KafkaReplay implements TopicBackend.Reader {
 
   /** Queues the next records, and returns whether the position in any partition has advanced. */
   private boolean poll(TopicInfo topic, Consumer<byte[], byte[]> consumer) {
-    ConsumerRecords<byte[], byte[]> records = ConsumerRecords.empty();
+    List<StoredEvent> read = new ArrayList<>();
+    Map<TopicPartition, Long> outOfRange;
     try {
-      records = consumer.poll(POLL);
+      return admin.cluster.clients.read(
+          consumer, POLL, records -> add(topic, consumer, records, read));
     } catch (OffsetOutOfRangeException e) {
-      e.offsetOutOfRangePartitions()
-          .forEach((partition, offset) -> skipExpired(topic, consumer, partition, offset));
+      outOfRange = e.offsetOutOfRangePartitions();
+    } finally {
+      if (read.isEmpty()) {
+        room.release();
+      } else {
+        events.add(new Replay.Records(read));
+      }
     }
-    List<StoredEvent> read = new ArrayList<>(records.count());
+    outOfRange.forEach((partition, offset) -> skipExpired(topic, consumer, partition, offset));
+    return true;
+  }
+
+  /** Adds the events of a poll to a list, and returns whether the replay has more. */
+  private boolean add(
+      TopicInfo topic,
+      Consumer<byte[], byte[]> consumer,
+      ConsumerRecords<byte[], byte[]> records,
+      List<StoredEvent> read) {
     for (TopicPartition address : records.partitions()) {
       KafkaPartition partition = topic.partition(address.partition());
       long end = ends.getOrDefault(address, 0L);
@@ -121,12 +137,7 @@ final class KafkaReplay implements TopicBackend.Reader {
           .forEach(record -> read.add(EventRecords.toEvent(partition, record).stored()));
     }
     records.nextOffsets().forEach((address, next) -> onRead(consumer, address, next.offset()));
-    if (read.isEmpty()) {
-      room.release();
-    } else {
-      events.add(new Replay.Records(read));
-    }
-    return !records.nextOffsets().isEmpty();
+    return !ends.isEmpty();
   }
 
   private void onRead(Consumer<byte[], byte[]> consumer, TopicPartition partition, long next) {
@@ -138,13 +149,17 @@ final class KafkaReplay implements TopicBackend.Reader {
 
   private void skipExpired(
       TopicInfo topic, Consumer<byte[], byte[]> consumer, TopicPartition partition, long offset) {
-    long first = admin.offsets(List.of(partition), OffsetSpec.earliest()).getFirst();
+    Position earliest = admin.positions(List.of(partition), OffsetSpec.earliest()).getFirst();
+    long first = earliest.offset();
     if (offset >= first) {
-      throw new KafkaException("the partition " + partition + " has lost its latest records");
+      throw new KafkaException(
+          "the partition "
+              + partition
+              + " has lost its latest records; turn off unclean leader elections");
     }
     events.add(
         new Replay.Missed(topic.partition(partition.partition()).stream(), offset + 1, first));
-    consumer.seek(partition, first);
+    earliest.seek(consumer, partition);
     onRead(consumer, partition, first);
   }
 
@@ -155,7 +170,7 @@ final class KafkaReplay implements TopicBackend.Reader {
     if (follows && latest.size() > known) {
       consumer.assign(latest.partitions());
       for (TopicPartition added : latest.partitions().subList(known, latest.size())) {
-        consumer.seek(added, 0);
+        Position.ZERO.seek(consumer, added);
         ends.put(added, Long.MAX_VALUE);
       }
     }

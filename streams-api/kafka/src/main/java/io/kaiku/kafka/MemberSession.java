@@ -75,9 +75,10 @@ final class MemberSession implements ConsumerRebalanceListener, AutoCloseable {
     }
     long sessionMs = Long.parseLong(clients.get("session.timeout.ms", "10000"));
     this.consumer = clients.consumer(properties);
-    this.committer = new Committer(member, subscription, consumer, sessionMs);
-    this.interventions = new InterventionReader(member, subscription);
     this.reader = new PartitionReader(member, subscription, consumer);
+    this.committer = new Committer(member, subscription, consumer, reader, sessionMs);
+    this.interventions = new InterventionReader(member, subscription);
+
     committer.setGeneration(generation);
   }
 

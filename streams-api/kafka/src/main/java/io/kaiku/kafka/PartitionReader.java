@@ -12,29 +12,38 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
-import org.apache.kafka.clients.consumer.LogTruncationException;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import org.apache.kafka.common.TopicPartition;
 
 /** Reads the partitions of a member into its queue. Only the member's thread uses it. */
 final class PartitionReader {
+  /**
+   * The size of the queue up to which a partition may exceed its share by the rest of a poll.
+   * Beyond it, those records are dropped and fetched again later.
+   */
+  private static final long MAX_QUEUED_BYTES = 32 << 20;
+
   private final KafkaMember member;
   private final Subscription subscription;
   private final Consumer<byte[], byte[]> consumer;
   private final Map<Integer, KafkaPartition> partitions = new HashMap<>();
+  private final Map<Integer, EpochTracker> epochs = new HashMap<>();
 
   /** The assigned partitions whose positions have not been read. */
   private final Set<TopicPartition> pending = new HashSet<>();
 
   private final LogThrottle expiryLog = new LogThrottle();
   private final LogThrottle truncationLog = new LogThrottle();
+  private final LogThrottle foreignEpochLog = new LogThrottle();
+  private final LogThrottle lostChangeLog = new LogThrottle();
 
   PartitionReader(
       KafkaMember member, Subscription subscription, Consumer<byte[], byte[]> consumer) {
@@ -47,7 +56,7 @@ final class PartitionReader {
     pending.addAll(assigned);
     consumer.pause(assigned);
     // The consumer demands a position even for a paused partition.
-    assigned.forEach(partition -> consumer.seek(partition, 0));
+    assigned.forEach(partition -> Position.ZERO.seek(consumer, partition));
   }
 
   void onRevoked(Collection<TopicPartition> revoked) {
@@ -60,7 +69,9 @@ final class PartitionReader {
 
   /** Resumes the new partitions where the subscription stands. It blocks. */
   void takeOver() {
-    Map<TopicPartition, OffsetAndMetadata> commits = consumer.committed(pending);
+    // If the consumer read the commits itself, it would adopt their epochs unchecked.
+    Map<TopicPartition, OffsetAndMetadata> commits = subscription.commits();
+    Map<TopicPartition, Integer> leaderEpochs = member.admin.leaderEpochs(pending);
     for (TopicPartition partition : pending) {
       int index = partition.partition();
       OffsetAndMetadata commit = commits.get(partition);
@@ -70,15 +81,48 @@ final class PartitionReader {
             "resumes at a copy of its position, because Kafka has let the offsets of its group"
                 + " expire; after a crash, that can repeat the events of five minutes");
       }
-      start(partition, subscription.positionIn(index, commit).state());
+      resume(
+          partition,
+          subscription.positionIn(index, commit),
+          leaderEpochs.getOrDefault(partition, Integer.MAX_VALUE));
     }
     pending.clear();
   }
 
-  private void start(TopicPartition address, PartitionState state) {
+  private void resume(TopicPartition partition, CommitMetadata saved, int leaderEpoch) {
+    if (saved.generation() > subscription.require().generation()) {
+      member.host.warn(
+          lostChangeLog,
+          "resumes at its committed position, but the Kafka topic "
+              + member.admin.control.topic()
+              + " has lost its latest definition; repeat recent resets, skips and retries");
+    }
+    // Kafka's consumer would silently wait until the partition reaches such an epoch.
+    boolean isForeign = saved.epoch().orElse(-1) > leaderEpoch;
+    if (isForeign) {
+      member.host.warn(
+          foreignEpochLog,
+          "has a position from a leader epoch that partition "
+              + partition.partition()
+              + " has not reached; if the topic was restored or replaced, reset the subscription");
+    }
+    start(partition, saved.state(), isForeign ? Optional.empty() : saved.epoch());
+  }
+
+  /** Returns the leader epoch to commit for a partition, also after its release. */
+  Optional<Integer> epochOf(int index) {
+    return trackerOf(index).epoch();
+  }
+
+  private EpochTracker trackerOf(int index) {
+    return Objects.requireNonNull(epochs.get(index));
+  }
+
+  private void start(TopicPartition address, PartitionState state, Optional<Integer> epoch) {
     KafkaPartition partition =
         partitions.computeIfAbsent(address.partition(), subscription.topic()::partition);
-    consumer.seek(address, state.handled());
+    epochs.put(address.partition(), new EpochTracker(state, epoch));
+    new Position(state.handled(), epoch).seek(consumer, address);
     member.runner.update(() -> member.dispatcher.assign(partition, state, member.nowMs()));
   }
 
@@ -98,8 +142,7 @@ final class PartitionReader {
   }
 
   /**
-   * Queues the records of one poll. If the consumer is not subscribed, it only waits, and returns
-   * false.
+   * Queues the next records. If the consumer is not subscribed, it only waits, and returns false.
    */
   boolean poll(Duration timeout) {
     if (consumer.subscription().isEmpty()) {
@@ -107,67 +150,104 @@ final class PartitionReader {
       return false;
     }
     try {
-      add(consumer.poll(timeout));
+      member.admin.cluster.clients.read(consumer, timeout, this::add);
     } catch (OffsetOutOfRangeException e) {
       e.offsetOutOfRangePartitions().forEach((partition, offset) -> relocate(partition, offset, e));
     }
     return true;
   }
 
-  private void add(ConsumerRecords<byte[], byte[]> records) {
-    if (records.nextOffsets().isEmpty()) {
-      return;
+  /** Queues the records of a poll, and returns whether their partitions have room for more. */
+  private boolean add(ConsumerRecords<byte[], byte[]> records) {
+    boolean hasRoom = true;
+    for (var next : records.nextOffsets().entrySet()) {
+      hasRoom &= add(next.getKey(), records.records(next.getKey()), Position.of(next.getValue()));
     }
-    List<EventRecords.Event> events = new ArrayList<>(records.count());
-    for (TopicPartition address : records.partitions()) {
-      KafkaPartition partition = Objects.requireNonNull(partitions.get(address.partition()));
-      for (ConsumerRecord<byte[], byte[]> record : records.records(address)) {
-        EventRecords.Event event = EventRecords.toEvent(partition, record);
-        if (member.options.filter().test(event.attributes().subject())) {
-          events.add(event);
-        }
+    return hasRoom;
+  }
+
+  private boolean add(
+      TopicPartition address, List<ConsumerRecord<byte[], byte[]>> records, Position next) {
+    int index = address.partition();
+    KafkaPartition partition = Objects.requireNonNull(partitions.get(index));
+    EpochTracker tracker = trackerOf(index);
+    List<EventRecords.Event> events = new ArrayList<>(records.size());
+    for (ConsumerRecord<byte[], byte[]> record : records) {
+      if (!tracker.advance(Position.after(record))) {
+        onTruncated(address, Position.before(record));
+        return false;
+      }
+      EventRecords.Event event = EventRecords.toEvent(partition, record);
+      if (member.options.filter().test(event.attributes().subject())) {
+        events.add(event);
       }
     }
-    PartitionDispatcher dispatcher = member.dispatcher;
+    if (!tracker.advance(next)) {
+      onTruncated(address, next);
+      return false;
+    }
+    long reached = member.update(dispatcher -> enqueue(dispatcher, index, events, next.offset()));
+    if (reached < next.offset()) {
+      new Position(reached, next.epoch()).seek(consumer, address);
+    }
+    return member.runner.read(() -> member.dispatcher.hasRoom(index));
+  }
+
+  /** Queues the events that fit, and returns the offset at which reading must continue. */
+  private long enqueue(
+      PartitionDispatcher dispatcher, int index, List<EventRecords.Event> events, long next) {
     long nowMs = member.nowMs();
-    member.runner.update(
-        () -> {
-          events.forEach(event -> dispatcher.add(event.stored(), event.attributes().key(), nowMs));
-          records
-              .nextOffsets()
-              .forEach((address, next) -> dispatcher.advance(address.partition(), next.offset()));
-        });
+    for (EventRecords.Event event : events) {
+      if (!dispatcher.hasRoom(index) && dispatcher.queue().bytes() >= MAX_QUEUED_BYTES) {
+        return event.stored().number() - 1;
+      }
+      dispatcher.add(event.stored(), event.attributes().key(), nowMs);
+    }
+    dispatcher.advance(index, next);
+    return next;
   }
 
   /** Moves past records that have expired, or back to where a broker has lost the latest ones. */
   private void relocate(TopicPartition partition, long offset, OffsetOutOfRangeException cause) {
     int index = partition.partition();
-    long first = member.admin.offsets(List.of(partition), OffsetSpec.earliest()).getFirst();
-    if (offset < first) {
-      member.runner.update(() -> member.dispatcher.onMissed(index, first));
-      consumer.seek(partition, first);
+    if (!member.runner.read(member.dispatcher::partitions).contains(index)) {
+      // The consumer also validates a released partition. Its next owner reports the truncation.
+      Position.ZERO.seek(consumer, partition);
       return;
     }
-    OffsetAndMetadata divergent =
-        cause instanceof LogTruncationException truncation
-            ? truncation.divergentOffsets().get(partition)
-            : null;
-    long end =
-        divergent == null
-            ? member.admin.offsets(List.of(partition), OffsetSpec.latest()).getFirst()
-            : divergent.offset();
+    Position first = lookUp(partition, OffsetSpec.earliest());
+    if (offset < first.offset()) {
+      member.runner.update(() -> member.dispatcher.onMissed(index, first.offset()));
+      // If the first record has replaced an inherited event, reading it reports that.
+      var unused = trackerOf(index).advance(new Position(first.offset() + 1, first.epoch()));
+      first.seek(consumer, partition);
+    } else {
+      onTruncated(
+          partition,
+          Position.ofDivergence(cause, partition)
+              .orElseGet(() -> lookUp(partition, OffsetSpec.latest())));
+    }
+  }
+
+  private Position lookUp(TopicPartition partition, OffsetSpec spec) {
+    return member.admin.positions(List.of(partition), spec).getFirst();
+  }
+
+  /** Forgets all that refers to the offsets from a position on, which now belong to new records. */
+  private void onTruncated(TopicPartition partition, Position end) {
+    int index = partition.partition();
     PartitionState state =
         Objects.requireNonNull(
             member.update(all -> all.release(List.of(index), member.nowMs())).get(index));
     member.host.warn(
         truncationLog,
-        "has read partition "
+        "reads partition "
             + index
-            + " up to offset "
-            + offset
-            + ", but Kafka now has it only up to "
-            + end
-            + ", so events are lost; turn off unclean leader elections");
-    start(partition, PartitionState.after(Math.min(state.handled(), end), state.owner().token()));
+            + " again from offset "
+            + end.offset()
+            + ", because Kafka has truncated it there, so events are lost; turn off unclean"
+            + " leader elections");
+    subscription.forgetSkips(index, end.offset());
+    start(partition, EpochTracker.truncate(state, end.offset()), end.epoch());
   }
 }

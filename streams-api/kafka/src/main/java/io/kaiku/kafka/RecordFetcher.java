@@ -3,9 +3,10 @@ package io.kaiku.kafka;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
-import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.jspecify.annotations.Nullable;
@@ -17,10 +18,16 @@ final class RecordFetcher implements AutoCloseable {
   /** Limits each fetch to one record batch, and makes it return at once if there is none. */
   private static final Map<String, String> PROPERTIES =
       Map.of(
-          "max.partition.fetch.bytes", "1",
-          "fetch.min.bytes", "0",
-          "fetch.max.wait.ms", "0",
-          "auto.offset.reset", "earliest");
+          "max.partition.fetch.bytes",
+          "1",
+          "max.poll.records",
+          "1",
+          "fetch.min.bytes",
+          "0",
+          "fetch.max.wait.ms",
+          "0",
+          "auto.offset.reset",
+          "earliest");
 
   private final Cluster cluster;
   private @Nullable Consumer<byte[], byte[]> consumer;
@@ -29,9 +36,13 @@ final class RecordFetcher implements AutoCloseable {
     this.cluster = cluster;
   }
 
-  /** Returns the first record at or after an offset of each partition that has one. It blocks. */
-  Map<TopicPartition, ConsumerRecord<byte[], byte[]>> first(Map<TopicPartition, Long> offsets) {
-    Map<TopicPartition, ConsumerRecord<byte[], byte[]>> found = new HashMap<>();
+  /**
+   * Returns a part of the first record at or after an offset of each partition that has one. It
+   * blocks.
+   */
+  <R> Map<TopicPartition, R> first(
+      Map<TopicPartition, Long> offsets, Function<ConsumerRecord<byte[], byte[]>, R> part) {
+    Map<TopicPartition, R> found = new HashMap<>();
     if (offsets.isEmpty()) {
       return found;
     }
@@ -40,7 +51,7 @@ final class RecordFetcher implements AutoCloseable {
     consumer = open;
     open.assign(offsets.keySet());
     open.resume(offsets.keySet());
-    offsets.forEach(open::seek);
+    offsets.forEach((each, offset) -> new Position(offset, Optional.empty()).seek(open, each));
     Map<TopicPartition, Long> ends = new HashMap<>(open.endOffsets(offsets.keySet()));
     for (long deadlineMs = Cluster.nowMs() + TIMEOUT_MS; ; ) {
       ends.entrySet()
@@ -53,8 +64,15 @@ final class RecordFetcher implements AutoCloseable {
       } else if (Cluster.nowMs() >= deadlineMs) {
         throw new TimeoutException("the partitions " + ends.keySet() + " cannot be read");
       }
-      ConsumerRecords<byte[], byte[]> records = open.poll(Duration.ofMillis(50));
-      records.partitions().forEach(each -> found.put(each, records.records(each).getFirst()));
+      cluster.clients.read(
+          open,
+          Duration.ofMillis(50),
+          records -> {
+            for (TopicPartition each : records.partitions()) {
+              found.put(each, part.apply(records.records(each).getFirst()));
+            }
+            return false;
+          });
     }
   }
 

@@ -18,6 +18,7 @@ import org.apache.kafka.clients.admin.ConsumerGroupDescription;
 import org.apache.kafka.clients.admin.ListConsumerGroupOffsetsSpec;
 import org.apache.kafka.clients.admin.MemberDescription;
 import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.Node;
 import org.apache.kafka.common.TopicPartition;
@@ -190,11 +191,10 @@ final class StatusReader {
     Map<TopicPartition, Long> unknown = new HashMap<>(wanted);
     unknown.entrySet().removeIf(times::containsKey);
     fetcher
-        .first(unknown)
+        .first(unknown, ConsumerRecord::timestamp)
         .forEach(
-            (partition, record) ->
-                times.put(
-                    Map.entry(partition, offsets.get(partition.partition())), record.timestamp()));
+            (partition, timeMs) ->
+                times.put(Map.entry(partition, offsets.get(partition.partition())), timeMs));
     return wanted.entrySet().stream()
         .map(times::get)
         .filter(Objects::nonNull)

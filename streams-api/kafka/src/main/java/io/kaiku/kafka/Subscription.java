@@ -7,19 +7,26 @@ import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.error.Causes;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.AuthorizationException;
+import org.apache.kafka.common.errors.GroupAuthorizationException;
 import org.apache.kafka.common.errors.GroupIdNotFoundException;
 import org.apache.kafka.common.errors.GroupNotEmptyException;
 import org.apache.kafka.common.errors.UnknownMemberIdException;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** One named subscription of a topic on Kafka, as a copy of the control log shows it. */
 record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String name) {
+
+  private static final Logger LOG = LoggerFactory.getLogger(Subscription.class);
 
   String group() {
     return admin.groupOf(topic.name(), name);
@@ -32,7 +39,7 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
    */
   ControlLog.Definition open(List<String> subjects, StartPoint start) {
     if (log.existing(name).isEmpty()) {
-      List<Long> offsets = admin.offsetsOf(topic, start);
+      List<Position> offsets = admin.positionsOf(topic, start);
       log.catchUp();
       ControlLog.Definition earlier = log.definition(name);
       if (earlier == null || earlier.deleted()) {
@@ -43,8 +50,8 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
   }
 
   void reset(StartPoint start) {
-    ControlLog.Definition earlier = require();
-    List<Long> offsets = admin.offsetsOf(topic, start);
+    ControlLog.Definition earlier = requireAccess();
+    List<Position> offsets = admin.positionsOf(topic, start);
     long generation = successorOf(earlier);
     define(generation, earlier.subjects(), offsets, false);
     Map<TopicPartition, OffsetAndMetadata> commits = new HashMap<>();
@@ -57,11 +64,13 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
       Cluster.await(admin.cluster.admin().alterConsumerGroupOffsets(group(), commits).all());
     } catch (UnknownMemberIdException e) {
       // The group has members, which commit the new offsets themselves.
+    } catch (AuthorizationException e) {
+      onGroupUnchanged("reset", "Read on that group and its topic");
     }
   }
 
   void delete() {
-    long generation = successorOf(require());
+    long generation = successorOf(requireAccess());
     for (ControlLog.Kind kind : ControlLog.Kind.values()) {
       log.marks(kind, name).keySet().forEach(id -> log.remove(kind, name, id));
     }
@@ -70,7 +79,29 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
       Cluster.await(admin.cluster.admin().deleteConsumerGroups(List.of(group())).all());
     } catch (GroupNotEmptyException | GroupIdNotFoundException e) {
       // Remaining members stop by themselves, and the commits of an old generation are ignored.
+    } catch (AuthorizationException e) {
+      onGroupUnchanged("deleted", "Delete on that group");
     }
+  }
+
+  /**
+   * Returns the definition, or throws before any change if this client has no right on the group.
+   */
+  private ControlLog.Definition requireAccess() {
+    ControlLog.Definition definition = require();
+    var unused = commits();
+    return definition;
+  }
+
+  /** Logs a denial that comes after the change has taken effect in the control log. */
+  private void onGroupUnchanged(String change, String right) {
+    LOG.warn(
+        "the subscription {} is {}, but the Kafka group {} keeps its old offsets, because this"
+            + " client needs {}",
+        name,
+        change,
+        group(),
+        right);
   }
 
   /**
@@ -81,7 +112,8 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
     return Math.max(earlier.generation() + 1, System.currentTimeMillis());
   }
 
-  private void define(long generation, List<String> subjects, List<Long> start, boolean deleted) {
+  private void define(
+      long generation, List<String> subjects, List<Position> start, boolean deleted) {
     log.put(
         name,
         new ControlLog.Definition(generation, topic.id().toString(), subjects, start, deleted));
@@ -98,8 +130,13 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
 
   /** Returns the committed offsets of the group. */
   Map<TopicPartition, OffsetAndMetadata> commits() {
-    return Cluster.await(
-        admin.cluster.admin().listConsumerGroupOffsets(group()).partitionsToOffsetAndMetadata());
+    try {
+      return Cluster.await(
+          admin.cluster.admin().listConsumerGroupOffsets(group()).partitionsToOffsetAndMetadata());
+    } catch (GroupAuthorizationException e) {
+      throw Causes.attach(
+          new GroupAuthorizationException("this client needs Read on the group " + group()), e);
+    }
   }
 
   /** Returns where the subscription stands in a partition, given the group's commit there. */
@@ -111,16 +148,16 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
     if (saved != null && saved.generation() >= generation) {
       return saved;
     } else if (commit != null && saved == null) {
-      return metadataAt(generation, commit.offset(), 0);
+      return metadataAt(generation, Position.of(commit), 0);
     }
     long token = saved == null ? 0 : saved.state().owner().token();
     ControlLog.Mark recent = recentPosition(index);
     if (recent != null) {
-      return metadataAt(generation, recent.offset(), token);
+      return metadataAt(generation, recent.position(), token);
     }
     boolean hasStart =
         definition.topicId().equals(topic.id().toString()) && index < definition.start().size();
-    return metadataAt(generation, hasStart ? definition.start().get(index) : 0, token);
+    return metadataAt(generation, hasStart ? definition.start().get(index) : Position.ZERO, token);
   }
 
   /**
@@ -132,8 +169,8 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
   }
 
   /** Copies a committed offset to the control log, with its next flush. */
-  void rememberPosition(long generation, int index, long offset) {
-    var mark = new ControlLog.Mark(generation, index, offset);
+  void rememberPosition(long generation, int index, Position position) {
+    var mark = new ControlLog.Mark(generation, index, position, 0);
     if (!mark.equals(log.mark(ControlLog.Kind.POSITION, name, positionId(index)))) {
       log.put(ControlLog.Kind.POSITION, name, positionId(index), mark);
     }
@@ -143,9 +180,23 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
     return topic.id() + "/" + index;
   }
 
-  private static CommitMetadata metadataAt(long generation, long offset, long token) {
+  private static CommitMetadata metadataAt(long generation, Position position, long token) {
     return CommitMetadata.of(
-        generation, PartitionState.after(offset, token), SubscriptionDetails.Load.UNKNOWN);
+            generation,
+            PartitionState.after(position.offset(), token),
+            SubscriptionDetails.Load.UNKNOWN)
+        .withEpoch(position.epoch());
+  }
+
+  /** Removes the requests to skip events from an offset of a partition on, with the next flush. */
+  void forgetSkips(int index, long offset) {
+    log.marks(ControlLog.Kind.SKIP, name)
+        .forEach(
+            (id, event) -> {
+              if (event.partition() == index && event.offset() >= offset) {
+                log.remove(ControlLog.Kind.SKIP, name, id);
+              }
+            });
   }
 
   /** Returns the retries that wait for a member, by the IDs of their dead letters. */
@@ -157,8 +208,8 @@ record Subscription(TopicAdmin admin, ControlLog log, TopicInfo topic, String na
 
   /** Ends the retry of a dead letter, with the next flush. */
   void resolve(EventRef letter) {
-    var place =
-        new ControlLog.Mark(0, KafkaPartition.indexOf(letter.stream()), letter.number() - 1);
+    ControlLog.Mark retry = log.mark(ControlLog.Kind.RETRY, name, idOf(letter));
+    var place = ControlLog.Mark.of(0, letter, retry == null ? 0 : retry.timeMs());
     log.put(ControlLog.Kind.RESOLVED, name, idOf(letter), place);
     log.remove(ControlLog.Kind.RETRY, name, idOf(letter));
   }

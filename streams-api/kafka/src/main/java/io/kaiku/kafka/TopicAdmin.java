@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.StartPoint;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.kernel.error.Causes;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -27,6 +28,7 @@ import org.apache.kafka.clients.admin.Config;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.CreateTopicsOptions;
 import org.apache.kafka.clients.admin.ListOffsetsOptions;
+import org.apache.kafka.clients.admin.ListOffsetsResult;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.common.Node;
@@ -34,9 +36,11 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.InvalidReplicationFactorException;
+import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -53,6 +57,7 @@ final class TopicAdmin {
 
   private static final long READY_MS = 10_000;
   private static final long PAUSE_MS = 50;
+  private static final int EPOCH_TIMEOUT_MS = 1_000;
 
   private static final int DEFAULT_REPLICAS = 3;
 
@@ -381,25 +386,51 @@ final class TopicAdmin {
 
   /** Returns an offset of each partition, or -1 where none matches. */
   List<Long> offsets(List<TopicPartition> partitions, OffsetSpec spec) {
-    var result =
-        cluster
-            .admin()
-            .listOffsets(
-                partitions.stream().collect(Collectors.toMap(each -> each, each -> spec)),
-                new ListOffsetsOptions(cluster.clients.isolationLevel()));
+    return positions(partitions, spec).stream().map(Position::offset).toList();
+  }
+
+  /** Returns the {@link #offsets} with their leader epochs. */
+  List<Position> positions(List<TopicPartition> partitions, OffsetSpec spec) {
+    ListOffsetsResult result = listOffsets(partitions, spec, null);
     return partitions.stream()
-        .map(partition -> Cluster.await(result.partitionResult(partition)).offset())
+        .map(partition -> Cluster.await(result.partitionResult(partition)))
+        .map(found -> new Position(found.offset(), found.leaderEpoch()))
         .toList();
   }
 
-  /** Returns the offset in each partition at which a subscription or a replay begins. */
-  List<Long> offsetsOf(TopicInfo topic, StartPoint start) {
-    if (start.offset() == 0 && start.timeMs() == SubscriptionChange.BEGINNING) {
-      return offsets(topic.partitions(), OffsetSpec.earliest());
+  /** Returns the current leader epoch of each partition whose leader responds promptly. */
+  Map<TopicPartition, Integer> leaderEpochs(Collection<TopicPartition> partitions) {
+    ListOffsetsResult result = listOffsets(partitions, OffsetSpec.latest(), EPOCH_TIMEOUT_MS);
+    Map<TopicPartition, Integer> epochs = new HashMap<>();
+    for (TopicPartition partition : partitions) {
+      try {
+        Cluster.await(result.partitionResult(partition))
+            .leaderEpoch()
+            .ifPresent(epoch -> epochs.put(partition, epoch));
+      } catch (RetriableException e) {
+        // A partition without a leader must not hold up the others.
+      }
     }
-    List<Long> ends = offsets(topic.partitions(), OffsetSpec.latest());
+    return epochs;
+  }
+
+  private ListOffsetsResult listOffsets(
+      Collection<TopicPartition> partitions, OffsetSpec spec, @Nullable Integer timeoutMs) {
+    return cluster
+        .admin()
+        .listOffsets(
+            partitions.stream().collect(Collectors.toMap(each -> each, each -> spec)),
+            new ListOffsetsOptions(cluster.clients.isolationLevel()).timeoutMs(timeoutMs));
+  }
+
+  /** Returns the position in each partition at which a subscription or a replay begins. */
+  List<Position> positionsOf(TopicInfo topic, StartPoint start) {
+    if (start.offset() == 0 && start.timeMs() == SubscriptionChange.BEGINNING) {
+      return positions(topic.partitions(), OffsetSpec.earliest());
+    }
+    List<Position> ends = positions(topic.partitions(), OffsetSpec.latest());
     if (start.offset() > 0) {
-      if (topic.size() > 1 || start.offset() > ends.getFirst() + 1) {
+      if (topic.size() > 1 || start.offset() > ends.getFirst().offset() + 1) {
         throw DurableFailure.refused(
             DurableFailure.Kind.UNAVAILABLE,
             topic.size() > 1
@@ -407,13 +438,13 @@ final class TopicAdmin {
                 : "the offset " + start.offset() + " is beyond the end of the topic");
       }
       long first = offsets(topic.partitions(), OffsetSpec.earliest()).getFirst();
-      return List.of(Math.max(first, start.offset() - 1));
+      return List.of(new Position(Math.max(first, start.offset() - 1), ends.getFirst().epoch()));
     } else if (start.needsEnd()) {
       return ends;
     }
-    List<Long> found = offsets(topic.partitions(), OffsetSpec.forTimestamp(start.timeMs()));
+    List<Position> found = positions(topic.partitions(), OffsetSpec.forTimestamp(start.timeMs()));
     return IntStream.range(0, ends.size())
-        .mapToObj(index -> found.get(index) < 0 ? ends.get(index) : found.get(index))
+        .mapToObj(index -> found.get(index).offset() < 0 ? ends.get(index) : found.get(index))
         .toList();
   }
 }

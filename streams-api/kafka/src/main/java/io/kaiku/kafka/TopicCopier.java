@@ -6,12 +6,14 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.Meta;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -23,7 +25,6 @@ import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
-import org.apache.kafka.clients.consumer.LogTruncationException;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import org.apache.kafka.common.KafkaException;
@@ -37,9 +38,9 @@ import org.slf4j.LoggerFactory;
  * A member of a Kafka consumer group that publishes its records to a durable topic. Not
  * thread-safe.
  *
- * <p>It publishes all records of a poll at once and then waits for the keepers, while the consumer
- * fetches the next ones. A rebalance happens only within a poll, so it finds nothing in flight.
- * Only the offsets of acknowledged events are committed.
+ * <p>It publishes all records of a {@linkplain KafkaClients#read read} at once and then waits for
+ * the keepers, while the consumer fetches the next ones. A rebalance happens only within a poll, so
+ * it finds nothing in flight. Only the offsets of acknowledged events are committed.
  *
  * <p>An offset is valid only in the topic that it was read from, but Kafka's consumer identifies a
  * topic by its name. The copier therefore checks the topic's ID between a poll and its events, and
@@ -58,10 +59,16 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
   private final Route route;
   private final RecordMapping mapping;
   private final Admin admin;
+  private final KafkaClients clients;
   private final Uuid topicId;
   private final Consumer<byte[], byte[]> consumer;
   private final java.util.function.Consumer<KafkaException> onCommitFailed;
   private final Map<TopicPartition, OffsetAndMetadata> uncommitted = new HashMap<>();
+
+  /** The records of the current read, and the positions after them. A rebalance can remove some. */
+  private final List<ConsumerRecord<byte[], byte[]>> fetched = new ArrayList<>();
+
+  private final Map<TopicPartition, OffsetAndMetadata> fetchedUpTo = new HashMap<>();
   private long committedNanos = System.nanoTime();
   private long checkedNanos = System.nanoTime();
 
@@ -74,6 +81,7 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
     this.route = route;
     this.mapping = route.newMapping();
     this.admin = admin;
+    this.clients = clients;
     this.onCommitFailed = onCommitFailed;
     this.topicId = readTopicId(admin, route.kafkaTopic());
     this.consumer = clients.consumer();
@@ -81,7 +89,7 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
   }
 
   /**
-   * Copies the records of one poll. After a failure of the keepers, the next call begins with the
+   * Copies the records of one read. After a failure of the keepers, the next call begins with the
    * first record that they have not acknowledged.
    *
    * @throws KafkaException if this copier must be replaced
@@ -90,33 +98,34 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
     if (hasPassed(TICK, committedNanos)) {
       commit();
     }
-    ConsumerRecords<byte[], byte[]> records;
+    fetched.clear();
+    fetchedUpTo.clear();
     try {
-      records = consumer.poll(TICK);
-    } catch (LogTruncationException e) {
-      checkTopicId();
-      e.offsetOutOfRangePartitions()
-          .forEach((partition, position) -> restartAfterTruncation(partition, position, e));
-      return;
+      clients.read(consumer, TICK, this::onFetched);
     } catch (OffsetOutOfRangeException e) {
       checkTopicId();
-      e.offsetOutOfRangePartitions().forEach(this::restartAtBeginning);
+      copyFetched();
+      e.offsetOutOfRangePartitions()
+          .forEach((partition, position) -> restart(partition, position, e));
       return;
     }
-    if (!records.isEmpty() || hasPassed(IDLE_CHECK_INTERVAL, checkedNanos)) {
+    if (!fetched.isEmpty() || hasPassed(IDLE_CHECK_INTERVAL, checkedNanos)) {
       checkTopicId();
     }
-    copy(records);
-    // These also pass the markers and the aborted records of transactions.
-    records.nextOffsets().forEach(this::advance);
+    copyFetched();
   }
 
-  private void copy(ConsumerRecords<byte[], byte[]> records) throws InterruptedException {
-    Queue<ConsumerRecord<byte[], byte[]>> unsettled = new ArrayDeque<>(records.count());
-    records.forEach(unsettled::add);
+  private boolean onFetched(ConsumerRecords<byte[], byte[]> records) {
+    records.forEach(fetched::add);
+    fetchedUpTo.putAll(records.nextOffsets());
+    return true;
+  }
+
+  private void copyFetched() throws InterruptedException {
+    Queue<ConsumerRecord<byte[], byte[]>> unsettled = new ArrayDeque<>(fetched);
     Queue<Future<?>> results = new ArrayDeque<>();
     try {
-      for (ConsumerRecord<byte[], byte[]> record : records) {
+      for (ConsumerRecord<byte[], byte[]> record : fetched) {
         CompletableFuture<?> result = publish(record);
         results.add(result);
         // No record may overtake one at which the bridge ends.
@@ -131,11 +140,13 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
       Set<TopicPartition> rewound = new HashSet<>();
       for (ConsumerRecord<byte[], byte[]> record : unsettled) {
         if (rewound.add(partitionOf(record))) {
-          consumer.seek(partitionOf(record), record.offset());
+          Position.before(record).seek(consumer, partitionOf(record));
         }
       }
       throw e;
     }
+    // These also pass the markers and the aborted records of transactions.
+    fetchedUpTo.forEach((partition, next) -> advance(partition, Position.of(next)));
   }
 
   /** Returns a future whose value is null if the record needs no event. */
@@ -165,8 +176,7 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
       }
       reject(record, failure);
     }
-    advance(
-        partitionOf(record), new OffsetAndMetadata(record.offset() + 1, record.leaderEpoch(), ""));
+    advance(partitionOf(record), Position.after(record));
   }
 
   private static boolean isFaultOfRecord(KaikuException failure) {
@@ -190,9 +200,8 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
     LOG.warn("the bridge {} goes on, although {}", route.name(), reason);
   }
 
-  private void advance(TopicPartition partition, OffsetAndMetadata next) {
-    uncommitted.put(
-        partition, new OffsetAndMetadata(next.offset(), next.leaderEpoch(), topicId.toString()));
+  private void advance(TopicPartition partition, Position next) {
+    uncommitted.put(partition, next.toCommit(topicId.toString()));
   }
 
   /** Commits the progress. If that fails, the next commit includes it. */
@@ -211,9 +220,8 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
   }
 
   /** After an unclean election, only the offsets from the divergence on have new records. */
-  private void restartAfterTruncation(
-      TopicPartition partition, long position, LogTruncationException cause) {
-    OffsetAndMetadata divergence = cause.divergentOffsets().get(partition);
+  private void restart(TopicPartition partition, long position, OffsetOutOfRangeException cause) {
+    Position divergence = Position.ofDivergence(cause, partition).orElse(null);
     if (divergence == null) {
       restartAtBeginning(partition, position);
       return;
@@ -223,7 +231,7 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
         route.name(),
         describe(partition),
         divergence.offset());
-    consumer.seek(partition, divergence);
+    divergence.seek(consumer, partition);
     advance(partition, divergence);
   }
 
@@ -246,8 +254,9 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
           describe(partition),
           position);
     }
-    consumer.seek(partition, first);
-    advance(partition, new OffsetAndMetadata(first));
+    var beginning = new Position(first, Optional.empty());
+    beginning.seek(consumer, partition);
+    advance(partition, beginning);
   }
 
   private void checkTopicId() throws InterruptedException {
@@ -268,14 +277,16 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
 
   @Override
   public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
-    Map<TopicPartition, OffsetAndMetadata> committed = consumer.committed(Set.copyOf(partitions));
+    // If the consumer read a commit from another topic itself, it would wait for its leader epoch.
+    Map<TopicPartition, OffsetAndMetadata> committed =
+        Cluster.await(admin.listConsumerGroupOffsets(route.name()).partitionsToOffsetAndMetadata());
     for (TopicPartition partition : partitions) {
       OffsetAndMetadata offset = committed.get(partition);
       if (offset == null) {
         consumer.seekToBeginning(Set.of(partition));
       } else if (offset.metadata().isEmpty() || offset.metadata().equals(topicId.toString())) {
         // An offset that an operator has set has no metadata.
-        consumer.seek(partition, offset);
+        Position.of(offset).seek(consumer, partition);
       } else {
         LOG.warn(
             "the bridge {} copies {} from the beginning, because its offset is from another topic",
@@ -295,6 +306,8 @@ final class TopicCopier implements ConsumerRebalanceListener, AutoCloseable {
   @Override
   public void onPartitionsLost(Collection<TopicPartition> partitions) {
     partitions.forEach(uncommitted::remove);
+    partitions.forEach(fetchedUpTo::remove);
+    fetched.removeIf(record -> partitions.contains(partitionOf(record)));
   }
 
   /** Commits, and leaves the group. */

@@ -3,6 +3,7 @@ package io.kaiku.streams.internal.jdbc;
 import io.kaiku.durable.core.client.MemberJob;
 import io.kaiku.durable.core.client.StoredEvent;
 import io.kaiku.durable.core.rpc.EventRef;
+import io.kaiku.durable.core.rpc.KafkaPartition;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
 import io.kaiku.gossipsub.core.rpc.StreamId;
@@ -13,14 +14,16 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
  * @param id the same in all copies of an event that was published more than once
  * @param position identifies this copy
  * @param payloadHash distinguishes events that share an ID by mistake; it is not stored
+ * @param isReusable whether the ID is a Kafka offset, which a later event gets after a truncation
  */
-public record EventIdentity(String id, String position, long publishedMs, int payloadHash) {
+public record EventIdentity(
+    String id, String position, long publishedMs, int payloadHash, boolean isReusable) {
   /** The header that holds the ID. An event without it has its position as its ID. */
   public static final String HEADER = TopicSpec.ID_HEADER;
 
   /** Creates the identity of an event whose payload is not compared. */
   public EventIdentity(String id, String position, long publishedMs) {
-    this(id, position, publishedMs, 0);
+    this(id, position, publishedMs, 0, false);
   }
 
   /**
@@ -35,8 +38,18 @@ public record EventIdentity(String id, String position, long publishedMs, int pa
         EventAttributes.decode(event.entry().attributes()).headers().getOrDefault(HEADER, "");
     long timeMs = event.origin().timeMs();
     return id.isEmpty()
-        ? new EventIdentity(original, position, timeMs)
-        : new EventIdentity(id, position, timeMs, event.entry().payload().hashCode());
+        ? new EventIdentity(
+            original,
+            position,
+            timeMs,
+            0,
+            event.origin().stream().author().equals(KafkaPartition.AUTHOR))
+        : new EventIdentity(id, position, timeMs, event.entry().payload().hashCode(), false);
+  }
+
+  /** Returns the ID that applies if an earlier event has had the same {@link #id}. */
+  String idAfterReuse() {
+    return isReusable ? id + "@" + publishedMs : id;
   }
 
   /** Returns the position of an event in a stream. */

@@ -28,7 +28,7 @@ final class PositionTable {
       """
       INSERT INTO kaiku_positions (event, topic, subscription, published_ms)
       SELECT * FROM (VALUES (?, ?, ?, ?)) AS given (event, topic, subscription, published_ms)
-      WHERE NOT EXISTS (SELECT FROM kaiku_positions WHERE event = given.event)
+      WHERE NOT EXISTS (SELECT FROM kaiku_positions WHERE event IN (given.event, ?))
         AND NOT EXISTS (
           SELECT FROM kaiku_positions_pruned
           WHERE (topic, subscription) = (given.topic, given.subscription)
@@ -74,8 +74,15 @@ final class PositionTable {
    */
   State claim(Connection connection, EventIdentity event) throws SQLException {
     UUID key = hash(event.id());
-    if (Sql.execute(connection, INSERT, key, topic, subscription, event.publishedMs()) == 1) {
+    UUID keyAfterReuse = event.isReusable() ? hash(event.idAfterReuse()) : key;
+    if (Sql.execute(
+            connection, INSERT, key, topic, subscription, event.publishedMs(), keyAfterReuse)
+        == 1) {
       return State.NEW;
+    } else if (reusesId(connection, event)) {
+      return claim(
+          connection,
+          new EventIdentity(event.idAfterReuse(), event.position(), event.publishedMs()));
     }
     List<State> found =
         Sql.query(
@@ -103,7 +110,21 @@ final class PositionTable {
         connection,
         "UPDATE kaiku_positions SET dead_letter = ? WHERE event = ?",
         hash(event.position()),
-        hash(event.id()));
+        hash(reusesId(connection, event) ? event.idAfterReuse() : event.id()));
+  }
+
+  /** Returns whether an event has the Kafka offset of an older one, which Kafka has lost. */
+  private boolean reusesId(Connection connection, EventIdentity event) throws SQLException {
+    return event.isReusable()
+        && Sql.test(
+            connection,
+            """
+            SELECT EXISTS (
+              SELECT FROM kaiku_positions WHERE (event = ? AND published_ms < ?) OR event = ?)\
+            """,
+            hash(event.id()),
+            event.publishedMs(),
+            hash(event.idAfterReuse()));
   }
 
   /** Deletes the oldest rows of events that were published before a time. */

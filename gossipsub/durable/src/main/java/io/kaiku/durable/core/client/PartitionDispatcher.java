@@ -21,6 +21,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.LongUnaryOperator;
+import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 
 /**
@@ -197,15 +198,14 @@ public final class PartitionDispatcher implements ProgressTracker<MemberJob> {
 
   /** Returns the partitions that have room for further events. They share the memory equally. */
   public Set<Integer> withRoom() {
-    long share = ReadWindow.MAX_BYTES / Math.clamp(partitions.size(), 1, KeyedQueue.BUCKETS);
-    Set<Integer> open = new HashSet<>();
-    partitions.forEach(
-        (index, partition) -> {
-          if (!partition.isDraining && queue.bytes(partition.bucket) < share) {
-            open.add(index);
-          }
-        });
-    return open;
+    return partitions.keySet().stream().filter(this::hasRoom).collect(Collectors.toSet());
+  }
+
+  /** Returns whether an assigned partition has room for further events. */
+  public boolean hasRoom(int index) {
+    Partition partition = get(index);
+    long share = ReadWindow.MAX_BYTES / Math.min(partitions.size(), KeyedQueue.BUCKETS);
+    return !partition.isDraining && queue.bytes(partition.bucket) < share;
   }
 
   /** Starts no further job of some partitions. Returns whether none of their jobs is running. */
