@@ -74,6 +74,10 @@ final class BusHealth {
     if (!stalls.isEmpty()) {
       details.put("stalled", stalls);
     }
+    var failures = stalled.failures();
+    if (!failures.isEmpty()) {
+      details.put("statusFailures", failures);
+    }
     bus.storeFailure().ifPresent(cause -> details.put("storeFailure", cause));
     PeerAccess.durableOf(bus.peer())
         .keeperProblem()

@@ -1,5 +1,6 @@
 package io.kaiku.spring;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.bus.ConsumerStatus;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
@@ -36,6 +37,9 @@ final class StalledSubscriptions {
   /** The details by {@code topic/subscription}. */
   private final Map<String, Map<String, Object>> stalled = new ConcurrentHashMap<>();
 
+  /** Why the latest request has failed, by topic. */
+  private final Map<String, String> failures = new ConcurrentHashMap<>();
+
   private CompletableFuture<?> refresh = CompletableFuture.completedFuture(true);
   private long refreshNanos;
 
@@ -53,6 +57,12 @@ final class StalledSubscriptions {
     refreshIfDue().join();
     stalled.keySet().removeIf(name -> !consumers.isRunning(name));
     return new TreeMap<>(stalled);
+  }
+
+  /** Returns the cause for each topic whose status the latest refresh could not read. */
+  Map<String, String> failures() {
+    failures.keySet().retainAll(consumers.runningLogs().stream().map(EventLog::name).toList());
+    return new TreeMap<>(failures);
   }
 
   private synchronized CompletableFuture<?> refreshIfDue() {
@@ -83,9 +93,15 @@ final class StalledSubscriptions {
             stalled.remove(name);
           }
         }
+        failures.remove(log.name());
       } catch (RuntimeException e) {
-        // The consumers already warn when they cannot reach their keepers.
-        LOG.debug("the status of topic {} is unavailable", log.name(), e);
+        String cause = Causes.describe(e);
+        if (failures.put(log.name(), cause) == null) {
+          LOG.warn(
+              "the health check cannot detect stalled subscriptions of topic {}: {}",
+              log.name(),
+              cause);
+        }
       }
     }
   }

@@ -7,6 +7,7 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.bus.AcknowledgeableMessage;
 import io.kaiku.streams.bus.BlockedEvent;
 import io.kaiku.streams.bus.DeadLetter;
+import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.LogStatus;
@@ -284,6 +285,28 @@ class ListenerOptionsTest {
           clock.addAndGet(StalledSubscriptions.REFRESH_NANOS);
           return cache.get().isEmpty();
         });
+  }
+
+  @Test
+  void aStatusThatCannotBeReadIsReportedWithItsCause() {
+    DurableTopic<String> unreadable =
+        network.bus("stopped").topic("stalled", Codec.utf8()).durable();
+    network.stop("stopped");
+    DurableConsumer running =
+        kaiku.durableTopic("stalled", String.class).consumer("other").start(message -> {});
+    running.ready().toCompletableFuture().join();
+    var consumers = new DurableConsumers();
+    consumers.start(unreadable, "other", () -> running);
+    var cache = new StalledSubscriptions(consumers, () -> 0);
+
+    network.awaitSubscription(
+        kaiku.durableTopic("stalled", String.class),
+        "other",
+        any -> cache.get().isEmpty() && !cache.failures().isEmpty());
+
+    assertThat(cache.failures().get("stalled")).containsAnyOf("stopped", "closed");
+    consumers.stop();
+    assertThat(cache.failures()).isEmpty();
   }
 
   @Test
