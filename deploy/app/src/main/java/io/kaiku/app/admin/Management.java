@@ -79,9 +79,9 @@ final class Management {
   private JsonFields create(String name, HttpParameters given) {
     TopicDefinition wanted = TopicFormat.apply(given, TopicDefinition.of(name));
     Optional<TopicDefinition> before = Blocking.join(catalogue.find(name));
-    if (before.isEmpty()) {
-      var unused = Blocking.join(catalogue.declare(wanted));
-    }
+    // On Kafka, declaring an existing topic completes a creation that was interrupted.
+    var unused =
+        Blocking.join(catalogue.declare(before.isEmpty() ? wanted : TopicDefinition.of(name)));
     TopicDefinition topic = before.orElseGet(() -> find(name));
     if (before.isPresent() && !TopicFormat.apply(given, topic).equals(topic)) {
       throw new HttpCall.Rejected(

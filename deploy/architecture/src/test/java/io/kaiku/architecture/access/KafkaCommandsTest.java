@@ -15,6 +15,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewTopic;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,7 +36,15 @@ class KafkaCommandsTest {
       String settings =
           "kaiku.durable.topics.orders.kafka.bootstrap-servers = \"" + broker.address + "\"";
       Files.writeString(directory.resolve("kafka.conf"), settings);
-      kaiku("topics create orders --max-age 30d");
+      try (Admin admin = Admin.create(Map.of("bootstrap.servers", broker.address))) {
+        // An earlier attempt has created only the first of the three topics.
+        var events =
+            new NewTopic("orders", 8, (short) 1).configs(Map.of("retention.ms", "2592000000"));
+        admin.createTopics(List.of(events)).all().get();
+        kaiku("topics create orders --max-age 30d");
+        assertThat(admin.listTopics().names().get())
+            .contains("orders.dead", "orders.kaiku-subscriptions");
+      }
       kaiku("pub orders tea --durable --event-key k");
       DurableTopic<String> orders =
           network
