@@ -56,7 +56,7 @@ final class TopicProperties {
    */
   private enum Limit {
     BYTES("max-bytes", "retention.bytes", "segment.bytes", 2L * MAX_RECORD_BYTES, 1 << 30),
-    AGE("max-age", "retention.ms", "segment.ms", 1_000, TopicInfo.DEFAULT_SEGMENT_MS);
+    AGE("max-age", "retention.ms", "segment.ms", 900_000, TopicInfo.DEFAULT_SEGMENT_MS);
 
     final String setting;
     final String key;
@@ -90,7 +90,7 @@ final class TopicProperties {
     LongStream fallbacks() {
       return switch (this) {
         case BYTES -> LongStream.of(16, 50, 128).map(mebibytes -> mebibytes << 20);
-        case AGE -> LongStream.of(10, 60, 4 * 60, 24 * 60).map(TimeUnit.MINUTES::toMillis);
+        case AGE -> LongStream.of(60, 4 * 60, 24 * 60).map(TimeUnit.MINUTES::toMillis);
       };
     }
 
