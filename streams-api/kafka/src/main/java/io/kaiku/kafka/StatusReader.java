@@ -9,10 +9,12 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.admin.ConsumerGroupDescription;
 import org.apache.kafka.clients.admin.ListConsumerGroupOffsetsSpec;
@@ -23,7 +25,9 @@ import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.Node;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.TopicPartitionInfo;
+import org.apache.kafka.common.errors.GroupAuthorizationException;
 import org.apache.kafka.common.errors.GroupIdNotFoundException;
+import org.apache.kafka.common.errors.TopicAuthorizationException;
 
 /** Collects the status of a topic on Kafka and of its subscriptions. It blocks. */
 final class StatusReader {
@@ -35,6 +39,8 @@ final class StatusReader {
 
   /** The timestamps that have been read, because subscriptions often wait at the same offset. */
   private final Map<Map.Entry<TopicPartition, Long>, Long> times = new HashMap<>();
+
+  private final Set<String> denied = new HashSet<>();
 
   StatusReader(TopicAdmin admin, TopicInfo topic, RecordFetcher fetcher) {
     this.admin = admin;
@@ -77,7 +83,7 @@ final class StatusReader {
             0,
             topic.size(),
             events,
-            oldestMs(starts),
+            firstEventMs(),
             0,
             0,
             underReplicated,
@@ -91,7 +97,8 @@ final class StatusReader {
         status,
         refusing == 0
             ? null
-            : refusing + " of its " + topic.size() + " partitions have too few brokers in sync");
+            : refusing + " of its " + topic.size() + " partitions have too few brokers in sync",
+        Set.copyOf(denied));
   }
 
   private List<KeeperStatus.Subscription> subscriptions(ControlLog log) {
@@ -107,15 +114,23 @@ final class StatusReader {
     all.forEach(each -> groups.put(each.group(), new ListConsumerGroupOffsetsSpec()));
     var commits = admin.cluster.admin().listConsumerGroupOffsets(groups);
     var descriptions = admin.cluster.admin().describeConsumerGroups(groups.keySet());
-    return all.stream()
-        .map(
-            each ->
-                statusOf(
-                    each,
-                    Cluster.await(commits.partitionsToOffsetAndMetadata(each.group())),
-                    membersOf(
-                        Objects.requireNonNull(descriptions.describedGroups().get(each.group())))))
-        .toList();
+    List<KeeperStatus.Subscription> statuses = new ArrayList<>();
+    for (Subscription each : all) {
+      try {
+        statuses.add(
+            statusOf(
+                each,
+                Cluster.await(commits.partitionsToOffsetAndMetadata(each.group())),
+                membersOf(
+                    Objects.requireNonNull(descriptions.describedGroups().get(each.group())))));
+      } catch (GroupAuthorizationException e) {
+        denied.add(each.name());
+        statuses.add(
+            new KeeperStatus.Subscription(
+                each.name(), 0, 0, 0, topic.size(), SubscriptionDetails.NONE));
+      }
+    }
+    return statuses;
   }
 
   private static Collection<MemberDescription> membersOf(Future<ConsumerGroupDescription> group) {
@@ -178,6 +193,18 @@ final class StatusReader {
             blocked.stream().limit(SubscriptionDetails.MAX_ROWS).toList());
     return new KeeperStatus.Subscription(
         subscription.name(), members.size(), lag, oldestMs, topic.size(), details);
+  }
+
+  /** Returns 0 for dead letters that this client may only write, as a consumer may. */
+  private long firstEventMs() {
+    try {
+      return oldestMs(starts);
+    } catch (TopicAuthorizationException e) {
+      if (topic.name().equals(admin.name)) {
+        throw e;
+      }
+      return 0;
+    }
   }
 
   /** Returns the earliest timestamp of the records from an offset of each partition, or 0. */

@@ -53,12 +53,16 @@ final class Interventions {
                   : "the events of a Kafka topic with several partitions have no offsets")
               + ", and their IDs have the form PUBLISHER/EPOCH/SEQUENCE");
     }
-    return status.subscriptions().stream()
-        .filter(each -> each.name().equals(subscription))
-        .findFirst()
-        .orElseThrow(() -> notFound(subscription))
-        .blocked()
-        .stream()
+    LogStatus.Subscription found =
+        status.subscriptions().stream()
+            .filter(each -> each.name().equals(subscription))
+            .findFirst()
+            .orElseThrow(() -> notFound(subscription));
+    if (!found.reported()) {
+      throw log.unavailable(
+          SKIPPING, "Kafka denies access to the group of the subscription " + subscription, true);
+    }
+    return found.blocked().stream()
         .filter(blocked -> blocked.offset() == offset)
         .findFirst()
         .map(blocked -> skipAt(subscription, blocked.place()))

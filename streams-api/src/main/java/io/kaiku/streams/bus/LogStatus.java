@@ -56,7 +56,10 @@ public final class LogStatus {
     this.leader = null;
     this.lastOffset = status.lastOffset();
     this.keepers = List.of(new Keeper(report.clusterId(), "", status, report.problem()));
-    this.subscriptions = status.subscriptions().stream().map(Subscription::new).toList();
+    this.subscriptions =
+        status.subscriptions().stream()
+            .map(each -> new Subscription(each, !report.denied().contains(each.name())))
+            .toList();
   }
 
   private LogStatus(String topic, Inspection.Reports result) {
@@ -87,7 +90,7 @@ public final class LogStatus {
             .map(KeeperStatus::subscriptions)
             .orElse(List.of())
             .stream()
-            .map(Subscription::new)
+            .map(each -> new Subscription(each, true))
             .toList();
   }
 
@@ -326,12 +329,25 @@ public final class LogStatus {
     }
   }
 
-  /** The state of one named subscription. */
+  /**
+   * The state of one named subscription. Its numbers are 0 if it is not {@linkplain #reported
+   * reported}.
+   */
   public static final class Subscription {
     private final KeeperStatus.Subscription status;
+    private final boolean reported;
 
-    private Subscription(KeeperStatus.Subscription status) {
+    private Subscription(KeeperStatus.Subscription status, boolean reported) {
       this.status = status;
+      this.reported = reported;
+    }
+
+    /**
+     * Returns whether its state is known. Only its name is known if the topic is on Kafka, and the
+     * ACLs do not let this client describe its consumer group.
+     */
+    public boolean reported() {
+      return reported;
     }
 
     /** Returns its name. */
@@ -395,7 +411,8 @@ public final class LogStatus {
 
     @Override
     public String toString() {
-      return name() + " (" + consumers() + " consumers, lag " + lag() + ")";
+      return name()
+          + (reported ? " (" + consumers() + " consumers, lag " + lag() + ")" : " (unknown)");
     }
   }
 }

@@ -402,7 +402,8 @@ public final class TestNetwork implements AutoCloseable {
             "the subscription " + name + " " + expectation,
             status ->
                 StatusPoller.isReplicated(status)
-                    && status.subscriptions().stream().anyMatch(hasName.and(condition)));
+                    && status.subscriptions().stream()
+                        .anyMatch(hasName.and(LogStatus.Subscription::reported).and(condition)));
     return met.subscriptions().stream().filter(hasName).findFirst().orElseThrow();
   }
 

@@ -32,6 +32,11 @@ final class RecoveryEndpoint {
             .toList();
     if (chosen.isEmpty() && !name.isEmpty()) {
       throw new HttpCall.NotFound("the subscription " + name + " does not exist");
+    } else if (!name.isEmpty() && !chosen.getFirst().reported()) {
+      throw new DurableException(
+          "Kafka denies access to the group of the subscription " + name,
+          "allow this client to Describe that group",
+          true);
     }
     List<JsonFields> blocked = new ArrayList<>();
     for (LogStatus.Subscription subscription : chosen) {

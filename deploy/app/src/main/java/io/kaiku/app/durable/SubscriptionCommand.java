@@ -62,17 +62,19 @@ public final class SubscriptionCommand extends CommandGroup {
           LogFormat.withSubscription(
               JsonFields.event("subscription").put("topic", topic), subscription),
           subscription.name(),
-          subscription.consumers(),
-          subscription.lag(),
+          subscription.reported() ? subscription.consumers() : "?",
+          subscription.reported() ? subscription.lag() : "?",
           Table.time(subscription.oldest()),
-          subscription.blockedCount(),
+          subscription.reported() ? subscription.blockedCount() : "?",
           stateOf(subscription));
     }
     table.print(output, topic + " has no subscriptions");
   }
 
   private static String stateOf(LogStatus.Subscription subscription) {
-    if (subscription.stalled()) {
+    if (!subscription.reported()) {
+      return "unknown: Kafka denies access to its group";
+    } else if (subscription.stalled()) {
       return "stalled";
     }
     // A keeper of release 1.0 counts the consumers, but reports no details.

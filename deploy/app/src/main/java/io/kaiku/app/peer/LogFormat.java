@@ -166,14 +166,16 @@ public final class LogFormat {
   /** Adds the state of a subscription to some fields. */
   public static JsonFields withSubscription(
       JsonFields fields, LogStatus.Subscription subscription) {
-    return fields
-        .put("name", subscription.name())
-        .put("consumers", subscription.consumers())
-        .put("lag", subscription.lag())
-        .put("oldestMs", EventFormat.millis(subscription.oldest()))
-        .put("stalled", subscription.stalled())
-        .put("blockedCount", subscription.blockedCount())
-        .put("pendingRetries", subscription.pendingRetries());
+    JsonFields all =
+        fields
+            .put("name", subscription.name())
+            .put("consumers", subscription.consumers())
+            .put("lag", subscription.lag())
+            .put("oldestMs", EventFormat.millis(subscription.oldest()))
+            .put("stalled", subscription.stalled())
+            .put("blockedCount", subscription.blockedCount())
+            .put("pendingRetries", subscription.pendingRetries());
+    return subscription.reported() ? all : all.put("reported", false);
   }
 
   /** Adds the state of a consumer to some fields. */

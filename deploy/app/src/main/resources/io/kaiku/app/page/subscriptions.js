@@ -30,6 +30,7 @@ import { count, plural } from './words.js';
  * @property {boolean} stalled
  * @property {number} blockedCount
  * @property {number} pendingRetries
+ * @property {boolean} [reported] false if its numbers are unknown
  * @property {Consumer[]} members
  */
 
@@ -66,6 +67,9 @@ export function causeOfStall({ consumers, blockedCount, members }) {
 
 /** @param {Subscription} subscription */
 function stateOf(subscription) {
+  if (subscription.reported === false) {
+    return 'unknown: Kafka denies access to its group';
+  }
   const { stalled, blockedCount, pendingRetries, consumers, members } = subscription;
   const notes = [
     stalled ? `stalled: ${causeOfStall(subscription)}` : blockedCount && plural(blockedCount, 'blocked event'),
