@@ -27,6 +27,8 @@ import kafka.server.KafkaConfig;
 import kafka.server.KafkaRaftServer;
 import kafka.tools.StorageTool;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -36,6 +38,14 @@ import org.apache.kafka.clients.producer.Producer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.acl.AccessControlEntry;
+import org.apache.kafka.common.acl.AclBinding;
+import org.apache.kafka.common.acl.AclOperation;
+import org.apache.kafka.common.acl.AclPermissionType;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.resource.PatternType;
+import org.apache.kafka.common.resource.ResourcePattern;
+import org.apache.kafka.common.resource.ResourceType;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.utils.Time;
@@ -95,15 +105,22 @@ final class KafkaBroker implements AutoCloseable {
   private final List<String> jvmOptions;
   private final Path settings;
   private ChildProcess process;
+  private int markers;
 
   /** Starts a cluster of one broker. */
   KafkaBroker(Path directory) throws IOException {
-    this(directory, 0, freePorts(1), SHORT_LIVED);
+    this(directory, "");
+  }
+
+  /** Starts a cluster of one broker with further lines of settings. */
+  KafkaBroker(Path directory, String added) throws IOException {
+    this(directory, 0, freePorts(1), SHORT_LIVED, added);
     awaitListening();
   }
 
   /** Starts a broker, given the ports of each one of its cluster. */
-  private KafkaBroker(Path directory, int index, List<Integer> ports, List<String> jvmOptions)
+  private KafkaBroker(
+      Path directory, int index, List<Integer> ports, List<String> jvmOptions, String added)
       throws IOException {
     this.jvmOptions = jvmOptions;
     int brokers = ports.size() / PORTS;
@@ -131,6 +148,7 @@ final class KafkaBroker implements AutoCloseable {
                 .replace("REPLICAS", Integer.toString(brokers))
                 .replace("ENCRYPTED", tlsAddress)
                 .replace("KEYS", keys.toString())
+            + added
             + "log.dirs="
             + directory.resolve("log"));
     process = start();
@@ -153,7 +171,8 @@ final class KafkaBroker implements AutoCloseable {
     List<Integer> ports = freePorts(brokers);
     List<KafkaBroker> cluster = new ArrayList<>();
     for (int index = 0; index < brokers; index++) {
-      cluster.add(new KafkaBroker(directory.resolve("broker-" + index), index, ports, jvmOptions));
+      cluster.add(
+          new KafkaBroker(directory.resolve("broker-" + index), index, ports, jvmOptions, ""));
     }
     cluster.forEach(KafkaBroker::awaitListening);
     Await.until(
@@ -192,6 +211,11 @@ final class KafkaBroker implements AutoCloseable {
     process.kill();
   }
 
+  /** Returns the first segment of a topic's first partition. */
+  Path segmentOf(String topic) {
+    return settings.resolveSibling("log/" + topic + "-0/" + "0".repeat(20) + ".log");
+  }
+
   void restart() {
     process = start();
     awaitListening();
@@ -220,6 +244,75 @@ final class KafkaBroker implements AutoCloseable {
         admin
             .createTopics(List.of(new NewTopic(topic, partitions, (short) 1).configs(config)))
             .all());
+    Await.until(topic + " exists", () -> Await.result(admin.listTopics().names()).contains(topic));
+  }
+
+  /** Returns the properties that are set for a topic, without the defaults of the broker. */
+  Map<String, String> configOf(String topic) {
+    var resource = new ConfigResource(ConfigResource.Type.TOPIC, topic);
+    return Await.result(admin.describeConfigs(List.of(resource)).values().get(resource))
+        .entries()
+        .stream()
+        .filter(entry -> entry.source() == ConfigEntry.ConfigSource.DYNAMIC_TOPIC_CONFIG)
+        .collect(Collectors.toMap(ConfigEntry::name, ConfigEntry::value));
+  }
+
+  void configure(String topic, String key, String value) {
+    var resource = new ConfigResource(ConfigResource.Type.TOPIC, topic);
+    var change = new AlterConfigOp(new ConfigEntry(key, value), AlterConfigOp.OpType.SET);
+    Await.result(admin.incrementalAlterConfigs(Map.of(resource, List.of(change))).all());
+    Await.until("the change is visible", () -> value.equals(configOf(topic).get(key)));
+  }
+
+  /** Waits until each broker has applied a new change of the metadata, and so all earlier ones. */
+  void awaitMetadata(int brokers) {
+    var marker = new ConfigEntry("max.connections", Integer.toString(10_000 + ++markers));
+    var change = List.of(new AlterConfigOp(marker, AlterConfigOp.OpType.SET));
+    Await.result(
+        admin
+            .incrementalAlterConfigs(
+                Map.of(new ConfigResource(ConfigResource.Type.BROKER, ""), change))
+            .all());
+    for (int id = 1; id <= brokers; id++) {
+      var broker = new ConfigResource(ConfigResource.Type.BROKER, Integer.toString(id));
+      Await.until(
+          "the broker has applied the change",
+          () ->
+              Await.result(admin.describeConfigs(List.of(broker)).values().get(broker))
+                  .get(marker.name())
+                  .value()
+                  .equals(marker.value()));
+    }
+  }
+
+  /** Grants rights on a resource, or on all with a prefix if the name ends with a colon. */
+  void allow(String user, ResourceType type, String name, AclOperation... rights) {
+    var pattern =
+        new ResourcePattern(
+            type, name, name.endsWith(":") ? PatternType.PREFIXED : PatternType.LITERAL);
+    List<AclBinding> acls =
+        Stream.of(rights)
+            .map(
+                right ->
+                    new AccessControlEntry("User:" + user, "*", right, AclPermissionType.ALLOW))
+            .map(entry -> new AclBinding(pattern, entry))
+            .toList();
+    Await.result(admin.createAcls(acls).all());
+    Await.until(
+        "the rights are known",
+        () -> !Await.result(admin.describeAcls(acls.getLast().toFilter()).values()).isEmpty());
+  }
+
+  /** Returns the properties with which a user logs in at {@link #saslAddress}. */
+  static String loginOf(String user, String password) {
+    return """
+    security.protocol=SASL_PLAINTEXT
+    sasl.mechanism=PLAIN
+    sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\
+      username="USER" password="PASSWORD";
+    """
+        .replace("USER", user)
+        .replace("PASSWORD", password);
   }
 
   Producer<byte[], byte[]> producer(Map<String, Object> properties) {

@@ -49,14 +49,7 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.common.acl.AccessControlEntry;
-import org.apache.kafka.common.acl.AclBinding;
-import org.apache.kafka.common.acl.AclOperation;
-import org.apache.kafka.common.acl.AclPermissionType;
 import org.apache.kafka.common.config.ConfigResource;
-import org.apache.kafka.common.resource.PatternType;
-import org.apache.kafka.common.resource.ResourcePattern;
-import org.apache.kafka.common.resource.ResourceType;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterAll;
@@ -474,7 +467,8 @@ class KafkaTopicsTest extends TopicFixture {
     Wait.value(topic.createSubscription("written", Start.now(), "eu.>"));
     var written = kafka.read(control, records -> !records.isEmpty()).getFirst();
     assertThat(new String(written.key(), UTF_8)).isEqualTo("subscription/written");
-    assertThat(new String(written.value(), UTF_8)).isEqualTo(sample);
+    assertThat(new String(written.value(), UTF_8))
+        .isEqualTo(sample.replace("}", ",\"leaderEpochs\":[0]}"));
 
     kafka.send(
         List.of(
@@ -487,59 +481,9 @@ class KafkaTopicsTest extends TopicFixture {
     assertThat(inbox.take().value()).isEqualTo("2");
   }
 
-  @Test
-  void worksWithTheAclsOfTheManual() throws IOException {
-    declare("operator");
-    allow("shop", ResourceType.TOPIC, name, AclOperation.WRITE, AclOperation.DESCRIBE_CONFIGS);
-    allow("billing", ResourceType.GROUP, name + ":billing", AclOperation.READ);
-    allow("billing", ResourceType.TOPIC, name, AclOperation.READ, AclOperation.DESCRIBE_CONFIGS);
-    for (String own : List.of(name + ".dead", name + ".kaiku-subscriptions")) {
-      allow("billing", ResourceType.TOPIC, own, AclOperation.WRITE, AclOperation.DESCRIBE_CONFIGS);
-    }
-    allow("billing", ResourceType.TOPIC, name + ".kaiku-subscriptions", AclOperation.READ);
-    DurableTopic<String> atShop = declare(start("shop", as("shop", "secret")));
-    DurableTopic<String> atBilling = topicOf(start("billing", as("billing", "secret")));
-
-    Wait.value(atShop.publish("1"));
-    atBilling.consumer("billing").startAcknowledging(message -> message.giveUp("unwanted"));
-
-    kafka.read(name + ".dead", records -> records.size() == 1);
-    network.awaitCaughtUp(atBilling, "billing");
-    for (CompletionStage<?> denied :
-        List.of(
-            atBilling.publish("forged"),
-            atShop.replay(Start.beginning()).forEach(message -> {}),
-            atShop.consumer("billing").start(message -> {}).ended())) {
-      assertThat(Wait.failure(denied))
-          .isInstanceOfSatisfying(DurableException.class, it -> assertThat(it.isDenied()).isTrue())
-          .hasMessageContaining("Kafka denies access");
-    }
-  }
-
-  private static void allow(String user, ResourceType type, String name, AclOperation... rights) {
-    for (AclOperation right : rights) {
-      var acl =
-          new AclBinding(
-              new ResourcePattern(type, name, PatternType.LITERAL),
-              new AccessControlEntry("User:" + user, "*", right, AclPermissionType.ALLOW));
-      Await.result(kafka.admin.createAcls(List.of(acl)).all());
-      Await.until(
-          "it is known",
-          () -> !Await.result(kafka.admin.describeAcls(acl.toFilter()).values()).isEmpty());
-    }
-  }
-
   private String as(String user, String password) throws IOException {
-    String properties =
-        """
-        security.protocol=SASL_PLAINTEXT
-        sasl.mechanism=PLAIN
-        sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\
-          username="USER" password="PASSWORD";
-        """;
     return onKafka(
-        kafka.saslAddress,
-        propertiesFile(directory, properties.replace("USER", user).replace("PASSWORD", password)));
+        kafka.saslAddress, propertiesFile(directory, KafkaBroker.loginOf(user, password)));
   }
 
   @Test

@@ -1,0 +1,114 @@
+package io.kaiku.kafka;
+
+import static org.apache.kafka.common.acl.AclOperation.DESCRIBE_CONFIGS;
+import static org.apache.kafka.common.acl.AclOperation.READ;
+import static org.apache.kafka.common.acl.AclOperation.WRITE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
+import io.kaiku.streams.bus.EventBus;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.resource.ResourceType;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.LoggerFactory;
+
+/** A topic with one partition on one broker with {@link ManagedLimits}, and Kaiku's warnings. */
+abstract class OneBrokerFixture extends TopicFixture {
+  static KafkaBroker kafka;
+
+  final Queue<String> warnings = new ConcurrentLinkedQueue<>();
+  @TempDir Path directory;
+
+  private final Logger logger = (Logger) LoggerFactory.getLogger("io.kaiku");
+  private final AppenderBase<ILoggingEvent> appender =
+      new AppenderBase<>() {
+        @Override
+        protected void append(ILoggingEvent event) {
+          warnings.add(event.getFormattedMessage());
+        }
+      };
+
+  @BeforeAll
+  static void startBroker(@TempDir Path data) throws IOException {
+    kafka =
+        new KafkaBroker(
+            data,
+            ManagedLimits.SETTINGS
+                + "log.retention.check.interval.ms=500\nlog.initial.task.delay.ms=0\n");
+  }
+
+  @AfterAll
+  static void stopBroker() {
+    kafka.close();
+  }
+
+  @BeforeEach
+  void captureWarnings() {
+    appender.start();
+    logger.addAppender(appender);
+    logger.setLevel(Level.WARN);
+    logger.setAdditive(false);
+  }
+
+  @AfterEach
+  void restoreLogger() {
+    logger.detachAppender(appender);
+    logger.setLevel(null);
+    logger.setAdditive(true);
+  }
+
+  @Override
+  String settings() {
+    return onKafka(kafka.address, "partitions = 1");
+  }
+
+  final String dead() {
+    return name + ".dead";
+  }
+
+  final String control() {
+    return name + ".kaiku-subscriptions";
+  }
+
+  /** Starts a service to which the ACLs apply. */
+  final EventBus startAs(String user) throws IOException {
+    String login = propertiesFile(directory, KafkaBroker.loginOf(user, "secret"));
+    return start(
+        user, onKafka(kafka.saslAddress, "partitions = 1, replication-factor = 1, " + login));
+  }
+
+  /** Grants exactly the rights that the manual lists for a consumer. */
+  final void allowConsumer(String user, String subscription) {
+    kafka.allow(user, ResourceType.GROUP, name + ":" + subscription, READ);
+    kafka.allow(user, ResourceType.TOPIC, name, READ, DESCRIBE_CONFIGS);
+    kafka.allow(user, ResourceType.TOPIC, dead(), WRITE, DESCRIBE_CONFIGS);
+    kafka.allow(user, ResourceType.TOPIC, control(), READ, WRITE, DESCRIBE_CONFIGS);
+  }
+
+  final boolean hasWarned(String... parts) {
+    return warnings.stream().anyMatch(line -> Stream.of(parts).allMatch(line::contains));
+  }
+
+  final void assertWarned(String... parts) {
+    assertThat(hasWarned(parts)).as("%s in %s", List.of(parts), warnings).isTrue();
+  }
+
+  final OffsetAndMetadata commitOf(String subscription) {
+    var commits = kafka.admin.listConsumerGroupOffsets(name + ":" + subscription);
+    return Await.result(commits.partitionsToOffsetAndMetadata()).get(new TopicPartition(name, 0));
+  }
+}
