@@ -185,7 +185,11 @@ public sealed class CallException extends KaikuException.Unanswered {
       case PERMISSION_DENIED -> "add this peer to the service's callers";
       case RESOURCE_EXHAUSTED -> "make fewer or smaller calls, or raise the limit";
       case UNIMPLEMENTED -> "upgrade the server, or give the method a version with RpcMethod.since";
-      case INTERNAL -> "see the log of the server";
+      case INTERNAL -> "see the log of the server, or compare the codecs and classes of both sides";
+      case FAILED_PRECONDITION ->
+          mayHaveRun
+              ? "handle this code in the caller"
+              : "start a server that declares the caller's types, and give unrelated services different names";
       default -> "handle this code in the caller";
     };
   }

@@ -10,6 +10,9 @@ import io.kaiku.streams.internal.json.Jackson2Mapping;
 import io.kaiku.streams.internal.json.JsonMapping;
 import io.kaiku.streams.internal.json.PropertyComparison;
 import io.kaiku.streams.internal.json.SealedTypes;
+import io.kaiku.streams.internal.json.Shape;
+import io.kaiku.streams.internal.json.ShapeIntrospector;
+import io.kaiku.streams.internal.json.Shaped;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Type;
@@ -54,22 +57,51 @@ final class ApplicationJson {
   Codec<Object> codecOf(Type type) {
     JsonMapping.Writer<Object> writer = writing.writer(type);
     JsonMapping.Reader<Object> reader = SealedTypes.rejectingSiblings(type, readerOf(type));
-    return Codec.json(
-        (Class<Object>) ResolvableType.forType(type).toClass(),
-        value -> {
-          try {
-            return writer.write(value);
-          } catch (IOException e) {
-            throw new UncheckedIOException(e);
-          }
-        },
-        (json, raw) -> {
-          try {
-            return reader.read(Bytes.wrap(json));
-          } catch (IOException e) {
-            throw new UncheckedIOException(e);
-          }
-        });
+    Codec<Object> codec =
+        Codec.json(
+            (Class<Object>) ResolvableType.forType(type).toClass(),
+            value -> {
+              try {
+                return writer.write(value);
+              } catch (IOException e) {
+                throw new UncheckedIOException(e);
+              }
+            },
+            (json, raw) -> {
+              try {
+                return reader.read(Bytes.wrap(json));
+              } catch (IOException e) {
+                throw new UncheckedIOException(e);
+              }
+            });
+    return new ShapedCodec(
+        codec,
+        use ->
+            ShapeIntrospector.of(
+                type, use, use == Shape.Use.READ || applicationWrites ? application : null));
+  }
+
+  private record ShapedCodec(Codec<Object> delegate, Shaped shapes)
+      implements Codec<Object>, Shaped {
+    @Override
+    public Shape shape(Shape.Use use) {
+      return shapes.shape(use);
+    }
+
+    @Override
+    public String contentType() {
+      return delegate.contentType();
+    }
+
+    @Override
+    public Bytes encode(Object event) {
+      return delegate.encode(event);
+    }
+
+    @Override
+    public Object decode(Bytes bytes) {
+      return delegate.decode(bytes);
+    }
   }
 
   private JsonMapping.Reader<Object> readerOf(Type type) {

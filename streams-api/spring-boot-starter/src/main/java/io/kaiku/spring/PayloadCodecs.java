@@ -4,6 +4,8 @@ import com.google.protobuf.MessageLite;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.json.SealedTypes;
+import io.kaiku.streams.internal.json.Shape;
+import io.kaiku.streams.internal.json.Shaped;
 import io.kaiku.streams.rpc.ServiceRules;
 import java.lang.reflect.Type;
 import org.jspecify.annotations.Nullable;
@@ -105,7 +107,13 @@ final class PayloadCodecs implements SmartInitializingSingleton {
 
   /** Encodes null as an empty message. It is lazy, because a client may exist before the mapper. */
   @SuppressWarnings("NullAway") // Arguments and results may be null, unlike events.
-  private record RpcJson(SingletonSupplier<Codec<Object>> delegate) implements Codec<Object> {
+  private record RpcJson(SingletonSupplier<Codec<Object>> delegate)
+      implements Codec<Object>, Shaped {
+    @Override
+    public Shape shape(Shape.Use use) {
+      return Shaped.shapeOf(delegate.obtain(), use);
+    }
+
     @Override
     public String contentType() {
       return "application/json";

@@ -10,7 +10,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.node.metrics.Counters;
-import io.kaiku.node.metrics.LogThrottle;
+import io.kaiku.node.metrics.RateLimitedLog;
 import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.KaikuException;
@@ -23,28 +23,26 @@ import io.kaiku.streams.internal.Element;
 import io.kaiku.streams.internal.OrderedEvent;
 import io.kaiku.streams.internal.access.PeerAccess;
 import io.kaiku.streams.internal.flow.Blocking;
+import io.kaiku.streams.internal.json.Difference;
+import io.kaiku.streams.internal.json.PayloadSampler;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Decodes the events of one subscription, and counts the gaps between them. It runs on the
  * subscription's virtual thread, so a slow codec cannot stall the router. Not thread-safe.
  */
 final class EventDecoder<T> {
-  private static final Logger LOG = LoggerFactory.getLogger(EventDecoder.class);
-
-  /** Shared, because a consumer has a decoder for each concurrent call. */
-  private static final LogThrottle KRYO_LOG = new LogThrottle();
 
   private final String topic;
   private final Codec<T> codec;
   private final Peer peer;
   private final Swarm swarm;
   private final Counters counters;
+  private final RateLimitedLog log;
+  private final PayloadSampler sampler;
   private final String contentType;
   private final boolean needsContentType;
 
@@ -66,7 +64,11 @@ final class EventDecoder<T> {
   private Bytes encodedAttributes = Bytes.EMPTY;
   private EventAttributes lastAttributes = EventAttributes.NONE;
 
-  private record Publisher(String id, String dataCentre, Instant receivedAt) {}
+  private record Publisher(String id, String dataCentre, Instant receivedAt) {
+    String name() {
+      return id.isEmpty() ? "an unknown publisher" : id;
+    }
+  }
 
   EventDecoder(String topic, Codec<T> codec, Peer peer, Counters counters) {
     this.topic = topic;
@@ -74,6 +76,8 @@ final class EventDecoder<T> {
     this.peer = peer;
     this.swarm = PeerAccess.runtimeOf(peer).handle().swarm();
     this.counters = counters;
+    this.log = PeerAccess.runtimeOf(peer).handle().tools().log();
+    this.sampler = new PayloadSampler(codec);
     this.contentType = Objects.requireNonNullElse(codec.contentType(), ContentTypes.BYTES);
     this.needsContentType = codec instanceof ContentTypeDecoder;
     this.checksFirst =
@@ -110,7 +114,7 @@ final class EventDecoder<T> {
     var cause =
         new KaikuException.CodecFailed(
             topic,
-            publisher.id.isEmpty() ? "an unknown publisher" : publisher.id,
+            publisher.name(),
             new CodecException("it is a tombstone, so check Message.isTombstone before its value"));
     return eventOf(publisher, (T) new ReceivedMessage.NoValue(cause));
   }
@@ -166,13 +170,18 @@ final class EventDecoder<T> {
               : codec.decode(payload);
     } catch (RuntimeException e) {
       // Not only CodecException: a remote payload must never end a subscription.
-      String name = from.id.isEmpty() ? "an unknown publisher" : from.id;
       String mismatch = mismatchOf(attributes);
       return new Delivery.Unreadable<>(
           from.id,
           payload,
           new KaikuException.CodecFailed(
-              topic, name, mismatch == null ? e : new CodecException(mismatch, e)));
+              topic, from.name(), mismatch == null ? e : new CodecException(mismatch, e)));
+    }
+    Difference found = sampler.check(from.id, payload);
+    if (found != null) {
+      warnOfOtherType(
+          from,
+          found.text() + "; declare matching classes, or give unrelated topics different names");
     }
     return eventOf(from, value);
   }
@@ -222,17 +231,26 @@ final class EventDecoder<T> {
 
   /** Only warns, because a class that was renamed or registered last does no harm. */
   private void compareKryoClasses(@Nullable String written) {
-    if (written != null
-        && written.startsWith(ContentTypes.KRYO)
-        && !written.equals(contentType)
-        && KRYO_LOG.record(1, publisher.receivedAt.toEpochMilli()) > 0) {
-      LOG.warn(
-          "{} publishes to topic {} with another list of Kryo classes, so its values may be read as"
-              + " the wrong class; register the same classes in the same order, and add new ones"
-              + " last",
-          publisher.id,
-          topic);
+    String problem = ContentTypes.kryoMismatch(written, contentType);
+    if (problem != null) {
+      warnOfOtherType(
+          publisher,
+          problem + "; register the same classes in the same order, and add new ones last");
     }
+  }
+
+  private void warnOfOtherType(Publisher from, String problem) {
+    counters.count("event.mismatch");
+    log.warn(
+        "event.mismatch",
+        from.id.isEmpty() || lastAuthor == null ? peer.id() : lastAuthor,
+        () ->
+            "the events of "
+                + from.name()
+                + " on topic "
+                + topic
+                + " may be read with wrong values: "
+                + problem);
   }
 
   private @Nullable String mismatchOf(@Nullable Bytes attributes) {

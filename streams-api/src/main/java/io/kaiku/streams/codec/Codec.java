@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.MessageLite;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.streams.internal.json.Shape;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -108,7 +109,10 @@ public interface Codec<T> {
       Function<? super T, byte[]> writer,
       BiFunction<byte[], Class<T>, ? extends @Nullable T> reader) {
     return new JsonCodec<>(
-        type.getName(), writer::apply, bytes -> reader.apply(bytes.toArray(), type));
+        type.getName(),
+        writer::apply,
+        bytes -> reader.apply(bytes.toArray(), type),
+        use -> Shape.ANY);
   }
 
   /**

@@ -9,20 +9,25 @@ import io.kaiku.streams.internal.json.JsonErrors;
 import io.kaiku.streams.internal.json.JsonMapping.Reader;
 import io.kaiku.streams.internal.json.JsonMapping.Writer;
 import io.kaiku.streams.internal.json.SealedTypes;
+import io.kaiku.streams.internal.json.Shape;
+import io.kaiku.streams.internal.json.ShapeIntrospector;
+import io.kaiku.streams.internal.json.Shaped;
 import java.io.IOException;
 import java.lang.reflect.Type;
 
 /** A JSON codec that delegates to a mapper and wraps its failures in {@link CodecException}. */
-final class JsonCodec<T> implements Codec<T> {
+final class JsonCodec<T> implements Codec<T>, Shaped {
 
   private final String type;
   private final Writer<T> writer;
   private final Reader<T> reader;
+  private final Shaped shapes;
 
-  JsonCodec(String type, Writer<T> writer, Reader<T> reader) {
+  JsonCodec(String type, Writer<T> writer, Reader<T> reader, Shaped shapes) {
     this.type = type;
     this.writer = writer;
     this.reader = reader;
+    this.shapes = shapes;
   }
 
   /** Returns a codec that uses Kaiku's own mapper. */
@@ -30,7 +35,8 @@ final class JsonCodec<T> implements Codec<T> {
     return new JsonCodec<>(
         type.getTypeName(),
         Jackson2Mapping.DEFAULT.writer(type),
-        SealedTypes.rejectingSiblings(type, Jackson2Mapping.UNCHECKED.reader(type)));
+        SealedTypes.rejectingSiblings(type, Jackson2Mapping.UNCHECKED.reader(type)),
+        use -> ShapeIntrospector.of(type, use, null));
   }
 
   static <T> JsonCodec<T> of(ObjectMapper mapper, JavaType type) {
@@ -38,7 +44,13 @@ final class JsonCodec<T> implements Codec<T> {
     return new JsonCodec<>(
         type.toCanonical(),
         mapper.writerFor(type)::writeValueAsBytes,
-        bytes -> reader.readValue(bytes.array(), bytes.offset(), bytes.size()));
+        bytes -> reader.readValue(bytes.array(), bytes.offset(), bytes.size()),
+        use -> ShapeIntrospector.of(mapper, type, use));
+  }
+
+  @Override
+  public Shape shape(Shape.Use use) {
+    return shapes.shape(use);
   }
 
   @Override

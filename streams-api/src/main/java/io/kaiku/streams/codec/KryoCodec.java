@@ -10,9 +10,11 @@ import com.esotericsoftware.kryo.util.DefaultClassResolver;
 import com.esotericsoftware.kryo.util.Pool;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.internal.ContentTypes;
+import io.kaiku.streams.internal.json.JavaTypes;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * A codec that uses Kryo, for services that trust each other.
@@ -51,9 +53,9 @@ public final class KryoCodec<T> implements Codec<T> {
     maxBytes = builder.maxBytes;
     var registered = List.copyOf(builder.registered);
     contentType =
-        ContentTypes.KRYO
-            + Integer.toHexString(
-                registered.stream().map(Class::getSimpleName).toList().hashCode());
+        ContentTypes.kryo(
+            registered.stream().map(Class::getSimpleName).toList().hashCode(),
+            registered.stream().map(KryoCodec::layoutOf).toList().hashCode());
     pool =
         new Pool<>(true, true, 2 * Runtime.getRuntime().availableProcessors()) {
           @Override
@@ -157,6 +159,19 @@ public final class KryoCodec<T> implements Codec<T> {
       // Malformed input can make a serializer throw any exception.
       throw new CodecException("Kryo cannot read the event as " + type.getName(), e);
     }
+  }
+
+  /** Returns what Kryo identifies only by position: enum constants, or fields sorted by name. */
+  private static List<String> layoutOf(Class<?> type) {
+    if (JavaTypes.isJdk(type)) {
+      return List.of(); // Their private fields differ between JDKs.
+    }
+    return type.isEnum()
+        ? Stream.of(type.getEnumConstants()).map(constant -> ((Enum<?>) constant).name()).toList()
+        : JavaTypes.fieldsOf(type).stream()
+            .map(field -> field.getName() + " " + field.getType().getSimpleName())
+            .sorted()
+            .toList();
   }
 
   private static Kryo newKryo(List<Class<?>> registered) {

@@ -19,8 +19,14 @@ public final class ContentTypes {
   /** The media type of protobuf. Its parameter {@code proto} names the message. */
   public static final String PROTOBUF = "application/protobuf";
 
-  /** The content type of Kryo, which a hash of the registered classes completes. */
-  public static final String KRYO = "application/x-kryo; classes=";
+  /** The media type of JSON. */
+  public static final String JSON = "application/json";
+
+  /** The media type of Kryo. Its parameters are hashes of the registered classes. */
+  public static final String KRYO = "application/x-kryo";
+
+  private static final Pattern KRYO_HASHES =
+      Pattern.compile(KRYO + "(?:; fields=(\\w+))?; classes=(\\w+)");
 
   private static final Pattern PROTO = Pattern.compile(";\\s*proto=\"?([\\w.]+)");
 
@@ -45,17 +51,45 @@ public final class ContentTypes {
     return compatible ? null : "it was written as " + shown + ", but is read as " + read;
   }
 
+  /**
+   * Returns the content type of a Kryo codec. Release 1.1 warns of any other text that begins with
+   * {@code classes}, so that parameter is last.
+   */
+  public static String kryo(int classesHash, int fieldsHash) {
+    return KRYO
+        + "; fields="
+        + Integer.toHexString(fieldsHash)
+        + "; classes="
+        + Integer.toHexString(classesHash);
+  }
+
+  /** Returns how two Kryo codecs differ, or null if they are not known to. */
+  public static @Nullable String kryoMismatch(@Nullable String written, String read) {
+    if (written == null || written.equals(read)) {
+      return null;
+    }
+    Matcher from = KRYO_HASHES.matcher(written);
+    Matcher to = KRYO_HASHES.matcher(read);
+    if (!from.matches() || !to.matches()) {
+      return null;
+    }
+    if (!from.group(2).equals(to.group(2))) {
+      return "the sender has another list of Kryo classes";
+    }
+    return from.group(1) == null || to.group(1) == null
+        ? null
+        : "the sender's Kryo classes have other fields or enum constants";
+  }
+
   private static boolean isText(String mediaType) {
-    return mediaType.startsWith("text/") || mediaType.equals("application/json");
+    return mediaType.startsWith("text/") || mediaType.equals(JSON);
   }
 
   private static String mediaType(String contentType) {
     int end = contentType.indexOf(';');
     String type =
         (end < 0 ? contentType : contentType.substring(0, end)).strip().toLowerCase(Locale.ROOT);
-    return type.endsWith("+json")
-        ? "application/json"
-        : type.equals("application/x-protobuf") ? PROTOBUF : type;
+    return type.endsWith("+json") ? JSON : type.equals("application/x-protobuf") ? PROTOBUF : type;
   }
 
   private static String protoMessage(String contentType) {

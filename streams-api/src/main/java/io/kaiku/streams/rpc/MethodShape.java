@@ -7,6 +7,8 @@ import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.ContentTypes;
 import io.kaiku.streams.internal.json.JavaTypes;
+import io.kaiku.streams.internal.json.Shape;
+import io.kaiku.streams.internal.json.Shaped;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.ParameterizedType;
@@ -106,6 +108,11 @@ record MethodShape(
         codecOf(method, output, rules));
   }
 
+  Declaration.Signature signature() {
+    return new Declaration.Signature(
+        Stream.concat(arguments.stream(), Stream.ofNullable(input)).toList(), output, since);
+  }
+
   /** Returns an argument or a result of either publisher type as a {@link Flow.Publisher}. */
   static Flow.Publisher<?> toFlow(@Nullable Object publisher) {
     return publisher instanceof Flow.Publisher<?> flow
@@ -178,7 +185,7 @@ record MethodShape(
    * JSON.
    */
   @SuppressWarnings("NullAway") // Arguments and results may be null, unlike events.
-  private static final class DefaultCodec implements Codec<Object> {
+  private static final class DefaultCodec implements Codec<Object>, Shaped {
     private final Class<?> raw;
     private final Codec<Object> json;
 
@@ -194,9 +201,18 @@ record MethodShape(
               });
     }
 
+    private boolean isVoid() {
+      return raw == void.class || raw == Void.class;
+    }
+
+    @Override
+    public Shape shape(Shape.Use use) {
+      return isVoid() ? Shape.ANY : Shaped.shapeOf(json, use);
+    }
+
     @Override
     public String contentType() {
-      return raw == byte[].class ? ContentTypes.BYTES : json.contentType();
+      return raw == byte[].class || isVoid() ? ContentTypes.BYTES : json.contentType();
     }
 
     @Override
@@ -211,9 +227,7 @@ record MethodShape(
       if (raw == byte[].class) {
         return bytes.toArray();
       }
-      return raw == void.class || raw == Void.class || (bytes.isEmpty() && !raw.isPrimitive())
-          ? null
-          : json.decode(bytes);
+      return isVoid() || (bytes.isEmpty() && !raw.isPrimitive()) ? null : json.decode(bytes);
     }
   }
 }

@@ -56,7 +56,14 @@ public final class RequestTopic<Q, R> {
 
   RequestTopic(Peer peer, String name, Codec<Q> requests, Codec<R> responses, ServiceRules rules) {
     String checked = PROTOCOL_ID.matcher(name).matches() ? name : ServiceHandle.checkName(name);
-    this.handle = new ServiceHandle(peer, checked, ServiceProtocols.request(checked), rules);
+    this.handle =
+        new ServiceHandle(
+            peer,
+            checked,
+            ServiceProtocols.request(checked),
+            rules,
+            new Declaration(
+                "", Map.of("", new Declaration.Signature(List.of(requests), responses, 0))));
     this.requests = requests;
     this.responses = responses;
     this.operation = "request to " + name;
@@ -95,7 +102,8 @@ public final class RequestTopic<Q, R> {
               () -> {
                 request.decode();
                 call.reply(
-                    responses.encode(
+                    handle.encodeResponse(
+                        responses,
                         Objects.requireNonNull(
                             responder.respond(request), "the responder returned null")));
               },
@@ -170,7 +178,7 @@ public final class RequestTopic<Q, R> {
   private CompletableFuture<R> send(CallRequest request) {
     ClientCall call = handle.client().newCall(request);
     return handle.runAsync(
-        operation, call, () -> ServiceHandle.decodeResponse(responses, call.call()));
+        operation, call, () -> handle.decodeResponse(call, responses, call.call()));
   }
 
   private Replies<R> gather(CallRequest request) throws CallFailure {
@@ -224,7 +232,7 @@ public final class RequestTopic<Q, R> {
                 + ", but it would be "
                 + responses.contentType());
       }
-      value = ServiceHandle.decodeRequest(requests, call.receive());
+      value = handle.decodeRequest(call, requests, call.receive());
     }
 
     @Override

@@ -34,6 +34,9 @@ import java.util.stream.Collectors;
  * io.kaiku.streams.CallException}. Each call has its own virtual thread in the server, where {@link
  * CallContext#current} describes it.
  *
+ * <p>A server compares the types of a caller's interface with its own. Calls avoid a replica whose
+ * types disagree, and never run at one whose types are unrelated.
+ *
  * @param <S> the interface
  */
 public final class ServiceDefinition<S> {
@@ -61,7 +64,11 @@ public final class ServiceDefinition<S> {
             peer,
             name,
             ServiceProtocols.rpc(name, annotation == null ? 1 : annotation.major()),
-            rules);
+            rules,
+            new Declaration(
+                type.getName(),
+                byName.values().stream()
+                    .collect(Collectors.toMap(MethodShape::name, MethodShape::signature))));
   }
 
   /** Returns the name under which the service is found. */

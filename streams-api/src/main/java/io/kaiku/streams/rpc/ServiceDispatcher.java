@@ -43,7 +43,7 @@ final class ServiceDispatcher implements ServerCall.Handler {
     }
     List<Object> arguments = new ArrayList<>();
     for (Codec<Object> codec : shape.arguments()) {
-      arguments.add(ServiceHandle.decodeRequest(codec, call.receive()));
+      arguments.add(handle.decodeRequest(call, codec, call.receive()));
     }
     Input input = shape.input() == null ? null : new Input(call, shape.input());
     if (input != null) {
@@ -57,11 +57,11 @@ final class ServiceDispatcher implements ServerCall.Handler {
     try {
       Object result = shape.method().invoke(implementation, arguments.toArray());
       switch (shape.result()) {
-        case VALUE -> call.reply(shape.output().encode(result));
+        case VALUE -> call.reply(handle.encodeResponse(shape.output(), result));
         case STAGE -> {
           CompletableFuture<?> future = ((CompletionStage<?>) result).toCompletableFuture();
           call.await(future);
-          call.reply(shape.output().encode(future.join()));
+          call.reply(handle.encodeResponse(shape.output(), future.join()));
         }
         case STREAM -> stream(call, MethodShape.toFlow(result), shape.output());
       }
@@ -72,7 +72,7 @@ final class ServiceDispatcher implements ServerCall.Handler {
     }
   }
 
-  private static void stream(ServerCall call, Flow.Publisher<?> elements, Codec<Object> codec)
+  private void stream(ServerCall call, Flow.Publisher<?> elements, Codec<Object> codec)
       throws CallFailure, ExecutionException, InterruptedException {
     var subscriber = new BlockingSubscriber<Object>();
     call.onCancelled(subscriber::interrupt);
@@ -80,7 +80,7 @@ final class ServiceDispatcher implements ServerCall.Handler {
       call.accept();
       elements.subscribe(subscriber);
       for (Object next = subscriber.take(); next != null; next = subscriber.take()) {
-        call.send(codec.encode(next));
+        call.send(handle.encodeResponse(codec, next));
       }
     } catch (CancellationException e) {
       throw new CallFailure(Status.of(Status.CANCELLED, "the caller has cancelled the call"));
@@ -90,8 +90,7 @@ final class ServiceDispatcher implements ServerCall.Handler {
   }
 
   /** The caller's stream, which allows one subscriber. */
-  private static final class Input
-      implements Flow.Publisher<Object>, PullSubscription.Source<Object> {
+  private final class Input implements Flow.Publisher<Object>, PullSubscription.Source<Object> {
     private final ServerCall call;
     private final Codec<Object> codec;
     private @Nullable PullSubscription<Object> subscription;
@@ -132,7 +131,7 @@ final class ServiceDispatcher implements ServerCall.Handler {
     public @Nullable Object next() {
       try {
         Bytes message = call.receive();
-        Object element = message == null ? null : ServiceHandle.decodeRequest(codec, message);
+        Object element = message == null ? null : handle.decodeRequest(call, codec, message);
         if (message != null && element == null) {
           throw new CallException(
               CallException.Code.INVALID_ARGUMENT, "an element of the stream is null");

@@ -6,6 +6,7 @@ import io.kaiku.kernel.access.Denial;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.services.Services;
@@ -22,12 +23,15 @@ import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.access.PeerAccess;
+import io.kaiku.streams.internal.json.Difference;
+import io.kaiku.streams.internal.json.PayloadSampler;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -52,6 +56,8 @@ final class ServiceHandle {
 
   private final Services services;
   private final Claim claim;
+  private final Declaration declaration;
+  private final Map<Codec<?>, PayloadSampler> samplers = new ConcurrentHashMap<>();
   private final Predicate<PeerId> servers;
   private final Predicate<PeerId> callers;
   private final Permission serving;
@@ -64,10 +70,12 @@ final class ServiceHandle {
     T get() throws CallFailure;
   }
 
-  ServiceHandle(Peer peer, String name, String protocol, ServiceRules rules) {
+  ServiceHandle(
+      Peer peer, String name, String protocol, ServiceRules rules, Declaration declaration) {
     this.peer = peer;
     this.name = name;
     this.claim = new Claim(Claim.Kind.SERVER, protocol, name);
+    this.declaration = declaration;
     this.serving = claim.permission();
     this.calling = new Permission(Right.CALL, name);
     this.services = PeerAccess.servicesOf(peer);
@@ -133,13 +141,52 @@ final class ServiceHandle {
     }
     try {
       Services.Served served =
-          checked("serve", () -> services.serve(claim, version, this::checkCaller, handler));
+          checked(
+              "serve", () -> services.serve(claim, version, this::checkCaller, comparing(handler)));
       return () -> {
         var unused = served.close();
       };
     } catch (IllegalStateException e) {
       throw new KaikuException.AlreadyServed(List.of(claim.protocol()), e);
     }
+  }
+
+  /** Returns a handler that first compares the caller's types with the local ones. */
+  private ServerCall.Handler comparing(ServerCall.Handler handler) {
+    return new ServerCall.Handler() {
+      @Override
+      public void handle(ServerCall call) throws CallFailure {
+        handler.handle(call);
+      }
+
+      @Override
+      public @Nullable String mismatchOf(ServerCall call) {
+        Difference found = declaration.compare(call.method(), call.declaration());
+        if (found == null || (call.isLastResort() && !found.unrelated())) {
+          return null;
+        }
+        warn(call.caller(), found);
+        return describe(found);
+      }
+    };
+  }
+
+  private String describe(Difference found) {
+    return "the caller and the server of " + name + " declare different types: " + found.text();
+  }
+
+  private void warn(PeerId remote, Difference found) {
+    services
+        .environment()
+        .peer()
+        .tools()
+        .log()
+        .warn(
+            "call.mismatch",
+            remote,
+            () ->
+                describe(found)
+                    + "; use matching types, or give unrelated services different names");
   }
 
   /** Logs and counts the failure of a handler. */
@@ -168,6 +215,7 @@ final class ServiceHandle {
       List<Bytes> messages,
       boolean end,
       boolean streams) {
+    Bytes declared = declaration.forCall(method);
     Deadline deadline =
         options.timeout != null
             ? Deadline.inMs(Math.max(1, TimeUnit.MILLISECONDS.convert(options.timeout)))
@@ -192,7 +240,8 @@ final class ServiceHandle {
         options.idempotent,
         options.resumable,
         permitted,
-        targets);
+        targets,
+        declared);
   }
 
   private @Nullable Denial checkCaller(PeerId caller) {
@@ -304,34 +353,61 @@ final class ServiceHandle {
       throw new CallFailure(
           Status.refusal(
               CallException.Code.INVALID_ARGUMENT.number(),
-              "the request cannot be encoded: " + e.getMessage()));
+              "the request cannot be encoded: " + Causes.describe(e)));
     }
   }
 
+  /** Encodes what a handler has returned. The cause is only logged, because it may be private. */
+  <T> Bytes encodeResponse(Codec<T> codec, T value) throws CallFailure {
+    try {
+      return Objects.requireNonNull(codec.encode(value), "the codec returned null");
+    } catch (RuntimeException e) {
+      onHandlerFailed(e);
+      throw new CallFailure(
+          Status.of(
+              Status.INTERNAL,
+              "the handler has run, but the server's codec cannot encode its response"));
+    }
+  }
+
+  /** Decodes a message, and reports a sender whose JSON does not fit the local type. */
+  private <T> T decode(Codec<T> codec, Bytes message, PeerId sender) {
+    T value = codec.decode(message);
+    Difference found = samplers.computeIfAbsent(codec, PayloadSampler::new).check(sender, message);
+    if (found != null) {
+      services.environment().counters().count("call.mismatch");
+      warn(sender, found);
+    }
+    return value;
+  }
+
   /** Decodes what a caller has sent. */
-  static <T> T decodeRequest(Codec<T> codec, @Nullable Bytes message) {
+  <T> T decodeRequest(ServerCall call, Codec<T> codec, @Nullable Bytes message) {
     try {
       if (message != null) {
-        return codec.decode(message);
+        return decode(codec, message, call.caller());
       }
     } catch (RuntimeException e) {
       throw new CallException(
           CallException.Code.INVALID_ARGUMENT,
-          "the request cannot be decoded as " + codec.contentType() + ": " + e.getMessage());
+          "the request cannot be decoded as " + codec.contentType() + ": " + Causes.describe(e));
     }
     throw new CallException(
         CallException.Code.INVALID_ARGUMENT, "the request has too few messages or arguments");
   }
 
   /** Decodes what a server has sent. */
-  static <T> T decodeResponse(Codec<T> codec, Bytes message) throws CallFailure {
+  <T> T decodeResponse(ClientCall call, Codec<T> codec, Bytes message) throws CallFailure {
     try {
-      return codec.decode(message);
+      return decode(codec, message, Objects.requireNonNull(call.server()));
     } catch (RuntimeException e) {
       throw new CallFailure(
           Status.of(
               Status.INTERNAL,
-              "the response cannot be decoded as " + codec.contentType() + ": " + e.getMessage()));
+              "the response cannot be decoded as "
+                  + codec.contentType()
+                  + ": "
+                  + Causes.describe(e)));
     }
   }
 }

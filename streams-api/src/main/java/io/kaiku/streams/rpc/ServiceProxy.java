@@ -130,7 +130,7 @@ final class ServiceProxy implements InvocationHandler {
     Object only() throws CallFailure {
       try {
         start();
-        return ServiceHandle.decodeResponse(shape.output(), call.receiveOnly());
+        return handle.decodeResponse(call, shape.output(), call.receiveOnly());
       } finally {
         close();
       }
@@ -155,7 +155,7 @@ final class ServiceProxy implements InvocationHandler {
       return message == null
           ? Optional.empty()
           : Optional.of(
-              Optional.ofNullable(ServiceHandle.decodeResponse(shape.output(), message))
+              Optional.ofNullable(handle.decodeResponse(call, shape.output(), message))
                   .orElseThrow(
                       () ->
                           new CallFailure(

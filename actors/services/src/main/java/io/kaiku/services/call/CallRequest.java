@@ -19,6 +19,7 @@ import java.util.function.Predicate;
  * @param servers the peers that may be called; it must not block
  * @param targets the peers to call whether or not they are known to offer the service; empty for
  *     any
+ * @param declaration the types that the caller declares, for the server to compare, or empty
  */
 public record CallRequest(
     String method,
@@ -32,7 +33,38 @@ public record CallRequest(
     boolean idempotent,
     boolean resumable,
     Predicate<PeerId> servers,
-    List<PeerId> targets) {
+    List<PeerId> targets,
+    Bytes declaration) {
+  /** Creates a request without a declaration. */
+  public CallRequest(
+      String method,
+      int minVersion,
+      Map<String, String> context,
+      Map<String, String> headers,
+      List<Bytes> messages,
+      boolean end,
+      boolean unary,
+      Deadline deadline,
+      boolean idempotent,
+      boolean resumable,
+      Predicate<PeerId> servers,
+      List<PeerId> targets) {
+    this(
+        method,
+        minVersion,
+        context,
+        headers,
+        messages,
+        end,
+        unary,
+        deadline,
+        idempotent,
+        resumable,
+        servers,
+        targets,
+        Bytes.EMPTY);
+  }
+
   /** Returns this request for one peer. */
   public CallRequest to(PeerId peer) {
     return new CallRequest(
@@ -47,6 +79,7 @@ public record CallRequest(
         idempotent,
         resumable,
         servers,
-        List.of(peer));
+        List.of(peer),
+        declaration);
   }
 }

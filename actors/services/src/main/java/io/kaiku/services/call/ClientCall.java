@@ -148,15 +148,19 @@ public final class ClientCall {
   private void tryReplicas() throws CallFailure {
     Set<PeerId> tried = new HashSet<>(2);
     Set<PeerId> triedOnce = new HashSet<>(2);
+    Set<PeerId> mismatched = new HashSet<>(2);
     CallFailure last = null;
-    for (int i = 0; i < MAX_ATTEMPTS; i++) {
-      Replica replica = client.select(request, tried, () -> cancellation != null);
-      if (replica == null) {
+    boolean allowsLastResort = true;
+    for (int i = 0; i < MAX_ATTEMPTS + mismatched.size(); i++) {
+      ServiceClient.Selection selection =
+          client.select(request, tried, allowsLastResort, () -> cancellation != null);
+      if (selection == null) {
         requireNotCancelled();
         break;
       }
+      Replica replica = selection.replica();
       try {
-        attempt(replica);
+        attempt(replica, selection.lastResort());
         return;
       } catch (CallFailure failure) {
         Status failed = failure.status();
@@ -170,6 +174,13 @@ public final class ClientCall {
             || !(failed.notTaken() || (unavailable && request.idempotent()))) {
           throw failure;
         }
+        if (failed.isMismatch() && !selection.lastResort()) {
+          mismatched.add(replica.peer);
+          client.onMismatch(replica, request, failed);
+          continue;
+        }
+        // The calls of a replica that is merely busy must not overflow to one with other types.
+        allowsLastResort &= unavailable || selection.lastResort();
         // A replica gets a second turn if it may only have closed an idle substream, or if its
         // queue is full. In the latter case, the call waits here for a permit.
         if (multiplexed && failed.code() == Status.RESOURCE_EXHAUSTED) {
@@ -189,19 +200,29 @@ public final class ClientCall {
   }
 
   /** Sends the request to one replica. It fails only if no message has been received. */
-  private void attempt(Replica replica) throws CallFailure {
+  private void attempt(Replica replica, boolean lastResort) throws CallFailure {
     server = replica.peer;
     CallChannel channel = open(replica);
     current.set(new Attempt(replica, channel));
     try {
       requireNotCancelled();
       Map<String, String> context = channel.replaceContext(request.context());
+      Bytes declaration =
+          replica.hasAccepted(request.declaration()) ? Bytes.EMPTY : request.declaration();
       var call =
-          new CallFrame.Call(request.method(), request.deadline().toTimeoutMs(), request.headers());
+          new CallFrame.Call(
+              request.method(),
+              request.deadline().toTimeoutMs(),
+              request.headers(),
+              declaration,
+              lastResort);
       channel.enqueue(new CallFrame(context, call, request.messages(), request.end(), null));
       CallFrame first = read(channel);
       replica.onResponse();
       Status result = first.status();
+      if (!declaration.isEmpty() && !lastResort && (result == null || result.isOk())) {
+        replica.onAccepted(declaration);
+      }
       accept(
           first,
           request.end()

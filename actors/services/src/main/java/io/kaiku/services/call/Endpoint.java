@@ -324,6 +324,12 @@ public final class Endpoint {
 
   /** Runs the handler, and returns whether the channel can carry another call. */
   private boolean handle(ServerCall call) {
+    String mismatch = call.declaration().isEmpty() ? null : handler.mismatchOf(call);
+    if (mismatch != null) {
+      counters.count("call.refused.mismatch");
+      var unused = call.finish(Status.refusal(Status.FAILED_PRECONDITION, mismatch));
+      return false;
+    }
     Status status = Status.OK;
     try {
       if (!call.hasAllInput()) {

@@ -1,7 +1,9 @@
 package io.kaiku.services.call;
 
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.carrier.ByteBudget;
+import io.kaiku.services.core.DeclarationCache;
 import io.kaiku.services.core.Suspicion;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -27,6 +29,7 @@ final class Replica {
   private final Semaphore permits;
   private final Deque<Idle> idle = new ArrayDeque<>();
   private final Suspicion suspicion = new Suspicion();
+  private final DeclarationCache declarations = new DeclarationCache();
   private volatile @Nullable ClientMultiplexer multiplexer;
 
   private record Idle(CallChannel channel, long sinceNanos) {}
@@ -138,6 +141,26 @@ final class Replica {
 
   synchronized boolean isSuspect() {
     return suspicion.isSuspect(nowMs());
+  }
+
+  synchronized void onNewChannel() {
+    declarations.onNewChannel();
+  }
+
+  synchronized void onAccepted(Bytes declaration) {
+    declarations.onAccepted(declaration);
+  }
+
+  synchronized void onRefused(Bytes declaration) {
+    declarations.onRefused(declaration, nowMs());
+  }
+
+  synchronized boolean hasAccepted(Bytes declaration) {
+    return declarations.isAccepted(declaration);
+  }
+
+  synchronized boolean hasRefused(Bytes declaration) {
+    return declarations.isRefused(declaration, nowMs());
   }
 
   static long nowMs() {

@@ -39,6 +39,14 @@ public final class ServerCall {
   public interface Handler {
     /** Handles a call. It ends with OK when this returns, unless it has been finished. */
     void handle(ServerCall call) throws CallFailure;
+
+    /**
+     * Returns why the {@linkplain ServerCall#declaration declaration} of a call is refused, or
+     * null.
+     */
+    default @Nullable String mismatchOf(ServerCall call) {
+      return null;
+    }
   }
 
   ServerCall(
@@ -67,6 +75,16 @@ public final class ServerCall {
 
   public String method() {
     return call.method();
+  }
+
+  /** Returns the types that the caller declares. They are empty once they have been accepted. */
+  public Bytes declaration() {
+    return call.declaration();
+  }
+
+  /** Returns whether the caller has found no replica that accepts its declaration. */
+  public boolean isLastResort() {
+    return call.lastResort();
   }
 
   /** Returns the headers of the call together with those of its context. */

@@ -96,7 +96,9 @@ final class ServerMultiplexer {
       throw new CallFailure(caller.rejectMalformed(shared));
     }
     lastId = frame.id();
-    long bytes = CallLimits.memoryOf(frame.messages(), currentContext, start.headers());
+    long bytes =
+        CallLimits.memoryOf(frame.messages(), currentContext, start.headers())
+            + start.declaration().size();
     Status refusal = caller.reserve(bytes);
     if (refusal != null) {
       awaitSharedRoom();

@@ -57,6 +57,13 @@ public final class ServiceClient {
   /** A peer that may be called. Its data centre is empty if it has sent no offer. */
   private record Provider(PeerId peer, String dataCentre, List<Multiaddr> addresses) {}
 
+  /**
+   * A replica that counts a call as open.
+   *
+   * @param lastResort whether it has refused the call's declaration, but no other can be reached
+   */
+  record Selection(Replica replica, boolean lastResort) {}
+
   /** Creates the client of a protocol. */
   public ServiceClient(Claim claim, CallEnvironment environment, CallLimits limits) {
     this.claim = claim;
@@ -117,37 +124,43 @@ public final class ServiceClient {
   /**
    * Waits for a connected replica, and counts a call as open there.
    *
+   * @param allowsLastResort whether a replica that has refused the declaration may be chosen
    * @return null if no replica other than the tried ones can be reached, or the call is cancelled
    */
-  @Nullable Replica select(CallRequest request, Set<PeerId> tried, BooleanSupplier cancelled)
+  @Nullable Selection select(
+      CallRequest request, Set<PeerId> tried, boolean allowsLastResort, BooleanSupplier cancelled)
       throws CallFailure {
     ReplicaDialer dialer = environment.dialer();
     for (boolean lookedUp = false; ; ) {
       CompletableFuture<Void> dialed = dialer.nextResult();
       Map<PeerId, Provider> providers = new HashMap<>();
       List<Candidate> candidates = new ArrayList<>();
+      List<Candidate> refusing = new ArrayList<>();
       for (Provider provider : providers(request, false)) {
         if (!tried.contains(provider.peer)) {
           providers.put(provider.peer, provider);
-          candidates.add(candidateOf(provider));
+          Replica known = replicas.get(provider.peer);
+          boolean refuses = known != null && known.hasRefused(request.declaration());
+          (refuses ? refusing : candidates).add(candidateOf(provider));
         }
       }
-      Choice choice =
-          ReplicaSelector.choose(
-              candidates, environment.directory().dataCentre(), turn.getAndIncrement());
-      choice
-          .dial()
-          .forEach(
-              peer -> dialer.dial(peer, Objects.requireNonNull(providers.get(peer)).addresses));
+      Choice choice = chooseAndDial(candidates, providers);
+      boolean lastResort =
+          allowsLastResort && choice.chosen() == null && !choice.pending() && !refusing.isEmpty();
+      if (lastResort) {
+        choice = chooseAndDial(refusing, providers);
+      }
       if (choice.chosen() != null) {
-        return replicas.compute(
-            choice.chosen(),
-            (peer, known) -> {
-              Replica replica =
-                  known == null ? new Replica(peer, limits, environment.budget()) : known;
-              replica.onChosen(request.deadline());
-              return replica;
-            });
+        Replica chosen =
+            replicas.compute(
+                choice.chosen(),
+                (peer, known) -> {
+                  Replica replica =
+                      known == null ? new Replica(peer, limits, environment.budget()) : known;
+                  replica.onChosen(request.deadline());
+                  return replica;
+                });
+        return new Selection(chosen, lastResort);
       }
       if (request.deadline().hasPassed()) {
         throw new CallFailure(
@@ -169,6 +182,36 @@ public final class ServiceClient {
     }
   }
 
+  private Choice chooseAndDial(List<Candidate> candidates, Map<PeerId, Provider> providers) {
+    // An empty list takes no turn, or each call would skip a replica of the next list.
+    int next = candidates.isEmpty() ? 0 : turn.getAndIncrement();
+    Choice choice = ReplicaSelector.choose(candidates, environment.directory().dataCentre(), next);
+    for (PeerId peer : choice.dial()) {
+      environment.dialer().dial(peer, Objects.requireNonNull(providers.get(peer)).addresses);
+    }
+    return choice;
+  }
+
+  /**
+   * Reports that a replica has refused a declaration, and asks the neighbours for other replicas.
+   */
+  void onMismatch(Replica replica, CallRequest request, Status refusal) throws CallFailure {
+    replica.onRefused(request.declaration());
+    environment.counters().count("call.mismatch");
+    environment
+        .peer()
+        .tools()
+        .log()
+        .warn(
+            "call.mismatch",
+            replica.peer,
+            () ->
+                "calls prefer other replicas to this one, because "
+                    + refusal.description()
+                    + "; give unrelated services different names, and incompatible versions different major versions");
+    lookUp(request.deadline());
+  }
+
   /** Returns an idle channel to a replica, or a new one. Nothing has been sent if this fails. */
   CallChannel open(Replica replica, CallRequest request) throws CallFailure {
     Deadline deadline = request.deadline();
@@ -176,6 +219,7 @@ public final class ServiceClient {
     if (idle != null) {
       return idle;
     }
+    replica.onNewChannel();
     if (replica.peer.equals(self)) {
       Endpoint local = environment.endpoints().get(protocol);
       if (local == null) {

@@ -42,6 +42,9 @@ public record CallFrame(
   /** The most messages in a frame, and so the most arguments of a method. */
   public static final int MAX_MESSAGES = 256;
 
+  /** The most bytes of a declaration. Releases 1.0 and 1.1 skip up to 4 KiB of unknown fields. */
+  public static final int MAX_DECLARATION_BYTES = 3 << 10;
+
   /** The most that a frame adds to its messages. */
   public static final int OVERHEAD_BYTES = 48 << 10;
 
@@ -57,8 +60,20 @@ public record CallFrame(
    * The start of a call.
    *
    * @param timeoutMs the time that remains until the caller's deadline; 0 if there is none
+   * @param declaration the types that the caller declares, for the server to compare, or empty
+   * @param lastResort whether the caller has found no replica that accepts the declaration
    */
-  public record Call(String method, long timeoutMs, Map<String, String> headers) {}
+  public record Call(
+      String method,
+      long timeoutMs,
+      Map<String, String> headers,
+      Bytes declaration,
+      boolean lastResort) {
+    /** Creates the start of a call without a declaration. */
+    public Call(String method, long timeoutMs, Map<String, String> headers) {
+      this(method, timeoutMs, headers, Bytes.EMPTY, false);
+    }
+  }
 
   /** Creates a frame of a call that has the substream to itself. */
   public CallFrame(
@@ -119,6 +134,8 @@ public record CallFrame(
           Wire.Call.newBuilder()
               .setMethod(call.method)
               .setTimeoutMs(call.timeoutMs)
+              .setDeclaration(ProtoBytes.toByteString(call.declaration))
+              .setLastResort(call.lastResort)
               .addAllHeaders(toWire(call.headers)));
     }
     messages.forEach(message -> frame.addMessages(ProtoBytes.toByteString(message)));
@@ -145,7 +162,12 @@ public record CallFrame(
     return new CallFrame(
         frame.hasContext() ? fromWire(frame.getContext().getHeadersList()) : null,
         frame.hasCall()
-            ? new Call(call.getMethod(), call.getTimeoutMs(), fromWire(call.getHeadersList()))
+            ? new Call(
+                call.getMethod(),
+                call.getTimeoutMs(),
+                fromWire(call.getHeadersList()),
+                ProtoBytes.fromByteString(call.getDeclaration()),
+                call.getLastResort())
             : null,
         messages,
         frame.getEnd(),

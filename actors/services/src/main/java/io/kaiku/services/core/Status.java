@@ -13,6 +13,7 @@ public record Status(int code, String description, Map<String, String> details, 
   public static final int DEADLINE_EXCEEDED = 4;
   public static final int PERMISSION_DENIED = 7;
   public static final int RESOURCE_EXHAUSTED = 8;
+  public static final int FAILED_PRECONDITION = 9;
   public static final int INTERNAL = 13;
   public static final int UNAVAILABLE = 14;
 
@@ -30,6 +31,11 @@ public record Status(int code, String description, Map<String, String> details, 
   /** Returns the status of a call that no handler has seen. */
   public static Status refusal(int code, String description) {
     return new Status(code, description, Collections.emptyMap(), true);
+  }
+
+  /** Returns whether a server has refused a call because it declares other types. */
+  public boolean isMismatch() {
+    return notTaken && code == FAILED_PRECONDITION;
   }
 
   public boolean isOk() {

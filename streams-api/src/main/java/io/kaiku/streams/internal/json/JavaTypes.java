@@ -64,7 +64,7 @@ public final class JavaTypes {
   }
 
   @SuppressWarnings("ReferenceEquality") // A class loader has no value.
-  static boolean isJdk(Class<?> type) {
+  public static boolean isJdk(Class<?> type) {
     ClassLoader loader = type.getClassLoader();
     return loader == null || loader == ClassLoader.getPlatformClassLoader();
   }
@@ -89,7 +89,7 @@ public final class JavaTypes {
   }
 
   /** Returns the declared and inherited fields that are neither static nor transient. */
-  static List<Field> fieldsOf(Class<?> type) {
+  public static List<Field> fieldsOf(Class<?> type) {
     return Stream.<Class<?>>iterate(type, Objects::nonNull, Class::getSuperclass)
         .flatMap(declaring -> Arrays.stream(declaring.getDeclaredFields()))
         .filter(field -> (field.getModifiers() & (Modifier.STATIC | Modifier.TRANSIENT)) == 0)

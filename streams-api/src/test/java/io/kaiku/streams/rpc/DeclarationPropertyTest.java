@@ -1,0 +1,165 @@
+package io.kaiku.streams.rpc;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.annotation.JsonAlias;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.fasterxml.jackson.annotation.JsonValue;
+import com.fasterxml.jackson.core.type.TypeReference;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.PropertyNamingStrategies;
+import com.fasterxml.jackson.databind.annotation.JsonDeserialize;
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.services.core.CallFrame;
+import io.kaiku.streams.codec.Codec;
+import io.kaiku.streams.internal.json.Difference;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+
+class DeclarationPropertyTest {
+  record Account(String id, long totalCents) {}
+
+  record Login(String id, String email) {}
+
+  record Narrow(UUID id, Optional<Integer> totalCents) {}
+
+  record Annotated(String id, @JsonProperty("totalCents") long total) {}
+
+  record Aliased(String id, @JsonAlias("totalCents") long total) {}
+
+  record Computed(String id, long euros) {
+    public long getTotalCents() {
+      return 100 * euros;
+    }
+  }
+
+  record Unwrapped(@JsonUnwrapped Account account) {}
+
+  record Wrapper(@JsonValue Account account) {}
+
+  record Asymmetric(@JsonProperty(access = JsonProperty.Access.WRITE_ONLY) String secret) {
+    public boolean isEmpty() {
+      return secret.isEmpty();
+    }
+  }
+
+  @JsonDeserialize(builder = Built.Builder.class)
+  record Built(long totalCents) {
+    static final class Builder {
+      public long totalCents;
+
+      public Built build() {
+        return new Built(totalCents);
+      }
+    }
+  }
+
+  record Page<T>(List<T> items) {}
+
+  record Tree(Tree left, Tree right, Tree parent, Tree root, Tree next, Map<String, Tree> named) {}
+
+  sealed interface Lookup {
+    record Found(String id, long totalCents) implements Lookup {}
+
+    record Missing() implements Lookup {}
+  }
+
+  private static final Codec<Account> ACCOUNT = Codec.json(Account.class);
+
+  private static Declaration returning(Codec<?> codec) {
+    return new Declaration("", Map.of("", new Declaration.Signature(List.of(), codec, 0)));
+  }
+
+  private static String compare(Codec<?> writer, Codec<?> reader) {
+    Difference found = returning(writer).compare("", returning(reader).forCall(""));
+    return found == null ? "agree" : found.unrelated() ? "unrelated" : "differ";
+  }
+
+  @Test
+  void typesThatExchangeTheirValuesAgree() {
+    for (Class<?> type :
+        List.of(
+            Account.class,
+            Narrow.class,
+            Built.class,
+            Annotated.class,
+            Unwrapped.class,
+            Wrapper.class,
+            Lookup.class,
+            Map.class,
+            JsonNode.class,
+            Object.class)) {
+      assertThat(compare(Codec.json(type), ACCOUNT)).as("from %s", type).isEqualTo("agree");
+      assertThat(compare(ACCOUNT, Codec.json(type))).as("to %s", type).isEqualTo("agree");
+    }
+    assertThat(
+            List.of(
+                compare(ACCOUNT, Codec.json(Aliased.class)),
+                compare(Codec.json(Computed.class), ACCOUNT),
+                compare(ACCOUNT, Codec.utf8()),
+                compare(Codec.json(Asymmetric.class), Codec.json(Asymmetric.class)),
+                compare(Codec.bytes(), ACCOUNT),
+                compare(Codec.json(Tree.class), Codec.json(Tree.class))))
+        .containsOnly("agree");
+  }
+
+  @Test
+  void typesWithLittleInCommonAreUnrelated() {
+    for (Class<?> type :
+        List.of(Account.class, Lookup.class, Tree.class, Login[].class, Built.class, Long.class)) {
+      assertThat(compare(Codec.json(type), Codec.json(Login.class)))
+          .as("from %s", type)
+          .isEqualTo("unrelated");
+      assertThat(compare(Codec.json(Login.class), Codec.json(type)))
+          .as("to %s", type)
+          .isEqualTo("unrelated");
+    }
+  }
+
+  @Test
+  void typesThatMayWorkInPartOnlyDiffer() {
+    var snakeCase =
+        new ObjectMapper().setPropertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE);
+    assertThat(
+            List.of(
+                compare(Codec.json(Account.class, snakeCase), ACCOUNT),
+                compare(Codec.json(Long.class), Codec.json(String.class)),
+                compare(
+                    Codec.json(new TypeReference<Page<Login>>() {}),
+                    Codec.json(new TypeReference<Page<Account>>() {}))))
+        .containsOnly("differ");
+  }
+
+  @Test
+  void aLargeInterfaceFitsAndAgreesWithItsCopy() {
+    Map<String, Declaration.Signature> methods = new TreeMap<>();
+    for (int i = 0; i < 200; i++) {
+      methods.put("m" + i, new Declaration.Signature(List.of(ACCOUNT), Codec.json(Tree.class), 0));
+    }
+    Bytes sent = new Declaration("a.Large", methods).forCall("m99");
+
+    assertThat(sent.size()).isBetween(1, CallFrame.MAX_DECLARATION_BYTES);
+    assertThat(new Declaration("b.Large", methods).compare("m99", sent)).isNull();
+  }
+
+  @Test
+  void aDamagedDeclarationIsAcceptedOrExplained() {
+    Declaration declaration = returning(Codec.json(new TypeReference<Page<Account>>() {}));
+    var random = new Random(1);
+    String alphabet = "{}[]\":,1a ";
+    for (int i = 0; i < 2_000; i++) {
+      byte[] bytes = declaration.forCall("").toArray();
+      bytes[random.nextInt(bytes.length)] =
+          (byte) alphabet.charAt(random.nextInt(alphabet.length()));
+      Difference found = declaration.compare("", Bytes.wrap(bytes));
+      assertThat(found == null || !found.text().isBlank()).as("case %d", i).isTrue();
+    }
+  }
+}
