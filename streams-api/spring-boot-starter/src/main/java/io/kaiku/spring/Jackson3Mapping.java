@@ -4,6 +4,7 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.internal.json.Jackson2Mapping;
 import io.kaiku.streams.internal.json.JavaTypes;
 import io.kaiku.streams.internal.json.JsonMapping;
+import io.kaiku.streams.internal.json.RoundingLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Type;
@@ -13,6 +14,8 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ListableBeanFactory;
 import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.util.JsonParserDelegate;
 import tools.jackson.databind.BeanDescription;
 import tools.jackson.databind.DeserializationConfig;
 import tools.jackson.databind.DeserializationContext;
@@ -75,7 +78,13 @@ final class Jackson3Mapping implements JsonMapping {
   @Override
   public <T> Reader<T> reader(Type type) {
     ObjectReader reader = mapper.readerFor(mapper.constructType(type));
-    return json -> reader.readValue(json.array(), json.offset(), json.size());
+    var log = new RoundingLog(type);
+    return json -> {
+      try (var parser =
+          new RoundingParser(reader.createParser(json.array(), json.offset(), json.size()), log)) {
+        return reader.readValue(parser);
+      }
+    };
   }
 
   @Override
@@ -144,6 +153,67 @@ final class Jackson3Mapping implements JsonMapping {
         return reader.read(Bytes.utf8(json));
       } catch (IOException e) {
         throw new UncheckedIOException(e);
+      }
+    }
+  }
+
+  /** Passes the numbers that may be rounded to a {@link RoundingLog}. */
+  private static final class RoundingParser extends JsonParserDelegate {
+    private final RoundingLog log;
+
+    RoundingParser(JsonParser parser, RoundingLog log) {
+      super(parser);
+      this.log = log;
+    }
+
+    @Override
+    public int getValueAsInt() {
+      checkInteger();
+      return super.getValueAsInt();
+    }
+
+    @Override
+    public long getValueAsLong() {
+      checkInteger();
+      return super.getValueAsLong();
+    }
+
+    @Override
+    public short getShortValue() {
+      checkInteger();
+      return super.getShortValue();
+    }
+
+    @Override
+    public byte getByteValue() {
+      checkInteger();
+      return super.getByteValue();
+    }
+
+    @Override
+    public double getDoubleValue() {
+      checkDouble();
+      return super.getDoubleValue();
+    }
+
+    @Override
+    public Number getNumberValue() {
+      Number value = super.getNumberValue();
+      if (value instanceof Double) {
+        checkDouble();
+      }
+      return value;
+    }
+
+    private void checkInteger() {
+      if (hasToken(JsonToken.VALUE_NUMBER_FLOAT)) {
+        log.onInteger(getString(), currentName());
+      }
+    }
+
+    private void checkDouble() {
+      if (getStringLength() > RoundingLog.DOUBLE_DIGITS) {
+        log.onDouble(getString(), currentName());
       }
     }
   }

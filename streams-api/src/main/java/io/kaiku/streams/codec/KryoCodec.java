@@ -14,7 +14,10 @@ import io.kaiku.streams.internal.json.JavaTypes;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A codec that uses Kryo, for services that trust each other.
@@ -36,11 +39,13 @@ public final class KryoCodec<T> implements Codec<T> {
   /** The maximum nesting depth of an event. */
   public static final int MAX_DEPTH = 64;
 
+  private static final Logger LOG = LoggerFactory.getLogger(KryoCodec.class);
   private static final int INITIAL_BUFFER_BYTES = 256;
 
   private final Class<T> type;
   private final int maxBytes;
   private final String contentType;
+  private final AtomicBoolean warnedOfSubclass = new AtomicBoolean();
 
   /**
    * The idle Kryo instances. An instance that has thrown is not returned to the pool, because it
@@ -132,6 +137,15 @@ public final class KryoCodec<T> implements Codec<T> {
       var output = new Output(Math.min(INITIAL_BUFFER_BYTES, maxBytes), maxBytes);
       kryo.writeObject(output, event);
       pool.free(kryo);
+      if (event.getClass() != type
+          && !JavaTypes.isJdk(type)
+          && !type.isEnum()
+          && !warnedOfSubclass.getAndSet(true)) {
+        LOG.warn(
+            "Kryo writes a {} without its class, so a codec for {} may read wrong values; put it into a field of the event class",
+            event.getClass().getName(),
+            type.getName());
+      }
       return Bytes.wrap(output.toBytes());
     } catch (KryoException | IllegalArgumentException e) {
       throw new CodecException(type.getName() + " cannot be written by Kryo: " + e.getMessage(), e);

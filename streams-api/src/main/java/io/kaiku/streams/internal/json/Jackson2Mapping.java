@@ -1,5 +1,8 @@
 package io.kaiku.streams.internal.json;
 
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.util.JsonParserDelegate;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.ObjectReader;
@@ -97,6 +100,7 @@ public final class Jackson2Mapping implements JsonMapping {
         .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
         .disable(SerializationFeature.INDENT_OUTPUT)
         .registerModule(new Jackson3Trees())
+        .registerModule(KotlinDefaults.module())
         .addHandler(new ErasedSubtypes.Resolver());
   }
 
@@ -121,7 +125,13 @@ public final class Jackson2Mapping implements JsonMapping {
   @Override
   public <T> Reader<T> reader(Type type) {
     ObjectReader reader = mapper.readerFor(mapper.constructType(type));
-    return json -> reader.readValue(json.array(), json.offset(), json.size());
+    var log = new RoundingLog(type);
+    return json -> {
+      try (var parser =
+          new RoundingParser(reader.createParser(json.array(), json.offset(), json.size()), log)) {
+        return reader.readValue(parser);
+      }
+    };
   }
 
   @Override
@@ -137,5 +147,66 @@ public final class Jackson2Mapping implements JsonMapping {
       names.add(Objects.requireNonNullElse(types.getPropertyName(), ""));
     }
     return names;
+  }
+
+  /** Passes the numbers that may be rounded to a {@link RoundingLog}. */
+  private static final class RoundingParser extends JsonParserDelegate {
+    private final RoundingLog log;
+
+    RoundingParser(JsonParser parser, RoundingLog log) {
+      super(parser);
+      this.log = log;
+    }
+
+    @Override
+    public int getValueAsInt() throws IOException {
+      checkInteger();
+      return super.getValueAsInt();
+    }
+
+    @Override
+    public long getValueAsLong() throws IOException {
+      checkInteger();
+      return super.getValueAsLong();
+    }
+
+    @Override
+    public short getShortValue() throws IOException {
+      checkInteger();
+      return super.getShortValue();
+    }
+
+    @Override
+    public byte getByteValue() throws IOException {
+      checkInteger();
+      return super.getByteValue();
+    }
+
+    @Override
+    public double getDoubleValue() throws IOException {
+      checkDouble();
+      return super.getDoubleValue();
+    }
+
+    @Override
+    public Number getNumberValue() throws IOException {
+      Number value = super.getNumberValue();
+      if (value instanceof Double) {
+        checkDouble();
+      }
+      return value;
+    }
+
+    private void checkInteger() throws IOException {
+      if (hasToken(JsonToken.VALUE_NUMBER_FLOAT)) {
+        log.onInteger(getText(), currentName());
+      }
+    }
+
+    private void checkDouble() throws IOException {
+      if (getTextLength() > RoundingLog.DOUBLE_DIGITS) {
+        log.onDouble(getText(), currentName());
+      }
+    }
   }
 }
