@@ -325,6 +325,17 @@ public abstract sealed class KaikuException extends RuntimeException {
   public static final class CodecFailed extends KaikuException {
     /** Creates the exception for a topic and the publisher of the event. */
     public CodecFailed(String topic, String publisher, Throwable cause) {
+      this(
+          topic,
+          publisher,
+          cause,
+          cause instanceof DurableException rejected
+              ? rejected.remedy()
+              : "use the same codec and event classes on all members of the topic");
+    }
+
+    /** Creates the exception for a failure that has its own remedy. */
+    public CodecFailed(String topic, String publisher, Throwable cause, String remedy) {
       super(
           "codec",
           cause instanceof DurableException rejected
@@ -335,9 +346,7 @@ public abstract sealed class KaikuException extends RuntimeException {
                   + topic
                   + ": "
                   + messageOf(cause),
-          cause instanceof DurableException rejected
-              ? rejected.remedy()
-              : "use the same codec and event classes on all members of the topic",
+          remedy,
           cause);
     }
   }

@@ -90,7 +90,7 @@ public final class BatchPublisher {
    * Publishes an event in this peer's ordered stream of a topic, or as a plain message if the
    * topic's configuration does not allow that. Otherwise it behaves like {@link PubSub#publish}.
    *
-   * @param optional further attributes, which are added if the topic is ordered and they fit
+   * @param optional further attributes, which are added if the topic has batches and they fit
    * @param trace whether to ask the {@link PubSub.Tracer} to trace the event's batch
    * @return the same instance for all events of a batch; callers must not complete it
    */
@@ -124,7 +124,7 @@ public final class BatchPublisher {
     return result;
   }
 
-  /** Returns an event with further attributes, if the topic is ordered and they fit. */
+  /** Returns an event with further attributes, if the topic has batches and they fit. */
   public static Batch.Entry withOptional(TopicConfig config, Batch.Entry given, Bytes optional) {
     boolean fits =
         config.publishesBatches()
@@ -221,9 +221,9 @@ public final class BatchPublisher {
             ? DeviceEvents.refusalOf(event.attributes())
             : Rebroadcaster.ONLY_SIGNED;
       }
-      return "the topic is not ordered, so its events cannot have a key, a subject or headers:"
-          + " publish without them, or use the default signature policy, message id and"
-          + " ordered = on";
+      return config.whyNoBatches()
+          + ", so its events cannot have a key, a subject or headers: publish without them,"
+          + " or remove that rule";
     }
     return refusal;
   }

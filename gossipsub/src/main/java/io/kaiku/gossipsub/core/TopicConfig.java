@@ -244,6 +244,17 @@ public record TopicConfig(
     return !partial && allowsBatches();
   }
 
+  /** Returns the rule because of which {@link #publishesBatches} is false, for an error message. */
+  public String whyNoBatches() {
+    if (policy == SignaturePolicy.STRICT_NO_SIGN) {
+      return "the topic is unsigned";
+    }
+    if (!messageId.equals(MessageIdFunction.ORIGIN)) {
+      return "the topic has its own message IDs";
+    }
+    return partial ? "the topic uses partial messages" : "the topic has the setting ordered = off";
+  }
+
   /**
    * Returns why a peer may not publish an event of this size, with the remedy, or null if it may.
    */

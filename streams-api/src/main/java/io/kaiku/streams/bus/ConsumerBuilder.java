@@ -273,8 +273,8 @@ public final class ConsumerBuilder<T> {
     if (!topic.isOrdered()) {
       throw new KaikuException.TopicRefused(
           topic.name(),
-          "a queue group needs an ordered topic",
-          "use the default signature policy, message id and ordered = on");
+          "a queue group needs numbered events, but " + topic.whyNoBatches(),
+          "remove that rule from the topic");
     }
     Subscription subscription = null;
     try {

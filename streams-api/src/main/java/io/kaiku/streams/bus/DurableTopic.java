@@ -93,8 +93,11 @@ public final class DurableTopic<T> extends EventLog<T> {
     if (!rules.publishesBatches() || rules.policy() != SignaturePolicy.STRICT_SIGN) {
       throw new KaikuException.TopicRefused(
           name(),
-          "a durable topic must be ordered and signed",
-          "use the default signature policy, message id and ordered = on");
+          "keepers store only signed and numbered events, but "
+              + (rules.publishesBatches()
+                  ? "the topic accepts unsigned ones"
+                  : rules.whyNoBatches()),
+          "remove that rule from the topic");
     }
     if (runtime.pubSub().topicConfig(name()).validated()) {
       runtime
@@ -117,9 +120,10 @@ public final class DurableTopic<T> extends EventLog<T> {
   }
 
   /**
-   * Publishes an event of up to 1 MiB. It is encoded on the calling thread. The events that are
-   * published while the keepers sync share the next sync, so do not wait for each result if
-   * throughput matters.
+   * Publishes an event. With its key, subject and headers, it may have the topic's {@code
+   * max-data-bytes}, which is 1,020 KiB by default, and never more than 1 MiB. It is encoded on the
+   * calling thread. The events that are published while the keepers sync share the next sync, so do
+   * not wait for each result if throughput matters.
    *
    * <p>While too many events have no result, this method blocks for up to {@code
    * kaiku.streams.publish.max-block}. A failure is logged if the caller ignores the stage.

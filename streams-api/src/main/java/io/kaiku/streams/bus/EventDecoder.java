@@ -7,6 +7,7 @@ import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.node.metrics.Counters;
@@ -115,7 +116,8 @@ final class EventDecoder<T> {
         new KaikuException.CodecFailed(
             topic,
             publisher.name(),
-            new CodecException("it is a tombstone, so check Message.isTombstone before its value"));
+            new CodecException("it is a tombstone"),
+            "check Message.isTombstone before its value");
     return eventOf(publisher, (T) new ReceivedMessage.NoValue(cause));
   }
 
@@ -175,7 +177,9 @@ final class EventDecoder<T> {
           from.id,
           payload,
           new KaikuException.CodecFailed(
-              topic, from.name(), mismatch == null ? e : new CodecException(mismatch, e)));
+              topic,
+              from.name(),
+              mismatch == null ? e : new CodecException(mismatch + ": " + Causes.describe(e), e)));
     }
     Difference found = sampler.check(from.id, payload);
     if (found != null) {

@@ -119,8 +119,8 @@ public final class EventTopic<T> {
 
   /**
    * Publishes an event like {@link #publish(Object)}, with a key, a subject or headers. The stage
-   * fails with {@link KaikuException.PublishRefused} if the topic is not ordered, because only
-   * ordered streams can carry them.
+   * fails with {@link KaikuException.PublishRefused} if the topic has only plain events, as with
+   * {@code ordered = off}, because only ordered streams can carry them.
    */
   public CompletionStage<Published> publish(T event, Meta meta) {
     return publish(event, meta, true);
@@ -163,7 +163,11 @@ public final class EventTopic<T> {
       return new Batch.Entry(
           attributes, Objects.requireNonNull(codec.encode(event), "the codec returned null"));
     } catch (RuntimeException e) {
-      throw new KaikuException.CodecFailed(name(), "this peer", e);
+      throw new KaikuException.CodecFailed(
+          name(),
+          "this peer",
+          e,
+          "the event was not published, so change it or the publisher's codec");
     }
   }
 
@@ -178,8 +182,8 @@ public final class EventTopic<T> {
   /**
    * Returns the durable form of this topic, whose events keepers store. This does not contact them.
    *
-   * @throws KaikuException.TopicRefused if the topic is not ordered and signed, or its name is too
-   *     long or ends in {@code .dead}
+   * @throws KaikuException.TopicRefused if the topic is unsigned or has only plain events, or its
+   *     name is too long or ends in {@code .dead}
    */
   public DurableTopic<T> durable() {
     publisher.retainRules();
@@ -290,6 +294,10 @@ public final class EventTopic<T> {
    */
   public boolean isOrdered() {
     return publisher.isOrdered();
+  }
+
+  String whyNoBatches() {
+    return publisher.rules().whyNoBatches();
   }
 
   Peer peer() {

@@ -64,9 +64,10 @@ public final class Postbox<T> {
   }
 
   /**
-   * Sends a message of up to 64 KiB. The recipient must have called {@link #receive} at some time.
-   * The first message to a recipient blocks for up to ten seconds, while the keepers are asked for
-   * its key; otherwise this behaves like {@link DurableTopic#publish(Object)}.
+   * Sends a message of up to 64 KiB, including its key, subject and headers. The recipient must
+   * have called {@link #receive} at some time. The first message to a recipient blocks for up to
+   * ten seconds, while the keepers are asked for its key; otherwise this behaves like {@link
+   * DurableTopic#publish(Object)}.
    *
    * @param recipient a peer ID, or a name in the address book that stands for one peer
    * @throws KaikuException.Misconfigured if it is neither

@@ -5,12 +5,15 @@ import com.esotericsoftware.kryo.KryoException;
 import com.esotericsoftware.kryo.Registration;
 import com.esotericsoftware.kryo.Serializer;
 import com.esotericsoftware.kryo.io.Input;
+import com.esotericsoftware.kryo.io.KryoBufferOverflowException;
 import com.esotericsoftware.kryo.io.Output;
 import com.esotericsoftware.kryo.util.DefaultClassResolver;
 import com.esotericsoftware.kryo.util.Pool;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.internal.ContentTypes;
 import io.kaiku.streams.internal.json.JavaTypes;
+import io.kaiku.streams.internal.json.JsonErrors;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -41,6 +44,7 @@ public final class KryoCodec<T> implements Codec<T> {
 
   private static final Logger LOG = LoggerFactory.getLogger(KryoCodec.class);
   private static final int INITIAL_BUFFER_BYTES = 256;
+  private static final int MAX_REASON_CHARS = 300;
 
   private final Class<T> type;
   private final int maxBytes;
@@ -99,7 +103,8 @@ public final class KryoCodec<T> implements Codec<T> {
     }
 
     /**
-     * Sets the maximum size of an encoded event. The default is 1 MiB.
+     * Sets the maximum size of an encoded event. The default is 1 MiB. The limit of the topic or
+     * the service also applies, which for a topic is 1,020 KiB by default.
      *
      * @throws IllegalArgumentException if {@code bytes} is not positive
      */
@@ -148,7 +153,7 @@ public final class KryoCodec<T> implements Codec<T> {
       }
       return Bytes.wrap(output.toBytes());
     } catch (KryoException | IllegalArgumentException e) {
-      throw new CodecException(type.getName() + " cannot be written by Kryo: " + e.getMessage(), e);
+      throw new CodecException(type.getName() + " cannot be written by Kryo: " + reasonOf(e), e);
     }
   }
 
@@ -156,7 +161,11 @@ public final class KryoCodec<T> implements Codec<T> {
   public T decode(Bytes bytes) {
     if (bytes.size() > maxBytes) {
       throw new CodecException(
-          "the event has " + bytes.size() + " bytes, but maxBytes is " + maxBytes);
+          "the event has "
+              + bytes.size()
+              + " bytes, but maxBytes is "
+              + maxBytes
+              + " in the receiver's codec");
     }
     var kryo = pool.obtain();
     try {
@@ -171,8 +180,26 @@ public final class KryoCodec<T> implements Codec<T> {
       throw e;
     } catch (RuntimeException e) {
       // Malformed input can make a serializer throw any exception.
-      throw new CodecException("Kryo cannot read the event as " + type.getName(), e);
+      throw new CodecException(
+          "Kryo cannot read the event as " + type.getName() + ": " + reasonOf(e), e);
     }
+  }
+
+  /** Returns the innermost cause in one bounded line, because it can quote untrusted input. */
+  private String reasonOf(RuntimeException failure) {
+    Throwable cause = failure;
+    while (cause instanceof KryoException && cause.getCause() != null) {
+      cause = cause.getCause();
+    }
+    if (cause instanceof KryoBufferOverflowException) {
+      return "it is larger than the codec's maxBytes, which is " + maxBytes;
+    }
+    // Further lines have a trace, and advice for Kryo's own API.
+    String reason =
+        JsonErrors.shorten(Causes.describe(cause).lines().findFirst().orElse(""), MAX_REASON_CHARS);
+    return reason.startsWith("Max depth exceeded")
+        ? "it has a cycle, or more than " + MAX_DEPTH + " levels"
+        : reason;
   }
 
   /** Returns what Kryo identifies only by position: enum constants, or fields sorted by name. */

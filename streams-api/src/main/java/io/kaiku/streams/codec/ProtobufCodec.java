@@ -42,7 +42,8 @@ final class ProtobufCodec<T extends MessageLite> implements Codec<T> {
       return type.cast(
           prototype.getParserForType().parseFrom(bytes.array(), bytes.offset(), bytes.size()));
     } catch (InvalidProtocolBufferException e) {
-      throw new CodecException("the event is not a valid " + type.getName(), e);
+      throw new CodecException(
+          "the event is not a valid " + type.getName() + ": " + e.getMessage(), e);
     }
   }
 }

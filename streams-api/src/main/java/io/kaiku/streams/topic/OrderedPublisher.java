@@ -2,6 +2,7 @@ package io.kaiku.streams.topic;
 
 import io.kaiku.gossipsub.actor.PublishWindow;
 import io.kaiku.gossipsub.core.PublishResult;
+import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
@@ -86,9 +87,14 @@ public final class OrderedPublisher<R> {
 
   /** Returns whether the topic's rules let it have ordered streams. */
   public boolean isOrdered() {
+    return rules().publishesBatches();
+  }
+
+  /** Returns the rules that apply to the topic. */
+  public TopicConfig rules() {
     Registration use = manager.registry().use(topic, false);
     try {
-      return manager.pubSub().topicConfig(topic.name()).publishesBatches();
+      return manager.pubSub().topicConfig(topic.name());
     } finally {
       use.close();
     }

@@ -25,8 +25,8 @@ public final class SingleEventPublisher {
    * The result of one event.
    *
    * @param handed its message ID and recipients
-   * @param epoch the epoch of its stream; empty if the topic is not ordered
-   * @param sequence its number in that stream; 0 if the topic is not ordered
+   * @param epoch the epoch of its stream; empty for a plain event
+   * @param sequence its number in that stream; 0 for a plain event
    */
   public record Result(Handed handed, String epoch, long sequence) {}
 

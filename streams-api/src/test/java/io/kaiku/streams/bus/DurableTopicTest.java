@@ -362,7 +362,7 @@ class DurableTopicTest {
     EventBus bus = BUSES.start("eu", "");
 
     assertThatThrownBy(() -> bus.topic("ticks", Codec.utf8(), TopicRules.unsigned()).durable())
-        .hasMessageContaining("ordered and signed");
+        .hasMessageContaining("the topic is unsigned");
     assertThatThrownBy(() -> bus.topic("orders.dead", Codec.utf8()).durable())
         .hasMessageContaining("reserved for the dead letters of orders");
     assertThatThrownBy(() -> Orders.of(bus).consumer("a b"))

@@ -230,7 +230,7 @@ class OrderedBusTest {
 
     assertThatThrownBy(() -> Poll.done(unsigned.publish("x", Meta.key("k"))))
         .hasCauseInstanceOf(KaikuException.PublishRefused.class)
-        .hasMessageContaining("not ordered");
+        .hasMessageContaining("the topic is unsigned");
   }
 
   @Test

@@ -241,6 +241,6 @@ class QueueGroupTest {
                     shop,
                     shop.topic("ticks", Codec.json(Integer.class), TopicRules.unsigned())
                         .consumer()))
-        .hasMessageContaining("needs an ordered topic");
+        .hasMessageContaining("the topic is unsigned");
   }
 }

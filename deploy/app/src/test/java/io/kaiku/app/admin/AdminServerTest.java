@@ -341,7 +341,7 @@ class AdminServerTest {
     assertThat(json(plain).path("epoch").isNull()).isTrue();
     assertThat(json(plain).path("sequence").isNull()).isTrue();
     assertThat(keyed.statusCode()).isEqualTo(400);
-    assertThat(keyed.body()).contains("the topic is not ordered");
+    assertThat(keyed.body()).contains("cannot have a key");
   }
 
   private static CompletableFuture<HttpResponse<String>> publish(

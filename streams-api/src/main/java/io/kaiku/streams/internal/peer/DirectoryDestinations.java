@@ -152,7 +152,7 @@ public final class DirectoryDestinations implements Destinations {
   private @Nullable String obstacleTo(Running local, String topic) {
     TopicConfig rules = local.pubSub.publishConfig(topic);
     if (!rules.publishesBatches()) {
-      return "the topic is not ordered at the relay; set ordered = on";
+      return rules.whyNoBatches() + " at the relay; remove that rule";
     }
     String refusal = rules.refusalOf(local.pubSub.authorizer(), topic, local.peer.id(), 0);
     return refusal == null
