@@ -10,9 +10,13 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.codec.CodecException;
+import io.kaiku.streams.internal.json.Difference;
 import io.kaiku.streams.internal.json.Jackson2Mapping;
 import io.kaiku.streams.internal.json.JsonMapping;
+import io.kaiku.streams.internal.json.PayloadSampler;
 import io.kaiku.streams.internal.json.PropertyComparison;
+import io.kaiku.streams.internal.json.Shape;
+import io.kaiku.streams.internal.json.Shaped;
 import java.time.ZoneId;
 import java.util.List;
 import java.util.Objects;
@@ -61,6 +65,33 @@ class ApplicationMapperTest {
             .hasMessageContainingAll("field " + field + ": ", "NEW");
       }
     }
+  }
+
+  record Shipment(String orderId, String carrier) {}
+
+  record TextInvoice(String total) {}
+
+  @ParameterizedTest
+  @EnumSource
+  void peersCompareTheirTypesWhicheverMapperWrites(Mappers mapper) {
+    var both = List.of(mapper.codecs(true, false), mapper.codecs(true, true));
+    for (PayloadCodecs sender : both) {
+      for (PayloadCodecs receiver : both) {
+        Shape order = Shaped.shapeOf(sender.of(Order.class), Shape.Use.WRITE);
+        assertThat(order.readAs(Shaped.shapeOf(receiver.of(Order.class), Shape.Use.READ))).isNull();
+        assertThat(order.readAs(Shaped.shapeOf(receiver.of(Shipment.class), Shape.Use.READ)))
+            .returns(true, Difference::unrelated);
+        assertThat(
+                new PayloadSampler(receiver.of(Order.class))
+                    .check("a", sender.of(Order.class).encode(new Order("1", 2, null))))
+            .isNull();
+      }
+    }
+    assertThat(
+            Shaped.shapeOf(both.getLast().of(Invoice.class), Shape.Use.WRITE)
+                .readAs(Shaped.shapeOf(Codec.json(TextInvoice.class), Shape.Use.READ)))
+        .as("a class that the application's module writes as text")
+        .isNull();
   }
 
   record Checked(String orderId) {
