@@ -12,6 +12,7 @@ import io.kaiku.streams.codec.Codec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import kotlin.Metadata;
 import kotlin.jvm.internal.DefaultConstructorMarker;
 import org.junit.jupiter.api.Named;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,6 +38,22 @@ class ChangedValuesTest {
     @SuppressWarnings({"UnusedMethod", "UnusedVariable"}) // It is found by reflection.
     private Line(String sku, int count, int omitted, DefaultConstructorMarker marker) {
       this(sku, (omitted & 2) == 0 ? count : 1);
+    }
+  }
+
+  /** Has the members of Kotlin's {@code class Flag(val id: Int, val isActive: Boolean)}. */
+  @Metadata
+  public static final class Flag {
+    public final int id;
+    private final boolean isActive;
+
+    public Flag(int id, boolean isActive) {
+      this.id = id;
+      this.isActive = isActive;
+    }
+
+    public boolean isActive() {
+      return isActive;
     }
   }
 
@@ -77,6 +94,18 @@ class ChangedValuesTest {
                 .decode(json("[{'sku':'a'},{'sku':'b','count':0},{'count':5,'sku':'c'}]"));
 
     assertThat(lines).extracting(line -> line.sku + line.count).containsExactly("a1", "b0", "c5");
+  }
+
+  @ParameterizedTest
+  @MethodSource("jackson2")
+  void aKotlinFlagIsReadUnderBothOfItsNames(Function<Class<?>, Codec<?>> codecs) {
+    var flags =
+        (Flag[])
+            codecs
+                .apply(Flag[].class)
+                .decode(json("[{'active':true},{'isActive':true},{'active':false}]"));
+
+    assertThat(flags).extracting(Flag::isActive).containsExactly(true, true, false);
   }
 
   @ParameterizedTest

@@ -3,17 +3,26 @@ package io.kaiku.streams.internal.json;
 import com.fasterxml.jackson.databind.BeanDescription;
 import com.fasterxml.jackson.databind.DeserializationConfig;
 import com.fasterxml.jackson.databind.DeserializationContext;
+import com.fasterxml.jackson.databind.PropertyName;
 import com.fasterxml.jackson.databind.deser.BeanDeserializerBuilder;
 import com.fasterxml.jackson.databind.deser.BeanDeserializerModifier;
 import com.fasterxml.jackson.databind.deser.SettableBeanProperty;
 import com.fasterxml.jackson.databind.deser.ValueInstantiator;
 import com.fasterxml.jackson.databind.deser.impl.PropertyValueBuffer;
 import com.fasterxml.jackson.databind.deser.std.StdValueInstantiator;
+import com.fasterxml.jackson.databind.introspect.Annotated;
 import com.fasterxml.jackson.databind.introspect.AnnotatedConstructor;
+import com.fasterxml.jackson.databind.introspect.AnnotatedParameter;
+import com.fasterxml.jackson.databind.introspect.NopAnnotationIntrospector;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import java.io.IOException;
 import java.lang.reflect.Constructor;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Gives a missing property of a Kotlin class its default value instead of null or zero. Jackson's
@@ -30,8 +39,15 @@ final class KotlinDefaults extends BeanDeserializerModifier {
   private KotlinDefaults() {}
 
   static SimpleModule module() {
-    return new SimpleModule(KotlinDefaults.class.getName())
-        .setDeserializerModifier(new KotlinDefaults());
+    return new SimpleModule(KotlinDefaults.class.getName()) {
+      private static final long serialVersionUID = 1;
+
+      @Override
+      public void setupModule(SetupContext context) {
+        context.addBeanDeserializerModifier(new KotlinDefaults());
+        context.appendAnnotationIntrospector(new FlagAliases());
+      }
+    };
   }
 
   @Override
@@ -58,6 +74,26 @@ final class KotlinDefaults extends BeanDeserializerModifier {
         && types[marker].getName().equals(MARKER)
         && Arrays.equals(Arrays.copyOf(types, count), declared.getParameterTypes())
         && Arrays.stream(types, count, marker).allMatch(int.class::equals);
+  }
+
+  /** Jackson writes {@code isActive} as {@code active}, which must not count as missing. */
+  private static final class FlagAliases extends NopAnnotationIntrospector {
+    private static final long serialVersionUID = 1;
+    private static final Pattern FLAG = Pattern.compile("is(\\p{Lu}+)(.*)");
+
+    @Override
+    public @Nullable List<PropertyName> findPropertyAliases(Annotated member) {
+      if (member instanceof AnnotatedParameter parameter
+          && parameter.getMember() instanceof Constructor<?> constructor
+          && Arrays.stream(parameter.getDeclaringClass().getAnnotations())
+              .anyMatch(each -> each.annotationType().getName().equals("kotlin.Metadata"))) {
+        Matcher name = FLAG.matcher(constructor.getParameters()[parameter.getIndex()].getName());
+        if (name.matches()) {
+          return List.of(new PropertyName(name.group(1).toLowerCase(Locale.ROOT) + name.group(2)));
+        }
+      }
+      return null;
+    }
   }
 
   private static final class Instantiator extends StdValueInstantiator {
