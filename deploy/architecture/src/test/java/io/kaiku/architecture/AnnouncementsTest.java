@@ -1,0 +1,52 @@
+package io.kaiku.architecture;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kaiku.discovery.pex.core.PeerMetadata;
+import io.kaiku.discovery.standby.core.Role;
+import io.kaiku.kernel.access.Claim;
+import io.kaiku.services.actor.OfferIndex;
+import java.lang.reflect.RecordComponent;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Lists the ways in which a peer announces a role. Before you extend a list, decide which right the
+ * role needs, give it a {@link Claim.Kind}, and cover that in {@code ClaimsTest}.
+ */
+class AnnouncementsTest {
+  @Test
+  void eachKindOfClaimIsMadeInOnePlace() {
+    assertThat(callersOf(Claim.class, "<init>"))
+        .containsExactlyInAnyOrder(
+            "ServiceHandle.<init>",
+            "ServiceProtocols.memberOf",
+            "DirectoryDestinations.hintOf",
+            "DurableModule.keeperOf",
+            "DurableModule.catalogueOf",
+            "DurableModule.<clinit>")
+        .hasSameSizeAs(Claim.Kind.values());
+  }
+
+  @Test
+  void onlyTheMemoryOfKeepersSeesUncheckedOffers() {
+    assertThat(callersOf(OfferIndex.class, "observeUnchecked"))
+        .containsExactly("AnnouncedKeepers.observe");
+  }
+
+  @Test
+  void theAnnouncementsOutsideTheDirectoryNeedOnlyAdmission() {
+    assertThat(Role.values()).containsExactly(Role.RELAY, Role.DHT, Role.SEED);
+    assertThat(PeerMetadata.class.getRecordComponents())
+        .extracting(RecordComponent::getName)
+        .containsExactly("peerId", "seq", "network", "dataCentre");
+  }
+
+  private static List<String> callersOf(Class<?> owner, String method) {
+    return ArchitectureTest.CLASSES.get(owner).getCodeUnitAccessesToSelf().stream()
+        .filter(
+            call -> call.getName().equals(method) && !call.getOriginOwner().isEquivalentTo(owner))
+        .map(call -> call.getOriginOwner().getSimpleName() + "." + call.getOrigin().getName())
+        .toList();
+  }
+}
