@@ -7,6 +7,8 @@ import static io.kaiku.streams.bus.ServiceNetwork.apply;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigUtil;
+import io.kaiku.durable.core.rpc.GroupPlan;
+import io.kaiku.kernel.id.PeerId;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.store.GroupReport;
 import io.kaiku.streams.internal.store.KeeperGroups;
@@ -18,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -28,7 +31,6 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Takes the right to a topic from one of three running keepers. */
-@Tag("system")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class KeeperRightsTest {
   private static final String POLICY =
@@ -66,11 +68,41 @@ class KeeperRightsTest {
   }
 
   @Test
-  void aMemberOfAGroupIsExcludedUntilItMayKeepAllTopics() throws Exception {
+  @Tag("system")
+  void aFollowerIsExcludedUntilItMayKeepAllTopics() throws Exception {
+    excludeAndReadmit(startGroup(1));
+  }
+
+  @Test
+  @Tag("long")
+  void aLeaderIsExcludedAndCanBeRemoved() throws Exception {
+    EventBus[] keepers = startGroup(0);
+    excludeAndReadmit(keepers);
+
+    apply(admin, REDUCED, keepers);
+    PeerId via = keepers[1].peer().id();
+    Poll.done(
+        catalogueOf(admin).changePlan(via, plan -> planOf(keepers[1], keepers[2]), text -> {}));
+
+    assertThat(
+            Orders.failureOf(
+                catalogueOf(admin).changePlan(via, plan -> planOf(keepers), text -> {})))
+        .hasMessageContaining(MISSING);
+  }
+
+  private EventBus[] startGroup(int founder) throws IOException {
     EventBus[] keepers = startKeepers("");
-    var groups = new KeeperGroups(admin.peer());
-    var unused = groups.found(Stream.of(keepers).map(EventBus::id).toList(), "");
-    Poll.until("the group is healthy", () -> statusAt(keepers[1]).isHealthy());
+    Poll.done(catalogueOf(admin).found(keepers[founder].peer().id(), planOf(keepers), text -> {}));
+    return keepers;
+  }
+
+  private static GroupPlan planOf(EventBus... keepers) {
+    var places = new TreeMap<PeerId, String>();
+    Stream.of(keepers).forEach(keeper -> places.put(keeper.peer().id(), "eu"));
+    return new GroupPlan(places, "");
+  }
+
+  private void excludeAndReadmit(EventBus[] keepers) throws Exception {
     Poll.done(declare(admin, "orders"));
     Poll.done(declare(admin, "logs"));
     publish("orders", "the first order");
@@ -101,6 +133,7 @@ class KeeperRightsTest {
   }
 
   @Test
+  @Tag("system")
   void aKeeperOfATopicWithoutOrderGetsNoFurtherEvent() throws Exception {
     EventBus[] keepers = startKeepers("durable.keep = [orders]");
     publish("orders", "the first order");
