@@ -171,7 +171,7 @@ final class GroupCalls implements Carrier<GroupStatus> {
       return GroupStatus.decode(encoded);
     } catch (MalformedException e) {
       throw new CallFailure(
-          Status.of(Status.INTERNAL, "malformed group status: " + e.getMessage()));
+          Status.of(Status.INTERNAL, "malformed group status: " + e.getMessage()), e);
     }
   }
 }

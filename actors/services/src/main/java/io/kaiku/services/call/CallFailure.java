@@ -1,6 +1,7 @@
 package io.kaiku.services.call;
 
 import io.kaiku.services.core.Status;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A call has ended with a status other than OK. It has no stack trace, because remote peers can
@@ -14,17 +15,22 @@ public final class CallFailure extends Exception {
 
   /** Creates the failure of a call. */
   public CallFailure(Status status) {
-    this(status, false);
+    this(status, null, false);
   }
 
-  private CallFailure(Status status, boolean noResponders) {
-    super(status.description(), null, false, false);
+  /** Creates the failure of a call that a local exception has caused. */
+  public CallFailure(Status status, Throwable cause) {
+    this(status, cause, false);
+  }
+
+  private CallFailure(Status status, @Nullable Throwable cause, boolean noResponders) {
+    super(status.description(), cause, false, false);
     this.status = status;
     this.noResponders = noResponders;
   }
 
   static CallFailure noResponders(String description) {
-    return new CallFailure(Status.refusal(Status.UNAVAILABLE, description), true);
+    return new CallFailure(Status.refusal(Status.UNAVAILABLE, description), null, true);
   }
 
   static CallFailure deadlineExceeded() {
