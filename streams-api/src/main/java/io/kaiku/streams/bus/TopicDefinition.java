@@ -183,10 +183,10 @@ public final class TopicDefinition {
    */
   public TopicDefinition withDeduplicationWindow(Duration deduplicationWindow) {
     require(
-        !deduplicationWindow.isNegative(),
+        deduplicationWindow.isZero() || deduplicationWindow.compareTo(Duration.ofMillis(1)) >= 0,
         Property.DEDUPLICATION_WINDOW,
         deduplicationWindow,
-        "zero or more");
+        "at least a millisecond, or zero to turn deduplication off");
     return with(Property.DEDUPLICATION_WINDOW, limited(deduplicationWindow));
   }
 

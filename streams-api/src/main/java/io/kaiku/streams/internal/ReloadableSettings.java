@@ -133,6 +133,7 @@ public final class ReloadableSettings {
       }
     }
     Config current = DeprecatedSettings.translate(all, sources, LOG::warn);
+    RoundedSettings.check(current, reference, LOG::warn);
     return ProxySettings.apply(
         SettingsProfile.apply(DurationSettings.normalize(current, reference)));
   }

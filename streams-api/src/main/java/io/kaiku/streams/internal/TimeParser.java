@@ -1,5 +1,6 @@
 package io.kaiku.streams.internal;
 
+import io.kaiku.kernel.error.Causes;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.time.DateTimeException;
@@ -71,9 +72,9 @@ public final class TimeParser {
       var unused = result.toMillis();
       return result;
     } catch (ArithmeticException e) {
-      throw invalid(text, "is too long a duration");
+      throw Causes.attach(invalid(text, "is too long a duration"), e);
     } catch (DateTimeException e) {
-      throw invalid(text, "is not " + expected);
+      throw Causes.attach(invalid(text, "is not " + expected), e);
     }
   }
 
@@ -122,6 +123,10 @@ public final class TimeParser {
   private static Duration multiply(String number, ChronoUnit unit) {
     BigDecimal seconds =
         new BigDecimal(number).multiply(BigDecimal.valueOf(unit.getDuration().toNanos(), 9));
+    if (seconds.signum() != 0 && seconds.abs().compareTo(BigDecimal.valueOf(1, 9)) < 0) {
+      // Zero often turns a feature off, so the caller must see that this is not zero.
+      return Duration.ofNanos(seconds.signum());
+    }
     BigDecimal whole = seconds.setScale(0, RoundingMode.DOWN);
     return Duration.ofSeconds(
         whole.longValueExact(), seconds.subtract(whole).movePointRight(9).longValue());
@@ -183,7 +188,7 @@ public final class TimeParser {
       }
       return local.atZone(zone).toInstant();
     } catch (DateTimeException e) {
-      throw invalid(text, "is not a date or time that exists; write " + expected);
+      throw Causes.attach(invalid(text, "is not a date or time that exists; write " + expected), e);
     }
   }
 

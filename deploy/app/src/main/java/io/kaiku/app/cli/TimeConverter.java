@@ -1,5 +1,6 @@
 package io.kaiku.app.cli;
 
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.streams.internal.TimeParser;
 import java.time.Duration;
 import java.time.Instant;
@@ -22,7 +23,7 @@ public abstract class TimeConverter<T> implements ITypeConverter<T> {
     try {
       return parser.apply(text);
     } catch (IllegalArgumentException e) {
-      throw new TypeConversionException(e.getMessage());
+      throw Causes.attach(new TypeConversionException(e.getMessage()), e);
     }
   }
 

@@ -86,12 +86,12 @@ final class TopicSettingOptions {
   /** Returns the options that are given, as the parameters of a request. */
   JsonFields parameters() {
     Map<String, @Nullable Object> given = new LinkedHashMap<>();
-    given.put("maxAgeMs", maxAge == null ? null : maxAge.toMillis());
+    given.put("maxAgeMs", maxAge == null ? null : maxAge.toString());
     given.put("maxBytes", maxBytes);
     given.put("whenFull", whenFull);
     given.put(
         "deduplicationWindowMs",
-        deduplicationWindow == null ? null : deduplicationWindow.toMillis());
+        deduplicationWindow == null ? null : deduplicationWindow.toString());
     given.put("maxEventsPerPublisher", maxEventsPerPublisher);
     given.put("copies", copies);
     given.put("dataCentres", dataCentres);

@@ -1,7 +1,5 @@
 package io.kaiku.app.perf;
 
-import com.typesafe.config.ConfigException;
-import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
@@ -10,8 +8,8 @@ import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.peer.PeerOptions;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.streams.internal.NumberParser;
 import java.util.Locale;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -114,10 +112,10 @@ public final class PerfCommand implements Callable<Integer> {
 
   private static long bytes(String option, String size) {
     try {
-      return ConfigFactory.parseMap(Map.of("size", size)).getBytes("size");
-    } catch (ConfigException e) {
+      return NumberParser.size(size);
+    } catch (IllegalArgumentException e) {
       throw new CommandException(
-          ExitCode.USAGE, option + " must be a size such as 100MiB or 0, not " + size);
+          ExitCode.USAGE, option + " must be a size such as 100MiB or 0: " + e.getMessage(), e);
     }
   }
 }

@@ -7,6 +7,7 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.nat.relay.core.CircuitLimit;
 import io.kaiku.nat.relay.core.CircuitRelay;
 import io.kaiku.node.carrier.Requests;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -74,7 +75,7 @@ public record RelaySettings(
       }
       CircuitLimit limit =
           new CircuitLimit(
-              serve.getDuration("max-duration").toSeconds(), serve.getBytes("max-bytes"));
+              maxSeconds(serve.getDuration("max-duration")), serve.getBytes("max-bytes"));
       return new RelaySettings(
           staticRelays,
           relay.getInt("auto-relays"),
@@ -95,5 +96,16 @@ public record RelaySettings(
 
   List<PeerId> staticRelayIds() {
     return staticRelays.stream().map(relay -> relay.peerId().orElseThrow()).distinct().toList();
+  }
+
+  /** Returns a limit in the protocol's unit, which is seconds in 32 bits, with 0 for none. */
+  private static long maxSeconds(Duration limit) {
+    if (limit.isPositive() && limit.toSeconds() == 0) {
+      throw new IllegalArgumentException(
+          "kaiku.relay.serve.max-duration must be at least 1s, or 0 for no limit, but is "
+              + limit.toMillis()
+              + " ms");
+    }
+    return Math.clamp(limit.toSeconds(), 0, 0xFFFF_FFFFL);
   }
 }

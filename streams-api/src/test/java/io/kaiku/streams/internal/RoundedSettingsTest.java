@@ -1,0 +1,123 @@
+package io.kaiku.streams.internal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigFactory;
+import io.kaiku.node.config.DeprecatedSettings;
+import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.Peer;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
+
+@Isolated // other tests log to the same logger
+class RoundedSettingsTest {
+  private final Logger logger = (Logger) LoggerFactory.getLogger(ReloadableSettings.class);
+  private final ListAppender<ILoggingEvent> log = new ListAppender<>();
+
+  @BeforeEach
+  void recordLog() {
+    log.start();
+    logger.setLevel(Level.WARN);
+    logger.setAdditive(false);
+    logger.addAppender(log);
+  }
+
+  @AfterEach
+  void stopRecording() {
+    logger.detachAppender(log);
+    logger.setAdditive(true);
+    logger.setLevel(null);
+  }
+
+  @Test
+  void everySettingWithANumberReportsAFractionThatItWouldDrop() {
+    List<String> keys =
+        ConfigFactory.defaultReference().withOnlyPath("kaiku").entrySet().stream()
+            .filter(entry -> entry.getValue().unwrapped().toString().matches("-?[\\d.]+ ?\\p{L}*"))
+            .map(Map.Entry::getKey)
+            .filter(key -> !DeprecatedSettings.keys().contains(key))
+            .filter(
+                key ->
+                    !key.matches(
+                        ".*\\.score\\.(?!.*(activation|window|period|retain)).*|.*\\.(factor|per-second)"))
+            .toList();
+
+    assertThat(keys).hasSizeGreaterThan(150);
+    // Sizes fail one at a time, and the others are loaded together, which is faster.
+    Map<Boolean, List<String>> bySize =
+        keys.stream()
+            .collect(
+                Collectors.partitioningBy(
+                    key ->
+                        key.matches(".*(bytes|rate)")
+                            || ConfigFactory.defaultReference().getString(key).endsWith("B")));
+    assertThat(bySize.get(true))
+        .allSatisfy(
+            key -> assertThat(reportOf(key + " = 0.5")).contains(key, "less than one byte"));
+    List<String> others = bySize.getOrDefault(false, List.of());
+    assertThat(reportOf(String.join(" = 0.5\n", others) + " = 0.5")).contains(others);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "durable.topics.\"a.b\".max-bytes = 0.5, less than one byte",
+    "durable.topic.max-bytes = 1e99, too large",
+    "durable.topics.a.copies = 2.9, is read as 2",
+    "durable.topics.a.deduplication-window = PT0.0005S, less than 1ms",
+    "streams.topics.a.max-data-bytes = NaN, not a size",
+    "dht.instances.a.k = 7d, is read as 7",
+    "swarm.limits.system.connections.total = 0.5, is read as 0",
+    "gossipsub.gossip.factor = NaN, not a number"
+  })
+  void theReportHasTheLineAndTheCause(String setting, String cause) {
+    assertThat(reportOf("\nkaiku." + setting)).contains("String: 2", cause);
+  }
+
+  @Test
+  void exactValuesAreNotReported() {
+    assertThat(
+            reportOf(
+                "kaiku { durable.topic { max-bytes = 1.1GiB, copies = 2.0, max-age = 1.5w },"
+                    + " streams.topics.a.score.weight = 0.5, gossipsub.gossip.factor = 0.5, dht.k = 2e1 }"))
+        .isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"max-duration = 500ms", "max-duration = 120", "max-bytes = 0.5"})
+  void aSmallLimitOfARelayDoesNotBecomeNone(String setting) {
+    assertThatThrownBy(
+            () ->
+                Peer.builder()
+                    .listen()
+                    .config("kaiku.relay.serve." + setting)
+                    .startBlocking()
+                    .close())
+        .isInstanceOf(KaikuException.Misconfigured.class)
+        .hasMessageContaining(setting.substring(0, setting.indexOf(' ')));
+  }
+
+  private String reportOf(String settings) {
+    log.list.clear();
+    try {
+      var unused = new ReloadableSettings(List.of(ConfigFactory.parseString(settings)));
+      return String.join("\n", log.list.stream().map(ILoggingEvent::getFormattedMessage).toList());
+    } catch (ConfigException.BadValue e) {
+      return String.valueOf(e.getMessage());
+    }
+  }
+}
