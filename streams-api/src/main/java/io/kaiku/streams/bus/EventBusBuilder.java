@@ -131,8 +131,9 @@ public final class EventBusBuilder {
   }
 
   /**
-   * Adds settings in HOCON that override {@code application.conf} and earlier calls. The prefix
-   * {@code kaiku.} is optional.
+   * Adds settings in HOCON that override {@code application.conf} and earlier calls. Write each key
+   * in full, such as {@code kaiku.node.name}. If no key of the text has the prefix {@code kaiku.},
+   * it is added with a warning. Otherwise the keys without it are ignored with a warning.
    */
   public EventBusBuilder config(String hocon) {
     peer.config(hocon);

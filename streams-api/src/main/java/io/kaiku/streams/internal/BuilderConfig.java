@@ -3,6 +3,7 @@ package io.kaiku.streams.internal;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigObject;
+import com.typesafe.config.ConfigRenderOptions;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.config.ApplicationClassLoader;
 import io.kaiku.streams.KaikuException;
@@ -78,7 +79,11 @@ public final class BuilderConfig {
                   + " the prefix, because files and text with other kaiku keys need it",
               completed);
     }
-    if (!ignored.isEmpty() && config.isResolved()) {
+    if (!config.isResolved()) {
+      String text = config.root().render(ConfigRenderOptions.concise());
+      ignored.removeIf(key -> text.contains("${" + key) || text.contains("${?" + key));
+    }
+    if (!ignored.isEmpty()) {
       LoggerFactory.getLogger(BuilderConfig.class)
           .warn(
               "config(...) ignores {}: write Kaiku's settings in full, such as kaiku.node.name",

@@ -53,6 +53,15 @@ class MisplacedSettingsTest {
     assertThat(warnings()).singleElement().asString().contains("prefix", "kaiku.streams");
   }
 
+  @Test
+  void aKeyWithoutThePrefixIsReportedBesideASubstitution() {
+    builder.add(MAX_BLOCK + " = 2s");
+    builder.add("site = eu, kaiku.node.name = ${site}, streams.publish.max-block = 1s");
+
+    assertThat(load().getString(MAX_BLOCK)).isEqualTo("2s");
+    assertThat(warnings()).singleElement().asString().contains("ignores [streams]");
+  }
+
   @ParameterizedTest
   @CsvSource({
     "streams.publish.max-block = 1s, " + MAX_BLOCK,
