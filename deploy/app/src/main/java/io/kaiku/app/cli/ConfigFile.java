@@ -41,6 +41,7 @@ public final class ConfigFile {
    * @param names the names of the options that the file may set
    * @return the section {@code kaiku.options}
    */
+  @SuppressWarnings("UnusedException") // the message of the cause can quote secrets
   static Config options(Path file, CommandSpec command, Set<String> names) {
     if (!Files.isReadable(file)) {
       throw new ParameterException(
@@ -48,11 +49,8 @@ public final class ConfigFile {
           "the file " + file + " does not exist or is not readable; correct --config");
     }
     try {
-      boolean isPipe = Files.readAttributes(file, BasicFileAttributes.class).isOther();
-      if (!isPipe) {
-        var unused = parse(file); // a pipe can be read only once, so its bytes are not checked
-      }
-      ConfigLoader.install(file, isPipe);
+      var unused = parse(file);
+      ConfigLoader.install(file);
       var all = ConfigFactory.load();
       // Config.resolveWith fails where a substitution overrides an earlier value of the file.
       var nested = ConfigFactory.defaultApplication().atKey(FILE).withFallback(all);
@@ -72,16 +70,14 @@ public final class ConfigFile {
    * with U+FFFD; that is accepted in comments and rejected in keys and values, also in included
    * files.
    */
+  @SuppressWarnings("UnusedException") // the message of the cause can quote secrets
   public static Config parse(Path file) throws IOException {
-    try (var reader = TextReader.of(Files.newInputStream(file), ConfigLoader.MAX_BYTES)) {
-      if (!reader.charset().equals(StandardCharsets.UTF_8) && !ConfigLoader.isProperties(file)) {
-        throw new IOException("it is encoded in UTF-16; save the file as UTF-8");
-      }
-      if (reader.remainingText().contains("\0")) {
-        throw new IOException("it contains NUL characters; save the file as UTF-8");
-      }
-    }
     try {
+      if (Files.readAttributes(file, BasicFileAttributes.class).isOther()) {
+        return ConfigLoader.parsePipe(
+            file); // it can be read only once, so its bytes are not checked
+      }
+      checkEncoding(file);
       var config = ConfigLoader.parse(file);
       requireUtf8("", config.root());
       return config;
@@ -90,7 +86,19 @@ public final class ConfigFile {
     }
   }
 
+  private static void checkEncoding(Path file) throws IOException {
+    try (var reader = TextReader.of(Files.newInputStream(file), ConfigLoader.MAX_BYTES)) {
+      if (!reader.charset().equals(StandardCharsets.UTF_8) && !ConfigLoader.isProperties(file)) {
+        throw new IOException("it is encoded in UTF-16; save the file as UTF-8");
+      }
+      if (reader.remainingText().contains("\0")) {
+        throw new IOException("it contains NUL characters; save the file as UTF-8");
+      }
+    }
+  }
+
   /** Parses a file like {@link #parse}, and replaces its substitutions. */
+  @SuppressWarnings("UnusedException") // the message of the cause can quote secrets
   public static Config resolve(Path file) throws IOException {
     try {
       return parse(file).resolve();

@@ -16,7 +16,9 @@ import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,16 +31,11 @@ public final class ConfigLoader extends DefaultConfigLoadingStrategy {
 
   private static final String FILE_PROPERTY = "config.file";
 
-  private record Piped(Path path, Config content) {}
-
-  private static volatile @Nullable Piped piped;
+  /** The content of the pipes that options have named. */
+  private static final Map<Path, Config> PIPES = new ConcurrentHashMap<>();
 
   /** Makes a file replace {@code application.conf}. */
-  static void install(Path file, boolean isPipe) {
-    Piped known = piped;
-    if (isPipe && (known == null || !known.path.equals(file))) {
-      piped = new Piped(file, parse(file));
-    }
+  static void install(Path file) {
     System.setProperty(FILE_PROPERTY, file.toString());
     System.setProperty("config.strategy", ConfigLoader.class.getName());
     ConfigFactory.invalidateCaches();
@@ -51,8 +48,13 @@ public final class ConfigLoader extends DefaultConfigLoadingStrategy {
       return super.parseApplicationConfig(options);
     }
     Path file = Path.of(name);
-    Piped known = piped;
-    return known != null && known.path.equals(file) ? known.content : parse(file);
+    Config piped = PIPES.get(file);
+    return piped != null ? piped : parse(file);
+  }
+
+  /** Parses a pipe on the first call, and returns the same content on later ones. */
+  static Config parsePipe(Path pipe) {
+    return PIPES.computeIfAbsent(pipe, ConfigLoader::parse);
   }
 
   static boolean isProperties(Path file) {

@@ -2,6 +2,7 @@ package io.kaiku.app.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import com.typesafe.config.ConfigFactory;
 import java.io.IOException;
@@ -9,8 +10,10 @@ import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
@@ -83,5 +86,22 @@ class ConfigEncodingTest {
     ConfigFactory.invalidateCaches();
 
     assertThat(ConfigFactory.load().getString("kaiku.node.name")).isEqualTo("Zürich");
+  }
+
+  @Test
+  @Tag("system")
+  void settingsFromAPipeApply() throws IOException, InterruptedException {
+    Path pipe = directory.resolve("pipe");
+    assertThat(new ProcessBuilder("mkfifo", pipe.toString()).start().waitFor()).isZero();
+    Path source = Files.writeString(directory.resolve("source"), SETTING);
+    Process writer = new ProcessBuilder("cp", source.toString(), pipe.toString()).start();
+
+    assertTimeoutPreemptively(
+        Duration.ofSeconds(30),
+        () -> {
+          assertThat(ConfigFile.resolve(pipe).getString("kaiku.node.name")).isEqualTo("Zürich");
+          assertThat(ConfigFile.resolve(pipe).hasPath("kaiku.node.name")).isTrue();
+        });
+    assertThat(writer.waitFor()).isZero();
   }
 }
