@@ -8,6 +8,7 @@ import io.kaiku.kernel.error.Spelling;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import java.lang.reflect.Field;
 import java.nio.file.Path;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -26,6 +27,7 @@ import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.ParseResult;
 
 /**
  * Supplies the options that are not on the command line. For example, {@code --data-centre} comes
@@ -47,6 +49,11 @@ public final class OptionDefaults implements IDefaultValueProvider {
   private final Map<String, String> environment;
   private final Predicate<String> isReadElsewhere;
   private final Set<String> warnings = new TreeSet<>();
+
+  /** The variable or the key that has supplied each option. */
+  private final IdentityHashMap<OptionSpec, String> sources = new IdentityHashMap<>();
+
+  private @Nullable CommandLine installed;
   private String path = "";
   private Config file = ConfigFactory.empty();
 
@@ -67,6 +74,7 @@ public final class OptionDefaults implements IDefaultValueProvider {
     commandLine.setDefaultValueProvider(this).setToggleBooleanFlags(true);
     DeprecatedNames.addAliases(commandLine);
     initialiseFlags(commandLine);
+    installed = commandLine;
   }
 
   /**
@@ -137,11 +145,28 @@ public final class OptionDefaults implements IDefaultValueProvider {
   }
 
   /**
-   * Logs the warnings about suspicious environment variables. Call it after parsing, because the
-   * options decide the log format.
+   * Logs the warnings about suspicious environment variables and options without an effect. Call it
+   * after parsing, because the options decide the log format.
    */
   public void logWarnings() {
+    if (installed != null) {
+      ParseResult parsed = installed.getParseResult();
+      warnings.addAll(IneffectiveOptions.find(parsed, sources));
+      parsed.asCommandLineList().getLast().getCommandSpec().options().forEach(this::checkTypedOnly);
+    }
     warnings.forEach(warning -> LoggerFactory.getLogger(OptionDefaults.class).warn(warning));
+  }
+
+  private void checkTypedOnly(OptionSpec option) {
+    if (isTypedOnly(option)
+        && isSet(name(option))
+        && !isTyped(option.command(), option.longestName())) {
+      warnings.add(
+          variable(option)
+              + " has no effect, because "
+              + option.longestName()
+              + " is read only from the command line");
+    }
   }
 
   /** Maps the usual spellings of a boolean to true or false, and returns other text unchanged. */
@@ -162,6 +187,7 @@ public final class OptionDefaults implements IDefaultValueProvider {
     for (var name : names) {
       var value = environment.getOrDefault(variable(name), "");
       if (!value.isBlank()) {
+        sources.put(option, variable(name));
         return fromVariable(option, variable(name), value);
       }
     }
@@ -189,7 +215,8 @@ public final class OptionDefaults implements IDefaultValueProvider {
     return values;
   }
 
-  private static List<String> fromFile(OptionSpec option, String name, Config options) {
+  private List<String> fromFile(OptionSpec option, String name, Config options) {
+    sources.put(option, "kaiku.options." + name);
     var setting = options.getValue(name);
     try {
       boolean isList =
